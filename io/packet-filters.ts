@@ -121,15 +121,30 @@ const connections6: readonly Instruction[] = [
   accept,
 ]
 
-export const filters = {
-  arp: assemble(arpRequests),
-  "arp-claim": assemble(arpClaims),
-  "neighbour-solicitation": assemble(neighbourDiscovery(135)),
-  "neighbour-advertisement": assemble(neighbourDiscovery(136)),
-  bfd: assemble(bfd),
-  connection: assemble(connections),
-  "connection-ipv6": assemble(connections6),
+/** SKF_AD_OFF + SKF_AD_IFINDEX: a load from this offset gives the index of the interface that the frame belongs to. */
+const interfaceIndexOffset = 0xfffff008
+
+/** The kernel gives a socket on `eth0` also the frames of devices on top of it, such as `eth0.100`. This refuses them. */
+const onlyOf = (interfaceIndex: number): readonly Instruction[] => [
+  [wordAt, 0, 0, interfaceIndexOffset],
+  [jumpIfEqual, 1, 0, interfaceIndex],
+  refuse,
+]
+
+const filters = {
+  arp: arpRequests,
+  "arp-claim": arpClaims,
+  "neighbour-solicitation": neighbourDiscovery(135),
+  "neighbour-advertisement": neighbourDiscovery(136),
+  bfd,
+  connection: connections,
+  "connection-ipv6": connections6,
 }
+
+export type FrameKind = keyof typeof filters
+
+export const filterProgram = (frames: FrameKind, interfaceIndex: number): Buffer =>
+  assemble([...onlyOf(interfaceIndex), ...filters[frames]])
 
 export function assemble(program: readonly Instruction[]): Buffer {
   const bytes = Buffer.alloc(program.length * 8)

@@ -2,14 +2,14 @@ import { type CaptureFilter, captureProgram } from "./capture-filter.ts"
 import { errno, etherType, family, level, messageFlag, packetOption, socketOption, socketType } from "./linux.ts"
 import { Memberships, membershipRequest } from "./memberships.ts"
 import { done, failure, type Outcome, type SystemError, systemError } from "./outcome.ts"
-import { filters } from "./packet-filters.ts"
+import { filterProgram, type FrameKind } from "./packet-filters.ts"
 import type { RawLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
 import { addressOf, bind, receive, setsockopt, transmit } from "./system-calls.ts"
 
 export interface PacketFilter {
   readonly interfaceIndex: number
-  readonly frames: keyof typeof filters
+  readonly frames: FrameKind
   readonly receive?: "all-multicast" | "promiscuous"
 }
 export interface PacketHandlers {
@@ -116,7 +116,7 @@ export function openPacketSocket(
   setsockopt(fd, level.socket, socketOption.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
   const failed =
     "frames" in at
-      ? (attachFilter(fd, filters[at.frames]) ??
+      ? (attachFilter(fd, filterProgram(at.frames, at.interfaceIndex)) ??
         receiveMore(fd, at) ??
         bindTo(fd, at.interfaceIndex, etherTypeOf[at.frames]))
       : (attachFilter(fd, captureProgram(at)) ?? bindTo(fd, at.interfaceIndex, etherType.all))

@@ -77,6 +77,18 @@ live(named("ARP requests come through the filter, nothing else does"), async (t)
   for (const { hex } of frames) t.is(hex?.slice(24, 44), "08060001080006040001")
 })
 
+live(named("frames for a device on top of the interface do not come through"), async (t) => {
+  // The kernel passes frames on to a macvlan device in the same way as to a VLAN device.
+  const mac = "02:00:00:00:00:0c"
+  await wire.onHost("ip", "link", "add", "upper", "link", "eth0", "address", mac, "up", "type", "macvlan")
+  const program = wire.start(portProgram)
+  await open(program, "arp")
+  await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", "-t", mac, "192.0.2.98")
+  await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", "192.0.2.99")
+  const first = await program.line<Line>(({ kind }) => kind === "frame")
+  t.is(first.hex?.slice(76, 84), "c0000263")
+})
+
 live(named("a link that goes down says so, works again when it is up, and tells when it is gone"), async (t) => {
   const program = wire.start(portProgram)
   await open(program, "arp")
