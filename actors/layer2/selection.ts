@@ -2,6 +2,7 @@ import { familyOf, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../protocols/result.ts"
 import type { NetworkInterface } from "../../supervision/world.ts"
 import type { Verdict } from "../verdict.ts"
+import { goPattern } from "./go-pattern.ts"
 
 /** What this node does on one of its interfaces. */
 export interface InterfaceUse {
@@ -59,17 +60,16 @@ export interface PatternError {
 }
 
 /**
- * Compiles a regular expression that is searched in interface names, not anchored. It is in Go's syntax, as far as
- * JavaScript shares it; flags at the start, such as `(?i)`, work. Undefined: the pattern is empty and matches no name.
+ * Compiles a regular expression that is searched in interface names, not anchored. It is in Go's syntax.
+ * Undefined: the pattern is empty and matches no name.
  */
 export function compilePattern(
   field: InterfacePattern,
   pattern: string | undefined,
 ): Result<RegExp | undefined, PatternError> {
   if (pattern === undefined || pattern === "") return ok(undefined)
-  const [whole = "", flags = ""] = /^\(\?([ims]+)\)/.exec(pattern) ?? []
   try {
-    return ok(new RegExp(pattern.slice(whole.length), flags))
+    return ok(goPattern(pattern))
   } catch (error) {
     return err({ field, pattern, message: error instanceof Error ? error.message : String(error) })
   }

@@ -87,6 +87,24 @@ test("the pattern is searched for anywhere in the name; Go's flags at its start 
   t.true(judge({ name: "eth0" }, "").present)
 })
 
+test("Go's own syntax matches the same names as in MetalLB", (t) => {
+  const rows = [
+    ["^eth[[:digit:]]+$", "eth10", "ethd]"],
+    ["^[^[:upper:][:punct:]]+$", "eth0", "eth0.5"],
+    ["\\Aeth0\\z", "eth0", "Aeth0z"],
+    ["^\\Qeth0.5\\E$", "eth0.5", "eth005"],
+    ["((?i)^eth|^ens)|(^lo$)", "ENS3", "LO"],
+    ["^(?P<kind>veth)\\d", "veth1", "vethd"],
+    ["^a\\\\A$", "a\\A", "a"],
+  ] as const
+  for (const [pattern, matches, other] of rows) {
+    t.false(judge({ name: matches }, pattern).present, pattern)
+    t.true(judge({ name: other }, pattern).present, pattern)
+  }
+  for (const pattern of ["\\pL", "\\x{65}th", "[[:^alpha:]]"])
+    t.throws(() => judge({}, pattern), { message: /is not supported: list the characters/ })
+})
+
 test("a pattern that is none names the field and itself", (t) => {
   const compiled = compilePattern("excludeInterfaces", "^(eth")
   if (compiled.ok) return t.fail()
