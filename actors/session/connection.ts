@@ -49,6 +49,12 @@ const mostUnheard = 4
 /** The peer has this time to read the last NOTIFICATION and to close. Then this node closes. */
 const lingerMs = 1_000
 
+/**
+ * A peer that sends KEEPALIVEs and reads nothing would keep old routes for ever. So the connection ends when the socket's buffer
+ * has been full for this time. RFC 9687 suggests it for its Send Hold Timer.
+ */
+const sendHoldMinutes = 8
+
 export interface ConnectionOptions {
   readonly counters: Counters
   /** False: only the number of UPDATEs matters, not their content. */
@@ -97,6 +103,8 @@ function carry(
   let unheard = 0
   let over = false
   let stopLinger = (): void => {}
+  /** Defined while the socket's buffer is full. */
+  let cancelSendHold: (() => void) | undefined
 
   const tcp = begin({
     opened() {
@@ -125,10 +133,12 @@ function carry(
       on.events(events)
     },
     drained() {
+      stopSendHold()
       if (!deaf) on.drained()
     },
     closed(error) {
       over = true
+      stopSendHold()
       stopLinger()
       if (!deaf) last([given({ kind: "tcp-closed", error: error && explain(error, open) })])
       on.gone()
@@ -163,7 +173,17 @@ function carry(
 
   function put(bytes: Uint8Array): boolean {
     counters.sent.count(bytes)
-    return tcp.send(bytes)
+    const hasRoom = tcp.send(bytes)
+    if (!hasRoom && !over)
+      cancelSendHold ??= world.timers.after(sendHoldMinutes * 60_000, () =>
+        fail(`the peer has not read what was sent for ${sendHoldMinutes} minutes (Send Hold Timer Expired)`),
+      )
+    return hasRoom
+  }
+
+  function stopSendHold(): void {
+    cancelSendHold?.()
+    cancelSendHold = undefined
   }
 
   function eventOf(bytes: Uint8Array): Event {
