@@ -151,7 +151,7 @@ export function tableOf(
   const standings = standingsOf(records)
   const entries = layer2Table(withoutYielded(announcements, yieldedToWitness), standings)
   if (config.wire === undefined) return { entries }
-  const handingOver = handingOverIn(layer2.table, records, config.nodeName, entries)
+  const handingOver = handingOverIn(layer2.table ?? layer2.before.table, records, config.nodeName, entries)
   if (config.gossip === undefined)
     return handingOver.length === 0 ? { entries } : { entries, wire: alone(config, handingOver) }
   const wire: Layer2Wire = {

@@ -107,6 +107,19 @@ test("drained by taint, and the taint taken away: without a gap either way", asy
   })
 })
 
+test("an announcer that crashes during a hand-over goes on with it", async (t) => {
+  await bySeed({ gossip: false }, async (it, seed) => {
+    // The next leader is slow to begin.
+    it.sim.network.pause("bravo", "process")
+    it.api.putNode(it.nodeOf("charlie", taint("troupe.dev/drain")))
+    await it.sim.runFor(100)
+    t.true(await it.killActor("charlie", "/speaker/announcer"))
+    goesTo(t, await asking(it, 1200), "charlie", seed)
+    it.sim.network.resume("bravo")
+    goesTo(t, await asking(it, 3000), "bravo", seed)
+  })
+})
+
 test("without gossip: a taint is known to all, and the next leader is heard", async (t) => {
   await bySeed({ gossip: false }, async (it, seed) => {
     it.api.putNode(it.nodeOf("charlie", taint("troupe.dev/drain")))
