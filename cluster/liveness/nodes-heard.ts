@@ -69,7 +69,8 @@ export function noticeSilence(turn: Turn): number {
     const heardMs = lastHeardMs(turn, name)
     if (heardMs === never) continue
     const silentMs = settings.goneMs + (nodes.heard.includes(name) ? Math.max(heardMs, awakeSinceMs) : heardMs)
-    if (nowMs >= silentMs) silent.push(name)
+    // A leader's kernel is asked as soon as the leader misses a probe. So its silence is known earlier.
+    if (nowMs >= silentMs || peerOf(turn, name).kernelSilentMs > heardMs) silent.push(name)
     else {
       heard.push(name)
       dueMs = Math.min(dueMs, silentMs)

@@ -123,6 +123,8 @@ export interface Peer {
   readonly kernelHeardMs: number
   readonly kernelAskedMs: number
   readonly kernelTries: number
+  /** When its kernel last left all questions of a doubt unanswered. */
+  readonly kernelSilentMs: number
   /** Its gossip port has accepted a connection. Before that, a refused connection proves nothing. */
   readonly portWorks: boolean
   readonly nextPortMs: number

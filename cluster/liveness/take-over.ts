@@ -28,7 +28,9 @@ export function conclude(turn: Turn, member: Member, held: readonly Ip[]): void 
   const { doubt } = peerOf(turn, name)
   if (doubt === undefined) return
   if (held.length === 0) return void setPeer(turn, name, { doubt: undefined })
-  const verdict = judge(evidenceFor(turn, member, doubt), draft.settings)
+  const evidence = evidenceFor(turn, member, doubt)
+  if (evidence.kernel === "silent") setPeer(turn, name, { kernelSilentMs: nowMs })
+  const verdict = judge(evidence, draft.settings)
   if (verdict.decision.kind === "wait") {
     for (const ip of held) setAddress(turn, ip, { confirm: undefined })
     return void setPeer(turn, name, { doubt: { ...doubt, readyMs: undefined } })

@@ -36,6 +36,7 @@ const newPeer: Omit<Peer, "name"> = {
   kernelHeardMs: never,
   kernelAskedMs: never,
   kernelTries: 0,
+  kernelSilentMs: never,
   portWorks: false,
   nextPortMs: 0,
   nextProbeMs: 0,

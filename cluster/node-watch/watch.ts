@@ -136,15 +136,14 @@ export function hear(
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
   const heldUp = nowMs - askedMs > answerWithinMs + heldUpMs
-  const silent = heldUp ? [] : nodes.filter((node) => !answered.has(node) && answeredMs.has(node))
+  const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node))
   const askedAllMs = nodes.length >= Math.min(before.others.length, mostAsked) ? nowMs : before.askedAllMs
   const watch = { ...before, answeredMs, askedAllMs }
-  if (!thorough) {
-    if (silent.length === 0) return { watch, next: nextQuestions(watch, nowMs) }
-    return { watch, next: atOnce(watch) }
+  if (!thorough || heldUp) {
+    // These answers prove nothing, so what was found before stands. But a node that may have died just now must not wait.
+    const isNews = silent.some((node) => !before.silentSinceMs.has(node))
+    return { watch, next: isNews ? atOnce(watch) : nextQuestions(watch, nowMs) }
   }
-  // What was found before stands until the next answer that counts.
-  if (heldUp) return { watch, next: nextQuestions(watch, nowMs) }
   const silentSinceMs = new Map(silent.map((node) => [node, before.silentSinceMs.get(node) ?? askedMs]))
   const after = { ...watch, silentSinceMs }
   const next = nextQuestions(after, nowMs)

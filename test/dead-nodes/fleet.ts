@@ -44,7 +44,7 @@ export interface Fence {
 export async function fleet(
   seed: number,
   size: number,
-  { loss = 0, leading = (): boolean => true, onOneSegment = true } = {},
+  { loss = 0, leading = (): boolean => true, onOneSegment = true, missedUntilSilent = 5 } = {},
 ) {
   const simulator = simulate(seed, { network: { loss }, startMs })
   const cluster = new MemoryClusterApi()
@@ -78,7 +78,10 @@ export async function fleet(
     },
   })
 
-  /** ARP: each node asks all others ten times a second. */
+  /**
+   * ARP: each node asks all others ten times a second. The real thread finds a leader silent about as fast as this one with
+   * `missedUntilSilent` 2. For other nodes it is slower.
+   */
   const layer2 = (self: string): Actor<null, Layer2Thread, Layer2Command | { readonly kind: "ask" }> => ({
     kind: "layer2",
     start(_, context) {
@@ -92,7 +95,7 @@ export async function fleet(
         const isHeard = name !== self && answers(machine(name)) && together(self, name)
         if (isHeard || missed.has(name)) missed.set(name, isHeard ? 0 : (missed.get(name) ?? 0) + 1)
       }
-      const heard = [...missed.keys()].filter((name) => (missed.get(name) ?? 0) < 5)
+      const heard = [...missed.keys()].filter((name) => (missed.get(name) ?? 0) < missedUntilSilent)
       const silent = [...missed.keys()].filter((name) => !heard.includes(name))
       context.send(to, { kind: "nodes-heard", heard, silent })
       return { to, missed }

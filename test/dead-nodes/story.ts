@@ -41,6 +41,7 @@ export async function play(seed: number): Promise<Outcome> {
   const world = await fleet(seed, random.between(3, 7), {
     loss: random.share() < 0.3 ? 0.05 : 0,
     onOneSegment: random.share() < 0.7,
+    missedUntilSilent: random.of([2, 5]),
   })
   const told: string[] = []
   const fencedAfterMs: number[] = []

@@ -50,3 +50,28 @@ test("after a short cut of the network, late reports take no living node out of 
     t.deepEqual(world.fences, [], `${cutMs} ms`)
   }
 })
+
+test("a speaker that is held up while it asks a dead node asks again at once", async (t) => {
+  const world = await fleet(4, 3, { missedUntilSilent: 2 })
+  await world.pass(15_000)
+  world.powerOff("node-2")
+  await world.pass(300)
+  world.pause("node-3", "process")
+  await world.pass(400)
+  t.deepEqual(world.fences, [])
+  world.recover("node-3")
+  await world.pass(400)
+  t.is(world.cluster.podReadiness.get("node-2"), "not-ready")
+})
+
+test("a leader whose machine stands still for 300 ms keeps its Pods in Services", async (t) => {
+  for (let phaseMs = 0; phaseMs < 100; phaseMs += 10) {
+    const world = await fleet(5, 3, { missedUntilSilent: 2 })
+    await world.pass(15_000 + phaseMs)
+    world.pause("node-2", "machine")
+    await world.pass(300)
+    world.recover("node-2")
+    await world.pass(2_000)
+    t.deepEqual(world.fences, [], `${phaseMs} ms after a probe`)
+  }
+})

@@ -588,6 +588,32 @@ test("a node is said to be silent half a second after its last answer, and not f
   t.deepEqual(it.state.nodes, { heard: ["third", "first"], silent: [] })
 })
 
+test("the machine of a leader is said to be silent within 0.2 s, and until it answers again", (t) => {
+  const it = scene(desiredOf([standby]))
+  it.pass(3000)
+  it.effects.length = 0
+  Object.assign(it.answers, { first: false, gossip: "silent" })
+  it.answers.kernels.delete("10.0.0.1")
+  it.pass(200)
+  t.deepEqual(it.state.nodes, { heard: ["third"], silent: ["first"] })
+  it.pass(1000)
+  t.true(it.took())
+  t.is(it.effects.filter(({ kind }) => kind === "nodes-heard").length, 1)
+  it.answers.first = true
+  it.pass(200)
+  t.deepEqual(it.state.nodes, { heard: ["third", "first"], silent: [] })
+})
+
+test("the machine of a leader whose speaker has died is never said to be silent", (t) => {
+  const it = scene(desiredOf([standby]))
+  it.pass(3000)
+  it.effects.length = 0
+  Object.assign(it.answers, { first: false, gossip: "silent", port: "refused" })
+  it.pass(3000)
+  t.true(it.took())
+  t.false(it.effects.some(({ kind }) => kind === "nodes-heard"))
+})
+
 test("switched off, this node hears no other one: whoever relied on it has to ask", (t) => {
   const it = scene(desiredOf([standby]))
   it.pass(3000)
