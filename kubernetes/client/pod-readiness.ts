@@ -4,12 +4,20 @@ import type { Cluster } from "./cluster.ts"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { failedBy, type Reconciled, startReconciler } from "./reconciler.ts"
-import { type Time, timestamp } from "./time.ts"
+import { pause, type Time, timestamp } from "./time.ts"
 
 /** Why a Pod is not ready: we said so, not its kubelet. */
 export const deadNodeReason = "TroupeNodeIsDead"
 
 const atATime = 16
+/**
+ * Kubernetes writes the EndpointSlices of several Services at the same time. Without this pause, a Pod that was written later
+ * could reach kube-proxy first.
+ */
+const headStartMs = 250
+
+/** The new condition `Ready` of a Pod. Undefined: the Pod stays as it is. */
+type Change = (pod: JsonObject) => JsonObject | undefined
 
 /**
  * Takes the Pods of a dead node out of the endpoints of Services, and back again. Kubernetes does the same, later: its node
@@ -26,26 +34,37 @@ export function podReadiness(cluster: Cluster, services: () => readonly ServiceF
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return failedBy(listed.error)
     const pods = listOf(objectAt(listed.value)["items"]).filter(isObject)
-    const changes = pods.flatMap((pod) => {
-      const ready = wish === "not-ready" ? notReady(pod) : readyAgain(pod)
-      return ready === undefined ? [] : [{ pod, ready }]
-    })
     // kube-proxy takes in the first change of endpoints at once, and the next ones a second later. So Pods behind
     // Services of type LoadBalancer come first.
     const known = services()
-    const { first = [], then = [] } = Object.groupBy(changes, ({ pod }) =>
+    const { first = [], then = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "first" : "then",
     )
-    for (const group of [first, then])
-      for (let i = 0; i < group.length; i += atATime) {
-        const written = await Promise.all(group.slice(i, i + atATime).map((change) => write(change, signal)))
-        for (const answer of written) {
-          // A Pod that is gone needs no condition.
-          if (!answer.ok && !(answer.error.kind === "refused" && answer.error.status === 404))
-            return failedBy(answer.error)
-        }
-      }
+    const change = wish === "not-ready" ? notReady : readyAgain
+    const early = await writeAll(first, change, signal)
+    if (early.kind !== "done") return early
+    // Also if nothing was written: another controller may have written these Pods a moment ago.
+    if (wish === "not-ready" && first.length > 0) await pause(time, headStartMs, signal)
+    if (wishes.get(node) !== wish) return early
+    const late = await writeAll(then, change, signal)
+    if (late.kind !== "done") return late
     if (wish === "as-they-are" && wishes.get(node) === wish) wishes.delete(node)
+    return { kind: "done", wrote: early.wrote || late.wrote }
+  }
+
+  async function writeAll(pods: readonly JsonObject[], change: Change, signal: AbortSignal): Promise<Reconciled> {
+    const changes = pods.flatMap((pod) => {
+      const ready = change(pod)
+      return ready === undefined ? [] : [{ pod, ready }]
+    })
+    for (let i = 0; i < changes.length; i += atATime) {
+      const written = await Promise.all(changes.slice(i, i + atATime).map((one) => write(one, signal)))
+      for (const answer of written) {
+        // A Pod that is gone needs no condition.
+        if (!answer.ok && !(answer.error.kind === "refused" && answer.error.status === 404))
+          return failedBy(answer.error)
+      }
+    }
     return { kind: "done", wrote: changes.length > 0 }
   }
 
