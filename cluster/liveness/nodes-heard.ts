@@ -25,8 +25,9 @@ function askOwnAddress(turn: Turn, name: string, isWitness: boolean): number {
   if (member === undefined) return Number.POSITIVE_INFINITY
   const dueMs = nextQuestionMs(turn, name, isWitness)
   if (nowMs < dueMs) return dueMs
-  const { kernelMac, kernelTries, doubt } = peerOf(turn, name)
-  if (doubt === undefined) effects.push({ kind: "ask-kernel", address: member.address, to: kernelMac })
+  const { kernelMac, kernelTries } = peerOf(turn, name)
+  // Also while the member is in doubt: a doubt that lasts asks the kernel too rarely for `goneMs`.
+  effects.push({ kind: "ask-kernel", address: member.address, to: kernelMac })
   setPeer(turn, name, { kernelAskedMs: nowMs, kernelTries: kernelTries + 1 })
   return nextQuestionMs(turn, name, isWitness)
 }

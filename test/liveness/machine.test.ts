@@ -212,6 +212,7 @@ test("the answers of a living leader get lost: it is not asked more and more, an
   it.effects.length = 0
   it.pass(10_000)
   const asked = (kind: Effect["kind"]) => it.effects.filter((effect) => effect.kind === kind).length
+  t.is(asked("nodes-heard"), 0, "its machine is heard all the time")
   t.true(asked("connect") <= 110, `${asked("connect")} connections in ten seconds`)
   t.true(asked("probe") <= 110, `${asked("probe")} probes in ten seconds`)
   t.false(it.took())
@@ -566,7 +567,7 @@ test("a leader is back and claims many addresses at once: they count as if they 
   t.deepEqual(together?.happenings(), oneByOne?.happenings())
 })
 
-test("a node is said to be silent half a second after its last answer, and not for a pause of 300 ms", (t) => {
+test("a node is said to be silent a third of a second after its last answer, and not for one lost question", (t) => {
   const it = scene(desiredOf([standby]))
   it.pass(3000)
   t.deepEqual(it.state.nodes, { heard: ["third", "first"], silent: [] })
@@ -574,14 +575,15 @@ test("a node is said to be silent half a second after its last answer, and not f
   const before = questions()
   it.pass(3000)
   // `first` leads the address, and answers probes. `third` is asked for its own address.
-  t.true(questions() - before <= 12)
+  t.true(questions() - before <= 15)
+  it.effects.length = 0
   it.answers.kernels.delete("10.0.0.3")
-  it.pass(300)
+  while (questions() === 0) it.pass(10)
   it.answers.kernels.add("10.0.0.3")
   it.pass(1000)
-  t.deepEqual(it.state.nodes, { heard: ["third", "first"], silent: [] })
+  t.false(it.effects.some(({ kind }) => kind === "nodes-heard"))
   it.answers.kernels.delete("10.0.0.3")
-  it.pass(800)
+  it.pass(330)
   t.deepEqual(it.state.nodes, { heard: ["first"], silent: ["third"] })
   it.answers.kernels.add("10.0.0.3")
   it.pass(11_000)
