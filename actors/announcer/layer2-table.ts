@@ -154,12 +154,16 @@ export function tableOf(
   const handingOver = handingOverIn(layer2.table ?? layer2.before.table, records, config.nodeName, entries)
   if (config.gossip === undefined)
     return handingOver.length === 0 ? { entries } : { entries, wire: alone(config, handingOver) }
+  const standby = layer2Standby(standings, entries, (name) => mayAnswer(byName.get(name)), takenIn(layer2))
+  const [anyStanding] = standings.values()
+  const isIdle = entries.length === 0 && standby.length === 0
   const wire: Layer2Wire = {
     self: config.nodeName,
     liveness: livenessOf(config, { byName }) === "on",
     strangers: config.wire.strangers,
     members: [...byName.values()].filter(({ name }) => name !== config.nodeName).flatMap(onWire),
-    standby: layer2Standby(standings, entries, (name) => mayAnswer(byName.get(name)), takenIn(layer2)),
+    standby,
+    ...(isIdle && anyStanding && { watchesNodesOn: anyStanding.interfaces }),
     ...(handingOver.length === 0 ? {} : { handingOver }),
     gossip: config.gossip,
   }

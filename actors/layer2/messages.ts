@@ -56,6 +56,11 @@ export interface Layer2Wire {
   readonly members: readonly Member[]
   /** Addresses that other nodes answer for, and that this node takes over when they are silent. */
   readonly standby: readonly Layer2Standby[]
+  /**
+   * For a node that is far back in the election for every address: the interfaces on which it still asks whether other nodes
+   * are there. Other nodes ask where they have addresses.
+   */
+  readonly watchesNodesOn?: "all" | readonly string[]
   /** Those of `standby` that this node had taken over before this thread was restarted. Absent: none. */
   readonly taken?: readonly string[]
   /**

@@ -14,7 +14,7 @@ export function watchOf(
   ownMacs: readonly string[],
 ): InterfaceWatch | undefined {
   const { link, arp, ndp } = on
-  const { self, liveness, strangers, members, standby, handingOver = [], gossip } = wire
+  const { self, liveness, strangers, members, standby, handingOver = [], watchesNodesOn = [], gossip } = wire
   const here = (interfaces: "all" | ReadonlySet<string> | readonly string[]): boolean =>
     interfaces === "all" || new Set(interfaces).has(link.name)
   const audible = (ip: Ip): boolean => (familyOf(ip) === "ipv4" ? arp : ndp)
@@ -39,7 +39,7 @@ export function watchOf(
       ...(aheadIfGossipIsLate && { aheadIfGossipIsLate }),
     })
   }
-  if (addresses.size === 0) return undefined
+  if (addresses.size === 0 && !(liveness && here(watchesNodesOn))) return undefined
   const mac = formatMac(link.mac)
   const desired = { self, mac, ownMacs, members, addresses: [...addresses.values()], liveness, strangers }
   return { ...(gossip === undefined ? {} : { gossip }), desired }

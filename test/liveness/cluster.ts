@@ -49,6 +49,8 @@ export interface Options {
   readonly liveness?: boolean
   /** False: there is none, and every node of the cluster counts. */
   readonly gossip?: boolean
+  /** Speakers report nodes that are silent. */
+  readonly nodeWatch?: true
   /** The hosts have link-local addresses, and there is a pool of IPv6. */
   readonly ipv6?: boolean
   /** What a host's world is, where it is not the simulator's alone. */
@@ -141,6 +143,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         api,
         memberlistLabels: "component=speaker",
         witness,
+        nodeWatch: options.nodeWatch && { quiet: 17_472, others: [7946, 10_250] },
         history: files && historyRef,
         threads: {
           ...(options.gossip === false ? {} : { gossip }),
