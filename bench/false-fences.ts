@@ -8,7 +8,7 @@
 // The seed chooses what happens, to which node and for how long; every third time the switch loses 5 % of all frames
 // meanwhile. `--busy`: so many processes that do nothing but take processor time. Each disturbance prints a line. A node that
 // is taken for dead also prints what the controllers, the speakers and Kubernetes say. The table comes at the end, and also
-// when it is interrupted. Exit code 0: no node was taken for dead.
+// when it is interrupted. Exit code 0: no node was taken for dead. Runs with different seeds can go on at the same time.
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { uniformInt } from "pure-rand/distribution/uniformInt"
@@ -101,6 +101,6 @@ async function disturbAll(cluster: Cluster): Promise<void> {
   }
 }
 
-const isDone = await onCluster("false-fences", disturbAll)
+const isDone = await onCluster(`false-fences-${options.seed}`, disturbAll)
 console.table(Object.fromEntries([...rows].toSorted(([a], [b]) => (a < b ? -1 : 1))))
 process.exit(isDone && [...rows.values()].every(({ fenced }) => fenced === 0) ? 0 : 1)

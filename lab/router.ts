@@ -14,10 +14,13 @@ const control = (lab: Layout): string => `${lab.directory}/bird.ctl`
 
 export const routerLog = (lab: Layout): string => `${lab.directory}/bird.log`
 
-/** BIRD as the router at the top of the rack: one eBGP neighbour per node, equal-cost routes to all that announce. */
-export function router(lab: Layout): Program {
+/**
+ * BIRD as the router at the top of the rack: one eBGP neighbour per node, equal-cost routes to all that announce. With `bfdMs`,
+ * BFD watches each neighbour at that interval.
+ */
+export function router(lab: Layout, bfdMs?: number): Program {
   const file = `${lab.directory}/bird.conf`
-  fs.writeFileSync(file, birdConfig(lab))
+  fs.writeFileSync(file, birdConfig(lab, bfdMs))
   return {
     name: "router",
     namespace: lab.router.namespace,
@@ -26,12 +29,14 @@ export function router(lab: Layout): Program {
   }
 }
 
-function birdConfig(lab: Layout): string {
+function birdConfig(lab: Layout, bfdMs: number | undefined): string {
+  const bfd = bfdMs === undefined ? [] : [`protocol bfd { interface "*" { interval ${bfdMs} ms; multiplier 3; }; }`]
   const neighbours = lab.nodes.map(
     (node) => `protocol bgp ${node.name.replace("-", "")} {
   local ${lab.router.address} as ${routerAs};
   neighbor ${node.address} as ${nodeAs};
   passive on;
+  bfd ${bfdMs === undefined ? "off" : "on"};
   graceful restart aware;
   ipv4 { import all; export none; };
   ipv6 { import all; export none; };
@@ -44,7 +49,7 @@ debug protocols { states, routes, events };
 protocol device { scan time 5; }
 protocol kernel kernel4 { ipv4 { import none; export all; }; merge paths on; }
 protocol kernel kernel6 { ipv6 { import none; export all; }; merge paths on; }
-${neighbours.join("\n")}
+${[...bfd, ...neighbours].join("\n")}
 `
 }
 

@@ -5,25 +5,40 @@ import { clusterMissing } from "../../test/cluster/needs.ts"
 import { addService, application, configure } from "../../test/cluster/troupe.ts"
 import { refuse } from "./arguments.ts"
 
-/** Works on a real cluster of three nodes, and takes it down in any case. False: the work failed, or somebody interrupted it. */
-export async function onCluster(name: string, work: (cluster: Cluster) => Promise<void>): Promise<boolean> {
-  const missing = await clusterMissing()
+interface Wanted {
+  /** One for each cluster. */
+  readonly names: readonly string[]
+  readonly nodes?: number
+  /** Further programs that the work needs, with their Debian packages. */
+  readonly needs?: Readonly<Record<string, string>>
+}
+
+/** Works on real clusters, and takes them down in any case. False: the work failed, or somebody interrupted it. */
+export async function onClusters(
+  { names, nodes = 3, needs }: Wanted,
+  work: (clusters: readonly Cluster[]) => Promise<unknown>,
+): Promise<boolean> {
+  const missing = await clusterMissing(needs)
   if (missing !== undefined) refuse(`it ${missing}`)
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
+  const clusters: Cluster[] = []
   try {
-    const cluster = await startCluster({ name, said: console.log, stopped: stopped.signal })
-    try {
-      await unlessStopped(stopped.signal, work(cluster))
-      return true
-    } finally {
-      await cluster.stop()
-    }
+    for (const name of names)
+      clusters.push(await startCluster({ name, nodes, said: console.log, stopped: stopped.signal }))
+    await unlessStopped(stopped.signal, work(clusters))
+    return true
   } catch (error) {
     console.error(error)
     return false
+  } finally {
+    await Promise.all(clusters.map((cluster) => cluster.stop()))
   }
 }
+
+/** The same for one cluster of three nodes. */
+export const onCluster = (name: string, work: (cluster: Cluster) => Promise<void>): Promise<boolean> =>
+  onClusters({ names: [name] }, (clusters) => Promise.all(clusters.map(work)))
 
 /** A Service with a Pod on each node; gives its IPv4 address when all of them have answered. Troupe must be installed. */
 export async function addWeb(cluster: Cluster): Promise<string> {

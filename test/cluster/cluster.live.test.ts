@@ -12,7 +12,7 @@ import { answeredByAll } from "./demo.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 import { clusterMissing } from "./needs.ts"
 import { startPrometheus } from "./prometheus.ts"
-import { type SteadyClient, steadyClient } from "./steady-client.ts"
+import { type SteadyClient, hasReusedPort, steadyClient } from "./steady-client.ts"
 import { addService, application, configure, installTroupe, restartSpeakers, troupeIn } from "./troupe.ts"
 
 // One cluster for all tests, in this order: each begins with what the one before has left.
@@ -189,7 +189,8 @@ test("the node that announces loses its power: clients hardly notice, and new Se
     await actions.arpAnswerer(cluster, web.ipv4, { not: leader })
     await new Promise((resolve) => setTimeout(resolve, 10_000))
   })
-  const lastFailureMs = Math.max(0, ...(client?.failed() ?? []).map(({ atMs }) => atMs - offMs))
+  const failed = (client?.failed() ?? []).filter((one, _, all) => !hasReusedPort(one, all))
+  const lastFailureMs = Math.max(0, ...failed.map(({ atMs }) => atMs - offMs))
   t.log(`${client?.summary()}, the last one ${lastFailureMs.toFixed(0)} ms after the power went`)
   t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")
 

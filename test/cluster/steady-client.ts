@@ -2,6 +2,7 @@ import { request } from "node:http"
 import { text } from "node:stream/consumers"
 import { setInterval } from "node:timers"
 import { fileURLToPath } from "node:url"
+import { given } from "../../protocols/given.ts"
 import { forkIn, killed } from "./process.ts"
 
 /** One request: when it was sent, and how it ended. */
@@ -10,6 +11,8 @@ export interface Asked {
   readonly atMs: number
   readonly answer?: string
   readonly error?: string
+  /** Of a request that failed. */
+  readonly sourcePort?: number
   /** How the first connection failed, if a second one was tried at once; see `triedAgain`. */
   readonly firstError?: string
 }
@@ -52,6 +55,13 @@ export function steadyClient(namespace: string, ip: string): SteadyClient {
   }
 }
 
+/**
+ * Whether an earlier request from the same source port has failed. A node remembers to which Pod that connection went, and sends
+ * the new one there, too.
+ */
+export const hasReusedPort = ({ sourcePort, atMs }: Asked, failed: readonly Asked[]): boolean =>
+  sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
+
 async function ask(host: string): Promise<void> {
   const began = performance.now()
   const first = await answerOf(host)
@@ -60,12 +70,15 @@ async function ask(host: string): Promise<void> {
   process.send?.({ ms: performance.now() - began, ...last })
 }
 
-function answerOf(host: string): Promise<Pick<Asked, "answer" | "error">> {
+function answerOf(host: string): Promise<Pick<Asked, "answer" | "error" | "sourcePort">> {
   return new Promise((resolve) => {
-    const failed = (error: NodeJS.ErrnoException) => resolve({ error: error.code ?? error.message })
+    let sourcePort: number | undefined
+    const failed = (error: NodeJS.ErrnoException) => resolve(given({ error: error.code ?? error.message, sourcePort }))
     const sent = request({ host, port: 80, agent: false, timeout: timeoutMs }, (response) => {
       text(response).then((answer) => resolve({ answer }), failed)
     })
+    // A socket has no port before it begins to connect, nor after it has failed.
+    sent.on("socket", (socket) => setImmediate(() => (sourcePort = socket.localPort)))
     sent.on("timeout", () => sent.destroy(new Error(`no answer in ${timeoutMs} ms`)))
     sent.on("error", failed)
     sent.end()

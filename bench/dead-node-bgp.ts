@@ -1,0 +1,79 @@
+// A node of a real cluster loses its power while a router sends requests to it: how many requests fail with each setting of the
+// BGPPeer, for both values of `externalTrafficPolicy`. A Service by layer 2 with `Local` is asked beside them. Three nodes,
+// `deadNodes=fence`, BIRD as router. Needs what `bench/dead-node.ts` needs:
+//
+//     node bin/with-node.mjs bench/dead-node-bgp.ts [--runs 3] [--seconds 60] [--peer default,hold-3s,bfd-300ms,bfd-50ms]
+//
+// Each setting has a cluster of its own.
+import { setTimeout } from "node:timers/promises"
+import * as actions from "../lab/actions.ts"
+import { systemNamespace } from "../lab/objects.ts"
+import { router } from "../lab/router.ts"
+import type { Cluster } from "../test/cluster/cluster.ts"
+import { addService, installTroupe } from "../test/cluster/troupe.ts"
+import { apartMs, lose, restore, settledMs } from "./dead-node/loss.ts"
+import { Results } from "./dead-node/results.ts"
+import { takeOptions } from "./support/arguments.ts"
+import { addWeb, onClusters } from "./support/cluster.ts"
+
+const settings: Readonly<Record<string, { readonly holdTime?: string; readonly bfdMs?: number }>> = {
+  default: {},
+  "hold-3s": { holdTime: "3s" },
+  "bfd-300ms": { bfdMs: 300 },
+  "bfd-50ms": { bfdMs: 50 },
+}
+const options = takeOptions({ runs: 3, seconds: 60, peer: Object.keys(settings) })
+const results = new Results()
+
+async function setPeer(cluster: Cluster, peer: string): Promise<void> {
+  const { holdTime, bfdMs } = settings[peer] ?? {}
+  const inSystem = (name: string) => ({ name, namespace: systemNamespace })
+  if (bfdMs !== undefined) {
+    const spec = { receiveInterval: bfdMs, transmitInterval: bfdMs }
+    await cluster.apply([{ apiVersion: "metallb.io/v1beta1", kind: "BFDProfile", metadata: inSystem("fast"), spec }])
+    await cluster.processes.kill("router")
+    cluster.processes.start(router(cluster.layout, bfdMs))
+  }
+  const theRouter = ["--namespace", systemNamespace, "bgppeer", "router"]
+  const before = JSON.parse(await cluster.kubectl(["get", ...theRouter, "--output=jsonpath={.spec}"])) as object
+  // `enableGracefulRestart` cannot be changed in an existing BGPPeer.
+  await cluster.kubectl(["delete", ...theRouter])
+  const spec = { ...before, enableGracefulRestart: false, holdTime, ...(bfdMs && { bfdProfile: "fast" }) }
+  await cluster.apply([{ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata: inSystem("router"), spec }])
+}
+
+async function addWithPolicy(cluster: Cluster, pool: string, externalTrafficPolicy: string): Promise<string> {
+  const name = `${pool}-${externalTrafficPolicy.toLowerCase()}`
+  const { ipv4 } = await addService(cluster, name, pool)
+  await cluster.kubectl(["patch", "service", name, "--patch", JSON.stringify({ spec: { externalTrafficPolicy } })])
+  return ipv4
+}
+
+/** Gives a function that makes one run. The run gives a function that brings the node back. */
+async function prepare(cluster: Cluster, peer: string) {
+  await installTroupe(cluster, "--set", "controller.deadNodes=fence")
+  const web = await addWeb(cluster)
+  await setPeer(cluster, peer)
+  const routed = [await addWithPolicy(cluster, "routed", "Cluster"), await addWithPolicy(cluster, "routed", "Local")]
+  const onSegment = await addWithPolicy(cluster, "segment", "Local")
+  const cases = [`BGP, ${peer}, Cluster`, `BGP, ${peer}, Local`, "layer 2, Local"]
+  const nodes = cluster.layout.nodes.map(({ name }) => name)
+  return async (afterMs: number) => {
+    for (const ip of routed) await actions.routedVia(cluster, `${ip}/32`, nodes, 180_000)
+    await setTimeout(afterMs)
+    const loss = { node: await actions.arpAnswerer(cluster, onSegment), loses: "power" }
+    const outcomes = await lose(cluster, loss, [...routed, onSegment], options.seconds)
+    for (const [i, outcome] of outcomes.entries()) results.add(cases[i] ?? "", outcome)
+    return () => restore(cluster, loss, web)
+  }
+}
+
+const isDone = await onClusters({ names: options.peer, needs: { conntrack: "conntrack" } }, async (clusters) => {
+  const runs = await Promise.all(clusters.map((cluster) => prepare(cluster, cluster.layout.name)))
+  for (let round = 0; round < options.runs; round++) {
+    const restorers = await Promise.all(runs.map((run, i) => run(settledMs + i * apartMs)))
+    await Promise.all(restorers.map((bringBack) => bringBack()))
+  }
+})
+results.print()
+process.exit(isDone ? 0 : 1)

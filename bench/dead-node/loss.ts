@@ -1,0 +1,116 @@
+import { spawn } from "node:child_process"
+import { createInterface } from "node:readline"
+import { setTimeout } from "node:timers/promises"
+import { run } from "../../lab/run.ts"
+import { until } from "../../lab/wait.ts"
+import type { Cluster } from "../../test/cluster/cluster.ts"
+import { answeredByAll } from "../../test/cluster/demo.ts"
+import { endsWithUs, killed } from "../../test/cluster/process.ts"
+import { type Asked, hasReusedPort, steadyClient } from "../../test/cluster/steady-client.ts"
+import { speakersReady } from "../../test/cluster/troupe.ts"
+
+export interface Loss {
+  readonly node: string
+  /** `power` or `link`. */
+  readonly loses: string
+}
+
+/** What the client of one address saw. Times count from the loss. */
+export interface Outcome {
+  readonly requests: number
+  /** When each request that failed was sent, in order. */
+  readonly failedMs: readonly number[]
+  /** Those of them that had the source port of an earlier request that failed. */
+  readonly reusedPortMs: readonly number[]
+  /** When the API server said that the node's Pod is not ready. Infinite: not within the measurement. */
+  readonly notReadyMs: number
+}
+
+/** For some seconds after a start the controller does not believe reports: they may be old. */
+export const settledMs = 15_000
+/** Clusters lose their nodes one after the other, so that they do not need the processors at the same moment. */
+export const apartMs = 3_000
+/** A request is given up after two seconds. */
+const lastAnswerMs = 2_500
+
+const setLink = ({ layout }: Cluster, node: string, is: "up" | "down") =>
+  run("ip", ["-n", layout.switch.namespace, "link", "set", node, is])
+
+/** Takes the node away while a client asks each address. Gives one outcome for each address. The node stays away. */
+export async function lose(cluster: Cluster, loss: Loss, ips: readonly string[], seconds: number): Promise<Outcome[]> {
+  for (const ip of ips) await forgetConnections(cluster, ip)
+  const pod = watchPod(cluster, loss.node)
+  const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
+  try {
+    await until(
+      "the first answers",
+      20_000,
+      async () => pod.isSeen() && clients.every(({ asked }) => asked.length > 10),
+    )
+    const fromMs = performance.now()
+    await (loss.loses === "power" ? cluster.powerOff(loss.node) : setLink(cluster, loss.node, "down"))
+    await setTimeout(seconds * 1000 + lastAnswerMs)
+    return clients.map(({ asked }) => ({ ...failures(asked, fromMs, seconds), notReadyMs: pod.notReadyMs() - fromMs }))
+  } finally {
+    await Promise.all([pod, ...clients].map((one) => one.stop()))
+  }
+}
+
+/** Brings the node back, and waits until the cluster is as before. The Pods of all nodes must be behind `ip`. */
+export async function restore(cluster: Cluster, { node, loses }: Loss, ip: string): Promise<void> {
+  await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
+  await speakersReady(cluster)
+  await proxiesFollow(cluster)
+  await answeredByAll(cluster, ip)
+}
+
+/** A node remembers for two minutes to which Pod a connection went. A run must not meet what is left of the last one. */
+async function forgetConnections({ layout }: Cluster, ip: string): Promise<void> {
+  for (const { namespace } of layout.nodes)
+    await run("ip", ["netns", "exec", namespace, "conntrack", "--delete", "--orig-dst", ip])
+}
+
+/** Follows the condition `Ready` of the application's Pod on that node. */
+function watchPod({ kubeconfig }: Cluster, node: string) {
+  const { command, args } = endsWithUs("kubectl", [
+    `--kubeconfig=${kubeconfig}`,
+    "get",
+    "pods",
+    "--watch",
+    `--field-selector=spec.nodeName=${node}`,
+    '--output=jsonpath={.status.conditions[?(@.type=="Ready")].status}{"\\n"}',
+  ])
+  const kubectl = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] })
+  const firstMs = new Map<string, number>()
+  createInterface({ input: kubectl.stdout }).on("line", (status) => {
+    if (!firstMs.has(status)) firstMs.set(status, performance.now())
+  })
+  return {
+    isSeen: () => firstMs.has("True"),
+    notReadyMs: () => firstMs.get("False") ?? Number.POSITIVE_INFINITY,
+    stop: () => killed(kubectl),
+  }
+}
+
+function failures(all: readonly Asked[], fromMs: number, seconds: number): Omit<Outcome, "notReadyMs"> {
+  const asked = all.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + seconds * 1000)
+  const failed = asked.filter(({ error }) => error !== undefined).toSorted((a, b) => a.atMs - b.atMs)
+  const reused = failed.filter((one) => hasReusedPort(one, failed))
+  const times = (some: readonly Asked[]) => some.map(({ atMs }) => atMs - fromMs)
+  return { requests: asked.length, failedMs: times(failed), reusedPortMs: times(reused) }
+}
+
+/**
+ * Waits until each kube-proxy knows a new Service. After a minute without a link, a kube-proxy can take another minute until it
+ * asks the API server again. Until then it would not hear that the next node is dead.
+ */
+async function proxiesFollow(cluster: Cluster): Promise<void> {
+  await cluster.kubectl(["expose", "deployment", "hello", "--name=new", "--port=80"])
+  const ip = await cluster.kubectl(["get", "service", "new", "--output=jsonpath={.spec.clusterIP}"])
+  for (const { name } of cluster.layout.nodes)
+    await until(`kube-proxy of ${name} to follow the API server`, 120_000, async () => {
+      const { code } = await cluster.inNode(name, "curl", ["--silent", "--max-time", "1", `http://${ip}/`])
+      return code === 0
+    })
+  await cluster.kubectl(["delete", "service", "new"])
+}

@@ -1,0 +1,35 @@
+import type { Outcome } from "./loss.ts"
+
+const median = (numbers: readonly number[]): number => numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? 0
+const seconds = (ms: number): number => Number((ms / 1000).toFixed(2))
+const medianAndMost = (numbers: readonly number[]): string => `${median(numbers)} (${Math.max(...numbers)})`
+const lastSeconds = ({ failedMs }: Outcome): number => seconds(failedMs.at(-1) ?? 0)
+
+/** The outcomes of all runs, by the name of the case. */
+export class Results {
+  readonly #byCase = new Map<string, readonly Outcome[]>()
+
+  /** Also prints a line. */
+  add(name: string, outcome: Outcome): void {
+    this.#byCase.set(name, [...(this.#byCase.get(name) ?? []), outcome])
+    const { requests, failedMs, reusedPortMs, notReadyMs } = outcome
+    const last = failedMs.slice(-6).map((ms) => `${seconds(ms)} s${reusedPortMs.includes(ms) ? " (reused port)" : ""}`)
+    const when = last.length > 0 ? `, the last ones after ${last.join(", ")}` : ""
+    console.log(
+      `${name}: Pod not ready after ${seconds(notReadyMs)} s; ${failedMs.length} of ${requests} failed${when}`,
+    )
+  }
+
+  print(): void {
+    console.log("Medians, and in brackets the worst run:")
+    console.table(Object.fromEntries([...this.#byCase].map(([name, runs]) => [name, rowOf(runs)])))
+  }
+}
+
+const rowOf = (runs: readonly Outcome[]) => ({
+  runs: runs.length,
+  "Pod not ready, s": medianAndMost(runs.map(({ notReadyMs }) => seconds(notReadyMs))),
+  "requests failed": medianAndMost(runs.map(({ failedMs }) => failedMs.length)),
+  "last failure, s": medianAndMost(runs.map(lastSeconds)),
+  "runs with a reused port": runs.filter(({ reusedPortMs }) => reusedPortMs.length > 0).length,
+})
