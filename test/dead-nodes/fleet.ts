@@ -180,8 +180,9 @@ export async function fleet(
     async pass(ms: number, each: () => void = () => {}) {
       for (const end = now() + ms; now() < end; ) {
         await simulator.runFor(Math.min(50, end - now()))
-        kubernetes()
+        // Rules are checked first: the controller cannot know yet what Kubernetes changes in this same instant.
         each()
+        kubernetes()
       }
     },
     powerOff(name: string) {
