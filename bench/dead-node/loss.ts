@@ -15,12 +15,12 @@ export interface Loss {
   readonly loses: string
 }
 
-/** What the client of one address saw. Times count from the loss. */
+/** The result of one run for one Service address. Times count from the moment when the node was lost. */
 export interface Outcome {
   readonly requests: number
   /** When each request that failed was sent, in order. */
   readonly failedMs: readonly number[]
-  /** Those of them that had the source port of an earlier request that failed. */
+  /** The part of `failedMs` whose requests reused the source port of an earlier failed request. */
   readonly reusedPortMs: readonly number[]
   /** When the API server said that the node's Pod is not ready. Infinite: not within the measurement. */
   readonly notReadyMs: number

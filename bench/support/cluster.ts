@@ -6,7 +6,7 @@ import { addService, application, configure } from "../../test/cluster/troupe.ts
 import { refuse } from "./arguments.ts"
 
 interface Wanted {
-  /** One for each cluster. */
+  /** One cluster is started for each name. */
   readonly names: readonly string[]
   readonly nodes?: number
   /** Further programs that the work needs, with their Debian packages. */
@@ -36,7 +36,7 @@ export async function onClusters(
   }
 }
 
-/** The same for one cluster of three nodes. */
+/** `onClusters` for one cluster of three nodes. */
 export const onCluster = (name: string, work: (cluster: Cluster) => Promise<void>): Promise<boolean> =>
   onClusters({ names: [name] }, (clusters) => Promise.all(clusters.map(work)))
 

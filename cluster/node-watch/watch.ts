@@ -140,7 +140,7 @@ export function hear(
   const askedAllMs = nodes.length >= Math.min(before.others.length, mostAsked) ? nowMs : before.askedAllMs
   const watch = { ...before, answeredMs, askedAllMs }
   if (!thorough || heldUp) {
-    // These answers prove nothing, so what was found before stands. But a node that may have died just now must not wait.
+    // Only a thorough round that ended in time is reported. If a node is newly silent, the speaker begins such a round at once.
     const isNews = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: isNews ? atOnce(watch) : nextQuestions(watch, nowMs) }
   }
