@@ -5,13 +5,12 @@
 //     node bin/with-node.mjs bench/dead-node-bgp.ts [--runs 3] [--seconds 60] [--peer default,hold-3s,bfd-300ms,bfd-50ms]
 //
 // Each setting has a cluster of its own.
-import { setTimeout } from "node:timers/promises"
 import * as actions from "../lab/actions.ts"
 import { systemNamespace } from "../lab/objects.ts"
 import { router } from "../lab/router.ts"
 import type { Cluster } from "../test/cluster/cluster.ts"
 import { addService, installTroupe } from "../test/cluster/troupe.ts"
-import { apartMs, lose, restore, settledMs } from "./dead-node/loss.ts"
+import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
 import { takeOptions } from "./support/arguments.ts"
 import { addWeb, onClusters } from "./support/cluster.ts"
@@ -58,11 +57,10 @@ async function prepare(cluster: Cluster, peer: string) {
   const onSegment = await addWithPolicy(cluster, "segment", "Local")
   const cases = [`BGP, ${peer}, Cluster`, `BGP, ${peer}, Local`, "layer 2, Local"]
   const nodes = cluster.layout.nodes.map(({ name }) => name)
-  return async (afterMs: number) => {
+  return async () => {
     for (const ip of routed) await actions.routedVia(cluster, `${ip}/32`, nodes, 180_000)
-    await setTimeout(afterMs)
-    const loss = { node: await actions.arpAnswerer(cluster, onSegment), loses: "power" }
-    const outcomes = await lose(cluster, loss, [...routed, onSegment], options.seconds)
+    const choose = async () => ({ node: await actions.arpAnswerer(cluster, onSegment), loses: "power" })
+    const { loss, outcomes } = await lose(cluster, choose, [...routed, onSegment], options.seconds)
     for (const [i, outcome] of outcomes.entries()) results.add(cases[i] ?? "", outcome)
     return () => restore(cluster, loss, web)
   }
@@ -71,7 +69,7 @@ async function prepare(cluster: Cluster, peer: string) {
 const isDone = await onClusters({ names: options.peer, needs: { conntrack: "conntrack" } }, async (clusters) => {
   const runs = await Promise.all(clusters.map((cluster) => prepare(cluster, cluster.layout.name)))
   for (let round = 0; round < options.runs; round++) {
-    const restorers = await Promise.all(runs.map((run, i) => run(settledMs + i * apartMs)))
+    const restorers = await Promise.all(runs.map((run) => run()))
     await Promise.all(restorers.map((bringBack) => bringBack()))
   }
 })

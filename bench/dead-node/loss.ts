@@ -8,6 +8,7 @@ import { answeredByAll } from "../../test/cluster/demo.ts"
 import { endsWithUs, killed } from "../../test/cluster/process.ts"
 import { type Asked, hasReusedPort, steadyClient } from "../../test/cluster/steady-client.ts"
 import { speakersReady } from "../../test/cluster/troupe.ts"
+import { loseInTurn } from "./turn.ts"
 
 export interface Loss {
   readonly node: string
@@ -27,32 +28,40 @@ export interface Outcome {
 }
 
 /** For some seconds after a start the controller does not believe reports: they may be old. */
-export const settledMs = 15_000
-/** Clusters lose their nodes one after the other, so that they do not need the processors at the same moment. */
-export const apartMs = 3_000
+const settledMs = 15_000
 /** A request is given up after two seconds. */
 const lastAnswerMs = 2_500
 
 const setLink = ({ layout }: Cluster, node: string, is: "up" | "down") =>
   run("ip", ["-n", layout.switch.namespace, "link", "set", node, is])
 
-/** Takes the node away while a client asks each address. Gives one outcome for each address. The node stays away. */
-export async function lose(cluster: Cluster, loss: Loss, ips: readonly string[], seconds: number): Promise<Outcome[]> {
+/**
+ * Lets the cluster settle, and then takes a node away while a client asks each address. Gives one outcome for each address. The
+ * node stays away. `choose` is called after the cluster has settled, because an address can move until then.
+ */
+export async function lose(
+  cluster: Cluster,
+  choose: () => Promise<Loss>,
+  ips: readonly string[],
+  seconds: number,
+): Promise<{ readonly loss: Loss; readonly outcomes: readonly Outcome[] }> {
   for (const ip of ips) await forgetConnections(cluster, ip)
-  const pod = watchPod(cluster, loss.node)
+  const pods = watchPods(cluster)
   const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
   try {
-    await until(
-      "the first answers",
-      20_000,
-      async () => pod.isSeen() && clients.every(({ asked }) => asked.length > 10),
+    await setTimeout(settledMs)
+    const loss = await choose()
+    const { node, loses } = loss
+    const isAnswered = async () => pods.isReady(node) && clients.every(({ asked }) => asked.length > 10)
+    await until("the first answers", 20_000, isAnswered)
+    const lostMs = await loseInTurn(cluster, node, () =>
+      loses === "power" ? cluster.powerOff(node) : setLink(cluster, node, "down"),
     )
-    const fromMs = performance.now()
-    await (loss.loses === "power" ? cluster.powerOff(loss.node) : setLink(cluster, loss.node, "down"))
-    await setTimeout(seconds * 1000 + lastAnswerMs)
-    return clients.map(({ asked }) => ({ ...failures(asked, fromMs, seconds), notReadyMs: pod.notReadyMs() - fromMs }))
+    await setTimeout(Math.max(0, lostMs + seconds * 1000 + lastAnswerMs - performance.now()))
+    const notReadyMs = pods.notReadySinceMs(node) - lostMs
+    return { loss, outcomes: clients.map(({ asked }) => ({ ...failures(asked, lostMs, seconds), notReadyMs })) }
   } finally {
-    await Promise.all([pod, ...clients].map((one) => one.stop()))
+    await Promise.all([pods, ...clients].map((one) => one.stop()))
   }
 }
 
@@ -70,24 +79,28 @@ async function forgetConnections({ layout }: Cluster, ip: string): Promise<void>
     await run("ip", ["netns", "exec", namespace, "conntrack", "--delete", "--orig-dst", ip])
 }
 
-/** Follows the condition `Ready` of the application's Pod on that node. */
-function watchPod({ kubeconfig }: Cluster, node: string) {
+/** Follows the condition `Ready` of the application's Pods. Each node has one Pod. */
+function watchPods({ kubeconfig }: Cluster) {
   const { command, args } = endsWithUs("kubectl", [
     `--kubeconfig=${kubeconfig}`,
     "get",
     "pods",
     "--watch",
-    `--field-selector=spec.nodeName=${node}`,
-    '--output=jsonpath={.status.conditions[?(@.type=="Ready")].status}{"\\n"}',
+    '--output=jsonpath={.spec.nodeName} {.status.conditions[?(@.type=="Ready")].status}{"\\n"}',
   ])
   const kubectl = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] })
-  const firstMs = new Map<string, number>()
-  createInterface({ input: kubectl.stdout }).on("line", (status) => {
-    if (!firstMs.has(status)) firstMs.set(status, performance.now())
+  const byNode = new Map<string, { readonly isReady: boolean; readonly sinceMs: number }>()
+  createInterface({ input: kubectl.stdout }).on("line", (line) => {
+    const [node = "", status] = line.split(" ")
+    const isReady = status === "True"
+    if (byNode.get(node)?.isReady !== isReady) byNode.set(node, { isReady, sinceMs: performance.now() })
   })
   return {
-    isSeen: () => firstMs.has("True"),
-    notReadyMs: () => firstMs.get("False") ?? Number.POSITIVE_INFINITY,
+    isReady: (node: string) => byNode.get(node)?.isReady === true,
+    notReadySinceMs(node: string) {
+      const pod = byNode.get(node)
+      return pod?.isReady === false ? pod.sinceMs : Number.POSITIVE_INFINITY
+    },
     stop: () => killed(kubectl),
   }
 }

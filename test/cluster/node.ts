@@ -8,7 +8,7 @@ import { endsWithUs } from "./process.ts"
 const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 
 /** Names of the cgroups that belong to the cluster. */
-const cgroup = (cluster: ClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
+export const cgroup = (cluster: ClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
 /** A node as one program: what is in it ends with it. */
 export function node(cluster: ClusterLayout, host: NodeHost, programs: string, images: string): Program {

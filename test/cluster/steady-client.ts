@@ -1,6 +1,6 @@
 import { request } from "node:http"
 import { text } from "node:stream/consumers"
-import { setInterval } from "node:timers"
+import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { given } from "../../protocols/given.ts"
 import { forkIn, killed } from "./process.ts"
@@ -62,6 +62,14 @@ export function steadyClient(namespace: string, ip: string): SteadyClient {
 export const hasReusedPort = ({ sourcePort, atMs }: Asked, failed: readonly Asked[]): boolean =>
   sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
 
+/** A late request does not delay the next ones. Otherwise a busy machine would send fewer than 600 requests in a minute. */
+async function askSteadily(host: string): Promise<never> {
+  for (let dueMs = performance.now(); ; dueMs += everyMs) {
+    await setTimeout(Math.max(0, dueMs - performance.now()))
+    void ask(host)
+  }
+}
+
 async function ask(host: string): Promise<void> {
   const began = performance.now()
   const first = await answerOf(host)
@@ -86,7 +94,6 @@ function answerOf(host: string): Promise<Pick<Asked, "answer" | "error" | "sourc
 }
 
 if (process.send !== undefined && process.argv[1] === fileURLToPath(import.meta.url)) {
-  const host = process.argv[2] ?? ""
-  setInterval(() => void ask(host), everyMs)
+  void askSteadily(process.argv[2] ?? "")
   process.on("disconnect", () => process.exit())
 }

@@ -1,0 +1,48 @@
+import fs from "node:fs"
+import { setTimeout } from "node:timers/promises"
+import type { Cluster } from "../../test/cluster/cluster.ts"
+import { cgroup } from "../../test/cluster/node.ts"
+
+/** With `fence`, a cluster has dealt with a lost node within this time. */
+const turnMs = 2_500
+const controlPlane = ["etcd", "kube-apiserver", "kube-controller-manager"]
+/** One weight of the scheduler, as a nice value and as the shares of a cgroup v1. */
+const weights = { usual: { nice: 0, shares: 1024 }, highest: { nice: -20, shares: 88_761 } }
+type Weight = typeof weights.usual
+
+let lastTurn: Promise<unknown> = Promise.resolve()
+
+/**
+ * Real nodes have processors of their own. Here all clusters share a few, and even the killing of a node's processes needs them.
+ * So clusters lose their nodes in turn. During a cluster's turn, the scheduler prefers its living nodes and its control plane.
+ * Inside a node no weight changes: Troupe gets no advantage over kubelet or kube-proxy.
+ *
+ * Gives the time at which `loseNode` was called.
+ */
+export function loseInTurn(cluster: Cluster, lostNode: string, loseNode: () => Promise<unknown>): Promise<number> {
+  const turn = lastTurn.then(async () => {
+    setWeight(cluster, lostNode, weights.highest)
+    const lostMs = performance.now()
+    try {
+      await Promise.all([loseNode(), setTimeout(turnMs)])
+      return lostMs
+    } finally {
+      setWeight(cluster, lostNode, weights.usual)
+    }
+  })
+  lastTurn = turn.catch(() => undefined)
+  return turn
+}
+
+function setWeight({ layout, processes }: Cluster, lostNode: string, { nice, shares }: Weight): void {
+  // Each program of the control plane has an autogroup of its own (sched(7)). The clients are in the autogroup of this process.
+  for (const pid of [process.pid, ...controlPlane.map((name) => processes.pid(name))])
+    if (fs.existsSync(`/proc/${pid}/autogroup`)) fs.writeFileSync(`/proc/${pid}/autogroup`, String(nice))
+  const parentV1 = /:cpu(?:,cpuacct)?:(.*)/.exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1]
+  for (const { name } of layout.nodes) {
+    if (name === lostNode) continue
+    const ofNode = cgroup(layout, name)
+    if (parentV1 === undefined) fs.writeFileSync(`/sys/fs/cgroup/${ofNode}/cpu.weight.nice`, String(nice))
+    else fs.writeFileSync(`/sys/fs/cgroup/cpu${parentV1}/${ofNode}/cpu.shares`, String(shares))
+  }
+}
