@@ -1,6 +1,6 @@
 // A real cluster in which no node dies, but much else happens: how many nodes does Troupe take for dead all the same, with
 // `controller.deadNodes=fence`? It should be none. Three nodes, one Pod on each, ten requests a second. Needs what
-// `npm run cluster` needs:
+// `npm run cluster` needs, and Debian's `etcd-client`:
 //
 //     node bin/with-node.mjs bench/false-fences.ts [--minutes 60] [--seed 1] [--busy 2]
 //         [--disturbances nothing,processes,api-server,speakers,controller]
@@ -9,19 +9,22 @@
 // meanwhile. `--busy`: so many processes that do nothing but take processor time. Each disturbance prints a line. A node that
 // is taken for dead also prints what the controllers, the speakers and Kubernetes say. The table comes at the end, and also
 // when it is interrupted. Exit code 0: no node was taken for dead. Runs with different seeds can go on at the same time.
+// At the end one node really loses its power. The run fails unless that node is fenced: this shows that a fence is noticed.
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { uniformInt } from "pure-rand/distribution/uniformInt"
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
 import { systemNamespace } from "../lab/objects.ts"
+import { until } from "../lab/wait.ts"
 import type { Cluster } from "../test/cluster/cluster.ts"
 import { endsWithUs } from "../test/cluster/process.ts"
 import { type SteadyClient, steadyClient } from "../test/cluster/steady-client.ts"
 import { installTroupe } from "../test/cluster/troupe.ts"
-import { type Chance, type Disturbance, disturbances, loseFrames } from "./false-fences/disturbances.ts"
+import { type Chance, type Disturbance, disturbances, loseFrames, recovered } from "./false-fences/disturbances.ts"
 import { deaths } from "./false-fences/deaths.ts"
+import { watchFencedPods } from "./false-fences/pod-writes.ts"
 import { takeOptions } from "./support/arguments.ts"
-import { addWeb, onCluster } from "./support/cluster.ts"
+import { addWeb, onClusters } from "./support/cluster.ts"
 
 const all = Object.keys(disturbances) as Disturbance[]
 const options = takeOptions({ minutes: 60, seed: 1, busy: 0, disturbances: all })
@@ -38,6 +41,8 @@ const rows = new Map<string, Row>()
 const lossPercent = 5
 /** A request is given up after two seconds. */
 const lastAnswerMs = 2_500
+/** After a restart of the API server, the controller believes reports again within this time. */
+const reconnectedMs = 60_000
 
 function chanceOf(seed: number): Chance {
   const generator = xoroshiro128plus(seed)
@@ -64,11 +69,15 @@ async function disturb(cluster: Cluster, client: SteadyClient, chance: Chance): 
   const isLossy = chance.between(1, 3) === 1
   const [asked, failed, dead] = [client.asked.length, client.failed().length, await deaths(cluster)]
   if (isLossy) await loseFrames(cluster, lossPercent)
-  const told = await disturbances[kind](cluster, chance).catch(String)
+  const { done, told } = await disturbances[kind](cluster, chance).then(
+    (words) => ({ done: kind, told: words }),
+    (error: unknown) => ({ done: `${kind}, not completed`, told: String(error) }),
+  )
   if (isLossy) await loseFrames(cluster, 0)
+  await recovered(cluster)
   await setTimeout(lastAnswerMs + chance.between(0, 15_000))
   const newlyDead = [...(await deaths(cluster))].filter(([id]) => !dead.has(id))
-  const what = isLossy ? `${kind}, ${lossPercent} % loss` : kind
+  const what = isLossy ? `${done}, ${lossPercent} % loss` : done
   const row = rows.get(what) ?? { times: 0, requests: 0, failed: 0, fenced: 0 }
   rows.set(what, row)
   const requests = client.asked.length - asked
@@ -86,6 +95,7 @@ async function disturb(cluster: Cluster, client: SteadyClient, chance: Chance): 
 
 async function disturbAll(cluster: Cluster): Promise<void> {
   await installTroupe(cluster, "--set", "controller.deadNodes=fence")
+  const fencedPods = watchFencedPods(cluster)
   const ip = await addWeb(cluster)
   for (let i = 0; i < options.busy; i++)
     cluster.processes.start({ name: `busy-${i}`, ...endsWithUs("sh", ["-c", "while :; do :; done"]) })
@@ -99,8 +109,20 @@ async function disturbAll(cluster: Cluster): Promise<void> {
   } finally {
     await client.stop()
   }
+  if (fencedPods() > 0) throw new Error(`Pods of living nodes were stored as fenced ${fencedPods()} times`)
+  console.log("no Pod was fenced")
+  await loseNode(cluster, fencedPods)
 }
 
-const isDone = await onCluster(`false-fences-${options.seed}`, disturbAll)
+async function loseNode(cluster: Cluster, fencedPods: () => number): Promise<void> {
+  await setTimeout(reconnectedMs)
+  await cluster.powerOff("node-1")
+  const isSeen = async () => fencedPods() > 0 && (await deaths(cluster)).size > 0
+  await until("a fenced Pod and an Event for a node without power", 40_000, isSeen)
+  console.log("node-1 lost its power, and was fenced")
+}
+
+const wanted = { names: [`false-fences-${options.seed}`], needs: { etcdctl: "etcd-client" } }
+const isDone = await onClusters(wanted, (clusters) => Promise.all(clusters.map(disturbAll)))
 console.table(Object.fromEntries([...rows].toSorted(([a], [b]) => (a < b ? -1 : 1))))
 process.exit(isDone && [...rows.values()].every(({ fenced }) => fenced === 0) ? 0 : 1)

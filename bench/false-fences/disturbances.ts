@@ -18,6 +18,10 @@ type Disturb = (cluster: Cluster, chance: Chance) => Promise<string>
 /** An API server takes a minute to start where the processors are busy. */
 const startMs = 300_000
 
+const inSystem = ["--namespace", systemNamespace]
+/** The chart's default. */
+const controllerReplicas = 2
+
 /** None of these disturbances kills a node. */
 export const disturbances = {
   async nothing(_, chance) {
@@ -47,16 +51,31 @@ export const disturbances = {
     return "all speakers replaced, one after the other"
   },
   async controller(cluster, chance) {
-    const inSystem = ["--namespace", systemNamespace]
-    const selector = "--selector=app.kubernetes.io/component=controller"
-    const pods = (await cluster.kubectl([...inSystem, "get", "pods", selector, "--output=name"])).trim().split("\n")
-    const pod = chance.of(pods)
+    const pod = chance.of(await readyControllers(cluster))
     await cluster.kubectl([...inSystem, "delete", pod, "--force", "--grace-period=0"])
     return `${pod} killed`
   },
 } satisfies Record<string, Disturb>
 
 export type Disturbance = keyof typeof disturbances
+
+/** Throws if there is no controller, or if a controller does not get ready. */
+async function readyControllers(cluster: Cluster): Promise<string[]> {
+  const selector = "--selector=app.kubernetes.io/component=controller"
+  const names = await cluster.kubectl([...inSystem, "wait", "pods", selector, "--for=condition=Ready", "--output=name"])
+  return names.trim().split("\n")
+}
+
+/**
+ * Waits until all controllers and nodes are ready. Otherwise the next disturbance would prove nothing: only a controller fences,
+ * and only a node that Kubernetes calls ready. After a minute without an API server, Kubernetes can call all nodes not ready.
+ */
+export async function recovered(cluster: Cluster): Promise<void> {
+  const isReady = async () =>
+    (await succeeds(cluster.kubectl(["wait", "nodes", "--all", "--for=condition=Ready"]))) &&
+    (await readyControllers(cluster).catch(() => [])).length === controllerReplicas
+  await until("all controllers and nodes to be ready", startMs, isReady, 2_000)
+}
 
 /** The network namespace goes on answering, as the kernel of a real node would. */
 export async function stopProcesses(cluster: Cluster, node: string, seconds: number): Promise<void> {

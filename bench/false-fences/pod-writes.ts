@@ -1,0 +1,15 @@
+import fs from "node:fs"
+import { deadNodeReason } from "../../kubernetes/client/pod-readiness.ts"
+import type { Cluster } from "../../test/cluster/cluster.ts"
+import { endsWithUs } from "../../test/cluster/process.ts"
+
+/**
+ * Gives a function that counts how often a Pod was stored with Troupe's reason for a dead node. The count comes from etcd,
+ * because an Event can be lost when a controller is killed or the API server restarts.
+ */
+export function watchFencedPods({ layout, processes }: Cluster): () => number {
+  const name = "pod-writes"
+  const { namespace } = layout.controlPlane
+  processes.start({ name, namespace, ...endsWithUs("etcdctl", ["watch", "--prefix", "/registry/pods/"]) })
+  return () => fs.readFileSync(`${layout.directory}/${name}.log`, "latin1").split(deadNodeReason).length - 1
+}
