@@ -7,6 +7,8 @@ import type { Outcome } from "./requests.ts"
 export type { Outcome } from "./requests.ts"
 
 export interface Load {
+  /** Whether a request has been answered yet. On a busy machine the client can take seconds to start. */
+  isAnswered(): boolean
   /** Begins no more requests, waits for those under way, and says what became of all. */
   end(): Promise<Outcome>
 }
@@ -38,6 +40,7 @@ export function load(
   child.stdout.setEncoding("utf8")
   child.stdout.on("data", (text: string) => void (out += text))
   return {
+    isAnswered: () => out.startsWith("\n"),
     async end() {
       clearInterval(timer)
       forgetting.stdin.end()

@@ -1,5 +1,6 @@
 // HTTP requests to one address, each over a TCP connection of its own, at a steady rate; prints what became of them when its
 // standard input ends. `node requests.ts ADDRESS PER_SECOND TIMEOUT_MS`, in the client's network namespace.
+// The program prints an empty line when the first request is answered.
 import net from "node:net"
 
 const [address = "", perSecond = "200", timeout = "1000"] = process.argv.slice(2)
@@ -57,6 +58,7 @@ function request(): void {
       slowestMs = Math.max(slowestMs, nowMs - begunMs)
       longestGapMs = Math.max(longestGapMs, nowMs - lastMs)
       lastMs = nowMs
+      if (Object.keys(by).length === 0) process.stdout.write("\n")
       by[name] = (by[name] ?? 0) + 1
     } else if (failure === "ECONNRESET") cut++
     else {

@@ -22,6 +22,7 @@ test("the leader is drained, and its successor stopped, under load: every new re
     const statusOf = (node: string) => askDrain(debugSocket(lab.layout, node), "status", false)
     // The client's kernel is made to ask by ARP all the time. A machine that is busy may be slow: late is not failed.
     const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
+    await until("the first answer", 30_000, async () => requests.isAnswered())
     await setTimeout(500)
 
     await askDrain(debugSocket(lab.layout, leader), "drain", false)
