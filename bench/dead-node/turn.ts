@@ -6,14 +6,14 @@ import { cgroup } from "../../test/cluster/node.ts"
 /** With `fence`, a cluster has dealt with a lost node within this time. */
 const turnMs = 2_500
 const controlPlane = ["etcd", "kube-apiserver", "kube-controller-manager"]
-/** One weight of the scheduler, as a nice value and as the shares of a cgroup v1. */
+/** Each weight is given in two units: autogroups and cgroup v2 take a nice value, and cgroup v1 takes shares. */
 const weights = { usual: { nice: 0, shares: 1024 }, highest: { nice: -20, shares: 88_761 } }
 type Weight = typeof weights.usual
 
 let lastTurn: Promise<unknown> = Promise.resolve()
 
 /**
- * Real nodes have processors of their own. Here all clusters share a few, and even the killing of a node's processes needs them.
+ * Real nodes have processors of their own. Here all clusters share a few processors, and killing a node takes CPU time too.
  * So clusters lose their nodes in turn. During a cluster's turn, the scheduler prefers its living nodes and its control plane.
  * Inside a node no weight changes: Troupe gets no advantage over kubelet or kube-proxy.
  *

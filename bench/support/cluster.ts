@@ -6,7 +6,7 @@ import { addService, application, configure } from "../../test/cluster/troupe.ts
 import { refuse } from "./arguments.ts"
 
 interface Wanted {
-  /** One cluster is started for each name. */
+  /** The names of the clusters to start. */
   readonly names: readonly string[]
   readonly nodes?: number
   /** Further programs that the work needs, with their Debian packages. */
