@@ -1,61 +1,66 @@
 // The import direction of ARCHITECTURE.md, as rules. Types count as imports.
-const rooms = [
-  "api-server",
-  "actors",
+
+/** A module imports only modules that come after it. */
+const modules = [
+  "dev-cluster",
   "cli",
+  "deploy",
+  "lab",
+  "ui",
+  "admin",
+  "daemon",
+  "actors",
+  "diagnosis",
+  "decisions",
+  "api-server",
+  "kubernetes",
   "cluster",
   "config",
-  "dashboard",
-  "deploy",
-  "diagnosis",
-  "io",
-  "kubernetes",
-  "lab",
-  "protocols",
   "supervision",
-  "top",
+  "io",
+  "protocols",
+  "common",
 ]
-const may = {
-  protocols: [],
-  config: ["protocols"],
-  io: [],
-  supervision: [],
-  cluster: ["protocols", "supervision"],
-  actors: ["protocols", "config", "cluster", "supervision"],
+/** Stricter rules: these modules import only the listed ones, and `common`. */
+const allowed = {
+  actors: ["diagnosis", "decisions", "cluster", "config", "supervision", "protocols"],
+  diagnosis: ["decisions", "config", "protocols"],
+  decisions: ["cluster", "config", "protocols"],
+  "api-server": ["protocols"],
   kubernetes: ["config", "protocols"],
+  cluster: ["supervision", "protocols"],
+  config: ["protocols"],
+  supervision: [],
+  io: [],
 }
+const within = (folders) => `^(${folders.join("|")})/`
 const only = (name, to, from, comment) => ({
   name,
   severity: "error",
   comment,
-  from: {
-    path: "^(actors|api-server|cli|cluster|config|dashboard|io|kubernetes|lab|protocols|supervision|top)/",
-    pathNot: from,
-  },
+  from: { path: within(modules), pathNot: from },
   to: { path: to },
 })
 
 module.exports = {
   forbidden: [
-    ...Object.entries(may).map(([room, allowed]) => ({
-      name: `${room}-imports-only-${allowed.join("-") || "itself"}`,
+    ...modules.map((name, index) => ({
+      name: `import-order-of-${name}`,
       severity: "error",
-      from: { path: `^${room}/` },
+      from: { path: within([name]) },
       to: {
-        path: `^(${rooms.filter((other) => other !== room && !allowed.includes(other)).join("|")})/`,
-        // Speakers answer the questions of `troupe diagnose`. When they report a fault by themselves, they use its sentences.
-        ...(room === "actors" ? { pathNot: "^diagnosis/(observations|first-line|session-error)\\.ts$" } : {}),
+        path: within([...modules, "test", "bench"]),
+        pathNot: within([name, "common", ...(allowed[name] ?? modules.slice(index))]),
       },
     })),
+    { name: "tests-do-not-import-benchmarks", severity: "error", from: { path: "^test/" }, to: { path: "^bench/" } },
     {
-      name: "api-server-imports-only-protocols",
+      name: "actors-do-not-diagnose",
       severity: "error",
-      comment: "besides: the client's way to read and write numbers of any length",
-      from: { path: "^api-server/" },
-      to: {
-        path: `^(${rooms.filter((other) => other !== "api-server" && other !== "protocols").join("|")})/`,
-        pathNot: "^kubernetes/client/exact-json\\.ts$",
-      },
+      comment:
+        "Speakers return observations and share some messages with `troupe diagnose`. The command draws the conclusions.",
+      from: { path: "^actors/" },
+      to: { path: "^diagnosis/", pathNot: "^diagnosis/(observations|first-line|session-error)\\.ts$" },
     },
     {
       name: "no-cycles",
@@ -67,7 +72,7 @@ module.exports = {
       name: "no-cycles-of-types",
       severity: "error",
       comment: "supervision/: actor, context, children and kernel know each other by nature",
-      from: { pathNot: "^supervision/" },
+      from: { pathNot: "^(supervision|test|bench)/" },
       to: { circular: true },
     },
     only(
@@ -85,20 +90,20 @@ module.exports = {
     only(
       "ioredis-only-in-the-witness",
       "node_modules/ioredis",
-      "^cli/witness/redis-store\\.ts$",
+      "^daemon/witness/redis-store\\.ts$",
       "loaded only when a witness is asked for; everybody else sees a WitnessStore",
     ),
-    only("koffi-only-in-io", "node_modules/koffi", "^io/", "system calls live in one room"),
+    only("koffi-only-in-io", "node_modules/koffi", "^io/", "system calls live in one module"),
     only(
       "client-only-in-kubernetes",
       "node_modules/@kubernetes",
       "^kubernetes/",
-      "no other room knows a Kubernetes type",
+      "no other module knows a Kubernetes type",
     ),
   ],
   options: {
     doNotFollow: { path: "node_modules" },
-    exclude: { path: "^(node_modules|test|bench|docs)/" },
+    exclude: { path: "^(docs|dist|coverage)/" },
     tsPreCompilationDeps: true,
     parser: "swc",
     enhancedResolveOptions: {

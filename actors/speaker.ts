@@ -1,7 +1,7 @@
 import type { GossipCommand, GossipCounters } from "../cluster/messages.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import type { Snapshot } from "../config/snapshot.ts"
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, Context, ThreadEntry } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { refTo } from "../supervision/system.ts"
@@ -9,7 +9,7 @@ import type { WitnessStore } from "../cluster/witness/messages.ts"
 import { witnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
 import type { DrainStatus, Prepared } from "./announcer/drain-messages.ts"
-import type { OnSplit } from "./announcer/decision/yield-to-witness.ts"
+import type { OnSplit } from "./announcer/yield-to-witness.ts"
 import type { HandedOver, Layer2Command } from "./layer2/messages.ts"
 import type { AnnouncerCommand, LastTold, SpeakerMetrics, SpeakerStatus } from "./announcer/messages.ts"
 import { apiActor } from "./api.ts"
@@ -174,7 +174,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
     const peers = context.spawn({
       id: "peers",
       actor: peersActor,
-      config: given({
+      config: omitUndefined({
         nodeName,
         api,
         bgp,
@@ -189,7 +189,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
     const announcer = context.spawn({
       id: "announcer",
       actor: announcerActor,
-      config: given({
+      config: omitUndefined({
         nodeName,
         api,
         gossip,
@@ -415,7 +415,7 @@ async function shutDown(
     prepared && handOver(state, prepared, leaveMs, context),
   ])
   if (gossip !== undefined && prepared === undefined)
-    await new Promise<void>((done) => void context.world.timers.after(handOverMs, done))
+    await new Promise<void>((done) => void context.environment.timers.after(handOverMs, done))
   context.log.info("done", { op: "shutdown" })
   context.send(replyTo, { kind: "shut-down" })
   return state
@@ -449,7 +449,7 @@ async function handOver(
     context.log.warn("no other node can announce these services", { ...where, services: alone.length, service })
   }
   if (followed === 0) return
-  const { clock } = context.world
+  const { clock } = context.environment
   const fromMs = clock.monotonicMs()
   const done = await context.ask<Layer2Command, HandedOver>(
     layer2,
@@ -467,7 +467,7 @@ async function sayGoodbyeToRouters(state: SpeakerState, leaveMs: number, context
   // From now on nobody tells the BGP thread what to do.
   context.stop(peers)
   if (bgpThreads.bgp === "absent") return
-  const { clock } = context.world
+  const { clock } = context.environment
   const untilMs = clock.monotonicMs() + leaveMs
   type Done = { readonly kind: "shut-down" }
   await context.ask<BgpCommand, Done>(bgp, (replyTo) => ({ kind: "shutdown", replyTo }), leaveMs)

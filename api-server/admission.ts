@@ -1,4 +1,4 @@
-import { exactJsonText } from "../kubernetes/client/exact-json.ts"
+import { exactJsonText } from "../common/exact-json.ts"
 import { apiVersionOf, type Kind } from "./kinds/kind.ts"
 import { decodeMetadata, metadataCauses } from "./metadata.ts"
 import { type Cause, copy, display, isObject, type JsonObject, type KubeObject, omit } from "./object.ts"

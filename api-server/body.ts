@@ -1,4 +1,4 @@
-import { parseExactJson, readExactJson } from "../kubernetes/client/exact-json.ts"
+import { parseExactJson, readExactJson } from "../common/exact-json.ts"
 import type { IncomingMessage } from "node:http"
 import { parse as parseYaml } from "yaml"
 import { isObject, type JsonObject, set } from "./object.ts"

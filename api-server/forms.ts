@@ -1,4 +1,4 @@
-import { exactJsonText } from "../kubernetes/client/exact-json.ts"
+import { exactJsonText } from "../common/exact-json.ts"
 import type { Kind } from "./kinds/kind.ts"
 import { equal, get, isObject, type JsonObject, type KubeObject, type ManagedFieldsEntry, omit, set } from "./object.ts"
 

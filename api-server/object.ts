@@ -1,4 +1,4 @@
-import { exactJsonText } from "../kubernetes/client/exact-json.ts"
+import { exactJsonText } from "../common/exact-json.ts"
 
 /** JSON objects as the API carries them. The shape of everything below `metadata` is checked by schemas, not by types. */
 export type JsonObject = Record<string, unknown>

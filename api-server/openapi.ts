@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto"
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Schema } from "./definition.ts"
 import { type Kind, apiVersionOf } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
@@ -103,7 +103,7 @@ function published(schema: Schema): JsonObject {
     "x-kubernetes-patch-strategy": __,
     ...rest
   } = schema
-  return given({
+  return omitUndefined({
     ...rest,
     properties:
       properties && Object.fromEntries(Object.entries(properties).map(([key, below]) => [key, published(below)])),

@@ -1,4 +1,4 @@
-import { exactJsonText, readExactJson } from "../kubernetes/client/exact-json.ts"
+import { exactJsonText, readExactJson } from "../common/exact-json.ts"
 import { readFile, rename, writeFile } from "node:fs/promises"
 import { isObject } from "./object.ts"
 import type { Store, StoreDump } from "./store.ts"

@@ -1,4 +1,4 @@
-import { exactJsonText } from "../kubernetes/client/exact-json.ts"
+import { exactJsonText } from "../common/exact-json.ts"
 import type { ServerResponse } from "node:http"
 import type { JsonObject } from "./object.ts"
 

@@ -1,5 +1,5 @@
-import { exactJsonText } from "../kubernetes/client/exact-json.ts"
-import { given } from "../protocols/given.ts"
+import { exactJsonText } from "../common/exact-json.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Kind } from "./kinds/kind.ts"
 import type { Cause, JsonObject } from "./object.ts"
 
@@ -19,7 +19,7 @@ export class ApiError extends Error {
     super(message)
     this.code = code
     this.headers = headers
-    this.body = given({
+    this.body = omitUndefined({
       kind: "Status",
       apiVersion: "v1",
       metadata: {},

@@ -1,4 +1,4 @@
-import { exactJsonText } from "../kubernetes/client/exact-json.ts"
+import { exactJsonText } from "../common/exact-json.ts"
 import { ageOf } from "./duration.ts"
 import type { PrinterColumn } from "./definition.ts"
 import { jsonPath } from "./jsonpath.ts"

@@ -1,4 +1,4 @@
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { StoreEvent } from "./history.ts"
 import { type Kind, apiVersionOf } from "./kinds/kind.ts"
 import { selection, versionIn } from "./list.ts"
@@ -53,7 +53,7 @@ export function watch(options: WatchOptions): () => void {
     first = false
   }
   const bookmark = (annotations?: Record<string, string>) => {
-    const metadata = given({ resourceVersion: String(store.revision), annotations })
+    const metadata = omitUndefined({ resourceVersion: String(store.revision), annotations })
     const object = { kind: kind.kind, apiVersion: apiVersionOf(kind), metadata, ...(kind.custom ? {} : kind.empty) }
     sink.send({ type: "BOOKMARK", object: options.show(object, first) })
     first = false

@@ -8,14 +8,14 @@
 //   live          the same as the latter, with an actor for each pool and Service and a cluster in memory, status written.
 //
 // Medians of the rounds, in CPU time of the one thread that does it all: others on the machine disturb it less.
-import { AddressBook } from "../actors/allocator/address-book.ts"
-import { decide } from "../actors/allocator/decide.ts"
-import { type SharingTerms, PoolBook } from "../actors/allocator/pool-book.ts"
+import { AllocationTable } from "../decisions/allocation/allocation-table.ts"
+import { decide } from "../decisions/allocation/decide.ts"
+import { type SharingTerms, PoolAllocator } from "../decisions/allocation/pool-allocator.ts"
 import type { Pool } from "../config/snapshot.ts"
-import { run } from "../test/allocator/running.ts"
+import { run } from "../test/support/allocator/running.ts"
 import { poolsOf } from "../test/support/pools.ts"
 import { holding, service } from "../test/support/service.ts"
-import { until } from "../test/supervision/help.ts"
+import { until } from "../test/support/supervision/help.ts"
 import { machine, median, printTable } from "./bgp/statistics.ts"
 import { refuse, takeOptions } from "./support/arguments.ts"
 
@@ -55,7 +55,7 @@ interface OnePool {
 function onePool(cidr: string, percent: number): OnePool {
   const [pool] = poolsOf({ p: [cidr] }).values()
   if (pool === undefined) throw new Error(`no pool of ${cidr}`)
-  const book = new PoolBook(pool)
+  const book = new PoolAllocator(pool)
   const family = pool.blocks[0]?.family ?? "ipv4"
   const wanted = (book.counters().available[family] * BigInt(percent)) / 100n
   const held = Number(wanted < BigInt(mostServices) ? wanted : BigInt(mostServices))
@@ -78,15 +78,15 @@ const manyPools = (blockOf: (i: number) => string): Record<string, readonly stri
   Object.fromEntries(Array.from({ length: poolCount }, (_, i) => [poolName(i), [blockOf(i)]]))
 
 /** The book of 1,000 pools with 256 addresses each. */
-function bookOf(pools: ReadonlyMap<string, Pool>, heldIn: (i: number) => number): AddressBook {
-  const book = new AddressBook(pools)
+function bookOf(pools: ReadonlyMap<string, Pool>, heldIn: (i: number) => number): AllocationTable {
+  const book = new AllocationTable(pools)
   for (let i = 0; i < poolCount; i++)
     for (let k = heldIn(i); k > 0; k--)
       book.ask({ kind: "take", pool: poolName(i), terms: terms(`held/${i}-${k}`), families: ["ipv4"], keep: [] })
   return book
 }
 
-function oneDecision(book: AddressBook, annotations: Readonly<Record<string, string>>): number {
+function oneDecision(book: AllocationTable, annotations: Readonly<Record<string, string>>): number {
   return perSecond((i) => {
     const facts = service(`new/${i}`, { annotations })
     const { decision } = decide(facts, book)

@@ -4,8 +4,8 @@
 // other work does not count; every thread only writes down what it hears.
 import type { Member } from "../cluster/messages.ts"
 import { markVersion } from "../cluster/speaker-mark.ts"
-import { node } from "../test/announcer/facts.ts"
-import { member, plain, put, speaker } from "../test/speaker/harness.ts"
+import { node } from "../test/support/announcer/facts.ts"
+import { member, plain, put, speaker } from "../test/support/speaker/harness.ts"
 import { poolNamed } from "../test/support/configuration.ts"
 import { machine, median, percentile, printTable } from "./bgp/statistics.ts"
 import { takeOptions } from "./support/arguments.ts"

@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { loadavg, tmpdir } from "node:os"
 import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { missing, until, Wire } from "../test/io/namespaces.ts"
+import { missing, until, Wire } from "../test/support/io/namespaces.ts"
 import { takeOptions } from "./support/arguments.ts"
 
 const rounds = 3

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { BfdReport, DesiredBfdSession } from "../actors/bfd/messages.ts"
-import { missing, type Program, until, Wire } from "../test/io/namespaces.ts"
+import { missing, type Program, until, Wire } from "../test/support/io/namespaces.ts"
 import { takeNumbers } from "./support/arguments.ts"
 
 const reason = missing()
@@ -15,7 +15,7 @@ if (reason !== undefined) {
 const { short, numbers } = takeNumbers(3)
 const [count = short ? 20 : 100, intervalMs = 50, seconds = short ? 3 : 10] = numbers
 const profile = { transmitInterval: intervalMs, receiveInterval: intervalMs, detectMultiplier: 3 }
-const speaker = new URL("../test/bfd/programs/speaker.ts", import.meta.url)
+const speaker = new URL("../test/support/bfd/programs/speaker.ts", import.meta.url)
 
 const address = (side: "a" | "b", at: number): string => `10.${side === "a" ? 1 : 2}.${at >> 8}.${(at & 0xff) + 1}`
 const wanted = (from: "a" | "b", to: "a" | "b"): DesiredBfdSession[] =>

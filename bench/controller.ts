@@ -19,7 +19,7 @@ import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
 import { type EmbeddedApi, startEmbeddedApi } from "../api-server/index.ts"
 import { definitions } from "../kubernetes/resources/definitions.ts"
-import { realWorld } from "../supervision/real-world.ts"
+import { realEnvironment } from "../supervision/real-environment.ts"
 import { refTo, startSystem } from "../supervision/system.ts"
 import { refuse, takeOptions } from "./support/arguments.ts"
 
@@ -185,7 +185,7 @@ async function start(kubeconfig: string) {
   const cluster = await loadCluster({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
   const api = kubernetesClusterApi(cluster.value, { namespace, log })
-  const system = startSystem({ name: "bench", world: realWorld(), log })
+  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   const delay = monitorEventLoopDelay({ resolution: 1 })
   delay.enable()

@@ -9,8 +9,8 @@
 // No node boots while any cluster is measured.
 // Each run prints a line. The table comes at the end, and also when it is interrupted or fails before.
 import * as actions from "../lab/actions.ts"
-import type { Cluster } from "../test/cluster/cluster.ts"
-import { installTroupe } from "../test/cluster/troupe.ts"
+import type { Cluster } from "../dev-cluster/cluster.ts"
+import { installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
 import { takeOptions } from "./support/arguments.ts"

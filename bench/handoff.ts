@@ -2,16 +2,17 @@
 // answers is stopped, drained, tainted or put out of service, and comes back.
 // `node bin/with-node.mjs bench/handoff.ts [--runs 5] [--nodes 3] [--rate 200] [--forget-ms 50] [--only sigterm,drain]`.
 import { setTimeout } from "node:timers/promises"
-import { askDrain } from "../cli/debug-client.ts"
+import { askDrain } from "../admin/connect/debug-client.ts"
 import { addService, applyConfiguration, arpAnswerer, routedVia, speakersAgree } from "../lab/actions.ts"
 import { preflight } from "../lab/lock.ts"
 import { hostOf, type Lab, startLab } from "../lab/lab.ts"
-import { debugSocket, layout } from "../lab/layout.ts"
+import { debugSocket } from "../admin/connect/local-labs.ts"
+import { layout } from "../lab/layout.ts"
 import { node as nodeObject } from "../lab/objects.ts"
 import { until } from "../lab/wait.ts"
-import { debugStatus } from "./failover/status.ts"
-import { probe } from "./failover/watch.ts"
-import { load, type LoadOptions, type Outcome } from "./handoff/load.ts"
+import { debugStatus } from "../test/support/lab/speaker-status.ts"
+import { probe } from "../test/support/lab/arp-watch.ts"
+import { load, type LoadOptions, type Outcome } from "../test/support/lab/load.ts"
 import { takeOptions } from "./support/arguments.ts"
 
 interface Way {

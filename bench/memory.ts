@@ -1,5 +1,5 @@
 // What controller and speakers take in a cluster: memory as their nodes see it, and CPU time at rest. A real Kubernetes of three
-// nodes (test/cluster), installed by the chart: `node bin/with-node.mjs bench/memory.ts`. Needs what `npm run cluster` needs.
+// nodes (dev-cluster), installed by the chart: `node bin/with-node.mjs bench/memory.ts`. Needs what `npm run cluster` needs.
 // `--services 1000`: how many Services the last table has. `--metallb DIRECTORY`: MetalLB's own programs `controller` and
 // `speaker`, static, run by the same Pods afterwards.
 import fs from "node:fs"
@@ -11,9 +11,9 @@ import type { KubeObject } from "../lab/kube.ts"
 import { configuration, layer2Pool, service } from "../lab/objects.ts"
 import { serviceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
-import { type Cluster, startCluster } from "../test/cluster/cluster.ts"
-import { firstProcess } from "../test/cluster/node.ts"
-import { addService, application, configure, installTroupe } from "../test/cluster/troupe.ts"
+import { type Cluster, startCluster } from "../dev-cluster/cluster.ts"
+import { firstProcess } from "../dev-cluster/node.ts"
+import { addService, application, configure, installTroupe } from "../dev-cluster/troupe.ts"
 import { takeOptions } from "./support/arguments.ts"
 
 const { services, seconds, metallb } = takeOptions({ services: 1000, seconds: 30, metallb: "" })

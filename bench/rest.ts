@@ -9,7 +9,7 @@ import { layout } from "../lab/layout.ts"
 import { layer2Pool, service } from "../lab/objects.ts"
 import { serviceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
-import { debugStatus } from "./failover/status.ts"
+import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { takeOptions } from "./support/arguments.ts"
 import { threadsOf } from "./support/threads.ts"
 

@@ -2,7 +2,7 @@
 // Each figure is the median of several runs on this machine. Beside it, where the comparison makes sense, nact alone.
 import { dispatch, query, type Ref, spawn as spawnNact, start as startNactSystem, stop as stopNact } from "nact"
 import type { Actor } from "../supervision/actor.ts"
-import { realWorld } from "../supervision/real-world.ts"
+import { realEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { refTo, startSystem, type System } from "../supervision/system.ts"
 import { takeOptions } from "./support/arguments.ts"
@@ -66,7 +66,7 @@ const parent: Actor<number, number, number> = {
 }
 
 async function withTree<T>(children: number, use: (system: System, all: ActorRef<number | "crash">[]) => Promise<T>) {
-  const system = startSystem({ name: "bench", world: realWorld(), log })
+  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
   counts.started = 0
   system.spawn({ id: "parent", actor: parent, config: children, mailbox: unlimited })
   await until(() => counts.started === children)
@@ -163,7 +163,7 @@ const player: Actor<undefined, undefined, Ball> = {
 const exchanges = 100_000
 /** Microseconds for there and back. */
 const pingPong = async () => {
-  const system = startSystem({ name: "bench", world: realWorld(), log })
+  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
   const a = system.spawn({ id: "a", actor: player, config: undefined })
   const b = system.spawn({ id: "b", actor: player, config: undefined })
   await turn()
@@ -211,7 +211,7 @@ async function latencies(ask: () => Promise<unknown>): Promise<number[]> {
 }
 const quantile = (sorted: readonly number[], share: number) => sorted[Math.floor(sorted.length * share)] ?? Number.NaN
 const ask = (share: number) => async () => {
-  const system = startSystem({ name: "bench", world: realWorld(), log })
+  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
   const ref = system.spawn({ id: "a", actor: answerer, config: undefined })
   const sorted = await latencies(() => system.ask<Question, number>(ref, (replyTo) => ({ replyTo }), 1_000))
   await system.stop()
@@ -230,7 +230,7 @@ const nactAsk = (share: number) => async () => {
 
 /** Milliseconds that a 10 ms timer comes late while all actors are always busy. */
 const lateness = async () => {
-  const system = startSystem({ name: "bench", world: realWorld(), log })
+  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
   const busy: Actor<undefined, undefined, "go"> = {
     kind: "busy",
     start: (_config, context) => context.send(context.self, "go") as undefined,

@@ -8,7 +8,7 @@ const typesCache = ["--incremental", "--tsBuildInfoFile", "node_modules/.cache/t
 const checks = {
   types: ["node_modules/typescript/bin/tsc", "--noEmit", ...typesCache],
   // What runs in a browser has `document`, and the rest of the program must not.
-  "types-in-browser": ["node_modules/typescript/bin/tsc", "--noEmit", "--project", "dashboard/page"],
+  "types-in-browser": ["node_modules/typescript/bin/tsc", "--noEmit", "--project", "ui/web/page"],
   lint: ["node_modules/oxlint/bin/oxlint", "--type-aware", "--deny-warnings"],
   format: ["node_modules/@biomejs/biome/bin/biome", "format", "."],
   "dead-code": ["node_modules/knip/bin/knip.js"],

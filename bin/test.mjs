@@ -1,6 +1,6 @@
 // `npm test`: the static checks, then ava, then one closing line "N passed, N failed, N skipped".
 // ava prints its counts on several lines and leaves some out; people and CI want one.
-// `npm test -- test/config` runs only what matches, without the static checks.
+// `npm test -- test/unit/config` runs only what matches, without the static checks.
 import { spawn } from "node:child_process"
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
@@ -19,7 +19,7 @@ if (args.length === 0) {
 }
 
 const count = { passed: 0, failed: 0, skipped: 0 }
-const clusters = "test/cluster"
+const clusters = "test/e2e/cluster"
 let worst = 0
 for (const patterns of args.length > 0 ? [args] : everything()) worst = (await run(patterns)) || worst
 console.log(`${count.passed} passed, ${count.failed} failed, ${count.skipped} skipped`)
@@ -27,7 +27,12 @@ process.exit(worst)
 
 /** Tests with a whole Kubernetes would slow down all others, so they come last. Two clusters at a time mostly wait. */
 function everything() {
-  const others = readdirSync("test").map((name) => `test/${name}`)
+  const others = [
+    "test/unit",
+    "test/simulation",
+    "test/integration",
+    ...readdirSync("test/e2e").map((name) => `test/e2e/${name}`),
+  ]
   return [others.filter((name) => name !== clusters), [clusters]]
 }
 

@@ -1,14 +1,14 @@
-import { Complaint } from "./complaint.ts"
+import { UserError } from "../common/user-error.ts"
 import { completions } from "./complete.ts"
-import { exitCode } from "./exit-code.ts"
-import { complain, endWithOutput, print } from "./output.ts"
+import { exitCode } from "../common/exit-code.ts"
+import { complain, endWithOutput, print } from "../common/output.ts"
 import { troupeProgram } from "./program.ts"
 
 /** Parses, wires and exits; the work is in `commands/`, `daemon/` and `lab/`, loaded only when asked for. */
 async function main(args: readonly string[]): Promise<number> {
   // The daemons take MetalLB's flags, in Go's syntax, so they parse for themselves.
-  if (args[0] === "controller") return (await import("./daemon/programs/controller.ts")).start(args.slice(1))
-  if (args[0] === "speaker") return (await import("./daemon/programs/speaker.ts")).start(args.slice(1))
+  if (args[0] === "controller") return (await import("../daemon/programs/controller.ts")).start(args.slice(1))
+  if (args[0] === "speaker") return (await import("../daemon/programs/speaker.ts")).start(args.slice(1))
 
   endWithOutput()
   let code: number = exitCode.fine
@@ -27,7 +27,7 @@ async function main(args: readonly string[]): Promise<number> {
 try {
   process.exitCode = await main(process.argv.slice(2))
 } catch (error) {
-  if (!(error instanceof Complaint)) throw error
+  if (!(error instanceof UserError)) throw error
   complain(`troupe: ${error.message}`)
   process.exitCode = exitCode.unknown
 }

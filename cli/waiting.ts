@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises"
-import { parseDurationMs } from "../config/duration.ts"
-import { Complaint } from "./complaint.ts"
+import { parseDurationMs } from "../common/duration.ts"
+import { UserError } from "../common/user-error.ts"
 
 /** Of commands that can wait until all is well. */
 export interface Waiting {
@@ -12,7 +12,7 @@ const pollMs = 500
 
 export function timeoutMsOf({ timeout }: Pick<Waiting, "timeout">): number {
   const timeoutMs = parseDurationMs(timeout)
-  if (timeoutMs === undefined || timeoutMs < 0) throw new Complaint(`--timeout ${timeout}: give 30s, 1m, …`)
+  if (timeoutMs === undefined || timeoutMs < 0) throw new UserError(`--timeout ${timeout}: give 30s, 1m, …`)
   return timeoutMs
 }
 

@@ -1,8 +1,8 @@
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import { encryptionOverheadBytes, metallbKeys } from "../protocols/memberlist/encryption.ts"
-import { err, ok, type Result } from "../protocols/result.ts"
-import { type ProfileName, type Settings, settingsOf } from "./machine/settings.ts"
-import type { Endpoint } from "./machine/state.ts"
+import { err, ok, type Result } from "../common/result.ts"
+import { type ProfileName, type Settings, settingsOf } from "./swim/settings.ts"
+import type { Endpoint } from "./swim/state.ts"
 import type { SpeakerMark } from "./speaker-mark.ts"
 
 /** Plain data: it is sent to a worker thread. */

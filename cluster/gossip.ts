@@ -2,7 +2,7 @@ import { decodePacket, encodePacket, type PacketSecurity } from "../protocols/me
 import type { Sealing } from "../protocols/memberlist/encryption.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import type { NetworkError, TcpListener, UdpPort } from "../supervision/world.ts"
+import type { NetworkError, TcpListener, UdpPort } from "../supervision/environment.ts"
 import { type GossipConfig, parsePeer, type Resolved, resolveConfig } from "./gossip-config.ts"
 import {
   addressText,
@@ -12,8 +12,8 @@ import {
   initialState,
   membersOf,
   type State as MachineState,
-} from "./machine/state.ts"
-import { step } from "./machine/step.ts"
+} from "./swim/state.ts"
+import { step } from "./swim/step.ts"
 import { KnownRing } from "./known-ring.ts"
 import type { GossipCommand, GossipCounters, Members, Verify } from "./messages.ts"
 import { openSockets } from "./sockets.ts"
@@ -127,7 +127,7 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
 }
 
 async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
-  const { world, log, self, timers } = context
+  const { environment, log, self, timers } = context
   const { settings, keys, label } = config
   const security = { keys, label, acceptPlain: !settings.gossipVerifyIncoming }
   const door = { open: !config.silentUntilPeers }
@@ -137,7 +137,7 @@ async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
   const tally = new Tally(log)
   const datagrams = { came: 0, read: 0 }
   const streams = new Streams({
-    network: world.network,
+    network: environment.network,
     security,
     compress: settings.enableCompression,
     sourceAddress: isUnspecified(config.bind.address) ? undefined : config.bind.address,
@@ -155,13 +155,14 @@ async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
     },
   })
   const { udp, listener } = await openSockets(
-    world.network,
+    environment.network,
     config.bind,
     {
       datagram(bytes, from) {
         if (datagrams.came - datagrams.read < mostWaiting)
           context.send(self, { kind: "datagram", bytes, from, number: ++datagrams.came })
-        else tally.note("too-many-packets", world.clock.monotonicMs(), `too-many-packets: from ${from.address}`, {})
+        else
+          tally.note("too-many-packets", environment.clock.monotonicMs(), `too-many-packets: from ${from.address}`, {})
       },
       error: ({ code, message }) => context.send(self, { kind: "fault", what: `udp-${code}`, detail: message }),
     },
@@ -225,7 +226,12 @@ function packet(state: GossipState, bytes: Uint8Array, from: Endpoint, context: 
 }
 
 function advance(state: GossipState, event: Event, context: Gossip): GossipState {
-  const [machine, effects] = step(state.machine, event, context.world.clock.monotonicMs(), context.world.random)
+  const [machine, effects] = step(
+    state.machine,
+    event,
+    context.environment.clock.monotonicMs(),
+    context.environment.random,
+  )
   let next: GossipState = { ...state, machine }
   const changed = effects.some(({ kind }) => kind === "members-changed")
   state.ring.update(machine, changed || event.kind === "peers")
@@ -312,7 +318,7 @@ function logJoin({ expected, joined, errors }: Extract<Effect, { kind: "join-end
 }
 
 function sealing({ settings }: Resolved, key: Uint8Array | undefined, context: Gossip): Sealing | undefined {
-  return key && settings.gossipVerifyOutgoing ? { key, nonce: context.world.random.bytes(12) } : undefined
+  return key && settings.gossipVerifyOutgoing ? { key, nonce: context.environment.random.bytes(12) } : undefined
 }
 
 function peersOf(state: GossipState, addresses: readonly string[], context: Gossip): Endpoint[] {
@@ -333,7 +339,7 @@ function peersOf(state: GossipState, addresses: readonly string[], context: Goss
 const gatherMs = 50
 
 function tellSoon(state: GossipState, context: Gossip): GossipState {
-  const waitMs = state.toldMs + gatherMs - context.world.clock.monotonicMs()
+  const waitMs = state.toldMs + gatherMs - context.environment.clock.monotonicMs()
   if (waitMs <= 0) return tellMembers(state, context)
   context.timers.set("tell-members", waitMs, { kind: "tell-members" })
   return state
@@ -342,7 +348,7 @@ function tellSoon(state: GossipState, context: Gossip): GossipState {
 function tellMembers(state: GossipState, context: Gossip): GossipState {
   if (state.subscriber) context.send(state.subscriber, { kind: "members", members: membersOf(state.machine) })
   context.timers.cancel("tell-members")
-  return { ...state, toldMs: context.world.clock.monotonicMs() }
+  return { ...state, toldMs: context.environment.clock.monotonicMs() }
 }
 
 /** The detail may contain what a stranger has sent, at any length. */
@@ -350,7 +356,7 @@ const mostDetail = 300
 
 function note(state: GossipState, what: string, detail: string, context: Gossip): void {
   const message = `${what}: ${detail.slice(0, mostDetail)}`
-  state.tally.note(what, context.world.clock.monotonicMs(), message, { fault: what })
+  state.tally.note(what, context.environment.clock.monotonicMs(), message, { fault: what })
 }
 
 function countersOf(state: GossipState): GossipCounters {

@@ -1,4 +1,4 @@
-import { endpointOf, type State } from "./machine/state.ts"
+import { endpointOf, type State } from "./swim/state.ts"
 
 /**
  * Knows which addresses belong to the ring: members, and nodes that should be members. Needed when a stranger opens a

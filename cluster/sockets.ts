@@ -1,4 +1,11 @@
-import type { Endpoint, ListenHandlers, Network, TcpListener, UdpHandlers, UdpPort } from "../supervision/world.ts"
+import type {
+  Endpoint,
+  ListenHandlers,
+  Network,
+  TcpListener,
+  UdpHandlers,
+  UdpPort,
+} from "../supervision/environment.ts"
 
 /** With port 0 the system picks one for UDP, which may be taken for TCP: then it picks again. */
 const MOST_PICKS = 20

@@ -9,10 +9,10 @@ import {
   type StreamDirection,
   wrapStream,
 } from "../protocols/memberlist/stream.ts"
-import type { Network, TcpConnection, TcpHandlers } from "../supervision/world.ts"
+import type { Network, TcpConnection, TcpHandlers } from "../supervision/environment.ts"
 import { type Guest, streamRoom, whoGivesWay } from "./crowding.ts"
 import type { KnownRing } from "./known-ring.ts"
-import type { Endpoint } from "./machine/state.ts"
+import type { Endpoint } from "./swim/state.ts"
 import type { SpokenKeys } from "./spoken-keys.ts"
 
 export interface StreamsOptions {

@@ -1,4 +1,4 @@
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import {
   checkRepeats,
   checkSelectorRepeats,
@@ -73,7 +73,7 @@ function readOne(
   const med = readNumber(annotations, "troupe.dev/med", { from: 0, to: 4_294_967_295 }, complain)
   const prepend = readNumber(annotations, "troupe.dev/as-path-prepend", { from: 1, to: longestPrepend }, complain)
   const eligible = selectNodes(name, spec, nodes, complain)
-  return given({
+  return omitUndefined({
     name,
     nodes: eligible,
     aggregationLength,

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../protocols/result.ts"
+import { err, ok, type Result } from "../common/result.ts"
 import type { CommunitySpec, ResourceFacts } from "./facts.ts"
 import { complaints, type ConfigurationFault } from "./fault.ts"
 import { quote } from "./go-text.ts"

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
-import { given } from "../protocols/given.ts"
-import { err, ok, type Result } from "../protocols/result.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
+import { err, ok, type Result } from "../common/result.ts"
 import { readBFDProfiles } from "./bfd-profiles.ts"
 import { readBGPAdvertisements } from "./bgp-advertisements.ts"
 import { readAliases } from "./communities.ts"
@@ -121,7 +121,7 @@ function readPeersAndReferences(
 ) {
   const found: ConfigurationFault[] = []
   const read = readPeers(peers, namespace, found, profiles, passwordSecrets)
-  const at: Referable = given({
+  const at: Referable = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),

@@ -1,5 +1,5 @@
 import type { FrrConfiguration } from "../protocols/frr/configuration.ts"
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 
 /** An FRR that speaks BGP for a speaker, however it is reached: by the objects of frr-k8s, or by files beside it. */
 export interface FrrHost {
@@ -52,5 +52,5 @@ const states: Readonly<Record<string, FrrSession["state"]>> = {
 /** FRR's words: `Idle`, `Established`, and for BFD `up`, `down`, `shutdown`. What it does not know is no state. */
 export function frrSession(bgp: string, bfd: string): FrrSession {
   const path = bfd === "up" || bfd === "down" || bfd === "init" ? bfd : bfd === "shutdown" ? "admin-down" : undefined
-  return given({ state: states[bgp] ?? "idle", bfd: path })
+  return omitUndefined({ state: states[bgp] ?? "idle", bfd: path })
 }

@@ -1,6 +1,6 @@
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { ownAnnotations } from "./annotations.ts"
-import { parseDurationMs } from "./duration.ts"
+import { parseDurationMs } from "../common/duration.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, ResourceFacts } from "./facts.ts"
 import type { ConfigurationFault } from "./fault.ts"
 import { matchesAny } from "./selector.ts"
@@ -65,14 +65,16 @@ export function peerForFrr(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDP
   const { myASN, holdTime, keepaliveTime, passwordSecret: secret } = spec
   const asked = keepaliveTime === undefined ? undefined : parseDurationMs(keepaliveTime)
   const holdMs = (holdTime === undefined ? undefined : parseDurationMs(holdTime)) ?? (asked && 3 * asked)
-  return given({
+  return omitUndefined({
     myASN,
     multihop: spec.ebgpMultiHop || undefined,
     timers: holdMs === undefined ? undefined : { holdMs, keepaliveMs: asked ?? holdMs / 3 },
     bfdProfile: spec.bfdProfile || undefined,
     bfdProfiles: [...profiles].map(([name, profile]) => ({ name, ...profile })),
     disableMP: spec.disableMP || undefined,
-    passwordSecret: secret?.name ? given({ name: secret.name, namespace: secret.namespace || undefined }) : undefined,
+    passwordSecret: secret?.name
+      ? omitUndefined({ name: secret.name, namespace: secret.namespace || undefined })
+      : undefined,
   })
 }
 

@@ -1,4 +1,4 @@
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import {
   checkRepeats,
   checkSelectorRepeats,
@@ -48,7 +48,7 @@ function readOne(
   const eligible = selectNodes(name, spec, nodes, complain)
   const serviceSelectors = checkServiceSelectors(name, spec, complain)
   const interfaces = spec.interfaces ?? []
-  return given({
+  return omitUndefined({
     name,
     nodes: eligible,
     interfaces: interfaces.length === 0 ? "all" : interfaces,

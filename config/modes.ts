@@ -1,4 +1,4 @@
-import { parseDurationMs } from "./duration.ts"
+import { parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec, ConfigurationFacts } from "./facts.ts"
 import type { ConfigurationFault } from "./fault.ts"
 import { frrFaults, type Note, untoldToFrr } from "./frr-mode.ts"

@@ -1,5 +1,5 @@
 import { parsePrefixRange } from "../protocols/bgp/import-filter.ts"
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import { readNumber } from "./annotations.ts"
 import type { BGPPeerSpec, SecretFacts } from "./facts.ts"
@@ -23,7 +23,7 @@ export function readPeerAnnotations(
   secrets: readonly SecretFacts[] | undefined,
   complain: Complain,
 ): PeerExtras {
-  return given({
+  return omitUndefined({
     ttlSecurityHops: readNumber(annotations, "troupe.dev/ttl-security-hops", { from: 1, to: 254 }, complain),
     import: readImport(annotations, spec, complain),
     ...readListening(annotations, spec, complain),
@@ -42,7 +42,7 @@ function readListening(
   if (listens && device) {
     complain(field, "troupe.dev/passive and troupe.dev/listen-port need a peerAddress: nobody could tell who connects")
   }
-  return given({ passive: passive || undefined, listenPort: listens ? (port ?? bgpPort) : undefined })
+  return omitUndefined({ passive: passive || undefined, listenPort: listens ? (port ?? bgpPort) : undefined })
 }
 
 function readBoolean(annotations: Annotations, name: string, complain: Complain): boolean {
@@ -138,7 +138,7 @@ function readImport(annotations: Annotations, { vrf }: BGPPeerSpec, complain: Co
     const parsed = parsePrefixRange(prefix)
     if (!parsed.ok) complain(field, `invalid troupe.dev/import-prefixes: ${parsed.error}`)
   }
-  return given({
+  return omitUndefined({
     prefixes,
     maximum: maximum ?? defaultMaximum,
     beyondMaximum,

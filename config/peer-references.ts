@@ -1,4 +1,4 @@
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
 import type { ConfigurationFault } from "./fault.ts"
 import { quote } from "./go-text.ts"
@@ -20,12 +20,12 @@ export function peerReferenceFaults(peer: PeerFacts, at: Referable): Configurati
   const secret = secretFault(peer, at)
   if (secret !== undefined) {
     const text = `parsing peer ${peer.name} ${secret.text}\nfailed to parse peer ${peer.name} password secret`
-    faults.push(given({ object, field: "passwordSecret", text, transient: secret.transient }))
+    faults.push(omitUndefined({ object, field: "passwordSecret", text, transient: secret.transient }))
   }
   const key = keyFault(peer, at)
   if (key !== undefined) {
     const text = `parsing peer ${peer.name} ${key.text}`
-    faults.push(given({ object, field: "metadata.annotations", text, transient: key.transient }))
+    faults.push(omitUndefined({ object, field: "metadata.annotations", text, transient: key.transient }))
   }
   const profile = peer.spec.bfdProfile ?? ""
   if (profile !== "" && at.profiles !== undefined && !at.profiles.has(profile)) {

@@ -1,4 +1,4 @@
-import { durationText, parseDurationMs } from "./duration.ts"
+import { durationText, parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec } from "./facts.ts"
 import type { Complain } from "./fault.ts"
 import { quote } from "./go-text.ts"

@@ -1,4 +1,4 @@
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
 import { type Complain, complaints, type ConfigurationFault } from "./fault.ts"
@@ -67,7 +67,7 @@ function readPeer(
   const { passwordUnread, ...extras } = readPeerAnnotations(annotations, spec, secrets, complain)
   const password = passwordOf(spec, secrets)
   if (address === undefined && device === "") return undefined
-  const session: PeerSession = given({
+  const session: PeerSession = omitUndefined({
     // FRR's `no-prepend replace-as`: the peer sees this number alone, in the OPEN and in AS paths.
     myASN: spec.localASN || myASN,
     peerASN: isDynamic(dynamicASN) ? dynamicASN : peerASN,
@@ -85,7 +85,7 @@ function readPeer(
     gracefulRestart: spec.enableGracefulRestart === true ? { seconds: restartSeconds } : undefined,
     ...extras,
   })
-  return given({
+  return omitUndefined({
     name,
     nodeSelectors,
     session,

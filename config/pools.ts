@@ -1,8 +1,8 @@
-import { given } from "../protocols/given.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { parseIp } from "../protocols/ip.ts"
 import { boundsOf, prefixesOfRange } from "../protocols/ip-range.ts"
 import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
-import { err, ok, type Result } from "../protocols/result.ts"
+import { err, ok, type Result } from "../common/result.ts"
 import type { IPAddressPoolSpec, LabelSelector, NamespaceFacts, ResourceFacts } from "./facts.ts"
 import { type Complain, complaints, type ConfigurationFault } from "./fault.ts"
 import { quote, selectorText } from "./go-text.ts"
@@ -50,7 +50,7 @@ function readPool(
     complain("addresses", `invalid CIDR ${quote(text)} in pool ${quote(name)}: ${blocks.error}`)
     return []
   })
-  return given({
+  return omitUndefined({
     name,
     labels,
     entries,

@@ -1,4 +1,4 @@
-import { dashboard } from "./dashboard/dashboard.ts"
+import { dashboard } from "./grafana/dashboard.ts"
 import { readFileSync } from "node:fs"
 import { stringify } from "yaml"
 import { definitions } from "../kubernetes/resources/definitions.ts"
@@ -25,7 +25,7 @@ export function generated(): ReadonlyMap<string, string> {
   }
   files.set("kustomization.yaml", kustomization())
   files.set("chart/files/dashboard.json", `${JSON.stringify(dashboard(), null, 2)}\n`)
-  files.set("chart/files/frr-reloader.sh", written("../cli/frr/frr-reloader.sh"))
+  files.set("chart/files/frr-reloader.sh", written("../daemon/frr/frr-reloader.sh"))
   files.set("chart/Chart.yaml", chart())
   files.set("chart/values.schema.json", `${JSON.stringify(valuesSchema(written("chart/values.yaml")), null, 2)}\n`)
   files.set("../docs/values.md", valuesPage(written("chart/values.yaml")))

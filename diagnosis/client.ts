@@ -1,4 +1,4 @@
-import { elapsed } from "../protocols/elapsed.ts"
+import { elapsed } from "../common/elapsed.ts"
 import { familyOf, type Ip, parseIp } from "../protocols/ip.ts"
 import type { Known } from "./known.ts"
 import { answersTo } from "./seen.ts"

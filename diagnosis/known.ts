@@ -1,5 +1,5 @@
-import type { AllocationVerdict } from "../actors/allocator/outcome.ts"
-import type { ServiceVerdict } from "../actors/announcer/decision/service.ts"
+import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
+import type { ServiceVerdict } from "../decisions/announcement/service.ts"
 import type { Endpoint, ServiceFacts } from "../config/facts.ts"
 import type { Pool } from "../config/snapshot.ts"
 import type { Ip } from "../protocols/ip.ts"

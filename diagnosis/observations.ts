@@ -198,7 +198,7 @@ export interface RouterSeen extends Omit<Attempt, "outcome"> {
 }
 
 export interface WayBackSeen {
-  /** Where the Service's traffic can arrive. For each: what the kernel would do with packets from each part of the world. */
+  /** Where the Service's traffic can arrive. For each: what the kernel would do with packets from each part of the environment. */
   readonly arriving: readonly ArrivingSeen[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
   readonly reversePathDrops: number

@@ -15,7 +15,7 @@ export interface InterfaceSettings {
   readonly proxyArp: boolean
 }
 
-/** The same shape as the world's host port: what the kernel of this host says about itself. Needs no capability. */
+/** The same shape as the environment's host port: what the kernel of this host says about itself. Needs no capability. */
 export interface HostPort {
   settings(interfaceName: string): Outcome<InterfaceSettings>
   neighbours(most: number): Outcome<readonly Neighbour[]>

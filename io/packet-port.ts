@@ -5,7 +5,7 @@ import { done, type Outcome } from "./outcome.ts"
 import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSocket } from "./packet-socket.ts"
 import type { Cancel, RawLoop } from "./raw-loop.ts"
 
-/** The same shape as the world's packet port: raw frames on interfaces, and which interfaces there are. */
+/** The same shape as the environment's packet port: raw frames on interfaces, and which interfaces there are. */
 export interface PacketPort {
   interfaces(): Outcome<readonly NetworkInterface[]>
   watchInterfaces(changed: () => void): Outcome<Cancel>

@@ -25,7 +25,7 @@ const longestWaitMs = 1000
  * Waits for sockets that Node cannot wait for, in a worker thread of its own. Each turn is one `ppoll` on those sockets
  * and on libuv's own descriptor, which becomes readable when a message comes or the thread is terminated; then libuv
  * gets a turn. While it waits the thread is inside the system call: no setTimeout and no setImmediate of Node's runs.
- * So the world of such a thread takes its timers and its `immediate` from here.
+ * So the environment of such a thread takes its timers and its `immediate` from here.
  */
 export class RawLoop {
   readonly descriptors: Descriptors
@@ -45,7 +45,7 @@ export class RawLoop {
     this.#layOut()
   }
 
-  /** Punctual to a fraction of a millisecond; same shape as the world's timers. */
+  /** Punctual to a fraction of a millisecond; same shape as the environment's timers. */
   readonly timers = {
     after: (delayMs: number, run: () => unknown): Cancel => {
       const timer = { atMs: performance.now() + Math.max(0, delayMs), run }

@@ -3,7 +3,7 @@ import { errno, family, ipOption, ipv6Option, level, socketOption, tcpOption } f
 import { done, type Outcome, refusal, type SystemError } from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
-/** What a TCP socket can be asked for before it connects or listens. The same shape as the world's target. */
+/** What a TCP socket can be asked for before it connects or listens. The same shape as the environment's target. */
 export interface TcpOptions {
   readonly md5Password?: string
   readonly authentication?: Authentication

@@ -72,7 +72,7 @@ function hostOf({ address, device, unnumbered }: TcpTarget): Outcome<string> {
 }
 
 /**
- * What a world's network gets from here. The abilities are the kernel's to refuse, one connection at a time and in words:
+ * What an environment's network gets from here. The abilities are the kernel's to refuse, one connection at a time and in words:
  * asking it before would only say the same.
  */
 export const tcpWithOptions = {

@@ -24,7 +24,7 @@ export interface DatagramHandlers {
   datagram(bytes: Uint8Array, from: Endpoint, arrival: Arrival): void
   error(error: SystemError): void
 }
-/** The same shape as the world's port for datagrams. */
+/** The same shape as the environment's port for datagrams. */
 export interface DatagramPort {
   open(at: DatagramBinding, on: DatagramHandlers): Outcome<UdpSocket>
 }

@@ -1,13 +1,14 @@
 import { setTimeout } from "node:timers/promises"
-import { Complaint } from "../cli/complaint.ts"
+import { UserError } from "../common/user-error.ts"
 import { preflight } from "./lock.ts"
 import { demo } from "./demo.ts"
-import { runDashboard } from "../dashboard/run.ts"
+import { runDashboard } from "../ui/web/run.ts"
 import { experimentsIn } from "./experiments.ts"
 import { frrInstalled } from "./frr.ts"
 import { interact } from "./interact.ts"
 import { type Lab, startLab } from "./lab.ts"
-import { isLabName, layout } from "./layout.ts"
+import { isLabName } from "../admin/connect/local-labs.ts"
+import { layout } from "./layout.ts"
 import { systemNamespace } from "./objects.ts"
 import { run } from "./run.ts"
 import { unlessStopped } from "./wait.ts"
@@ -24,15 +25,15 @@ export interface LabOptions {
 
 /** `troupe lab`; gives the exit code. Whatever happens, nothing is left behind. */
 export async function labCommand(options: LabOptions): Promise<number> {
-  if (!isLabName(options.name)) throw new Complaint(`--name ${options.name}: use small letters, digits and dashes`)
-  if (!(options.nodes >= 1 && options.nodes <= 9)) throw new Complaint("--nodes takes a number from 1 to 9")
+  if (!isLabName(options.name)) throw new UserError(`--name ${options.name}: use small letters, digits and dashes`)
+  if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes takes a number from 1 to 9")
   if (options.script !== undefined && options.script !== "demo") {
-    throw new Complaint(`there is no script named ${options.script}: the one there is, is demo`)
+    throw new UserError(`there is no script named ${options.script}: the one there is, is demo`)
   }
   const { bgp } = options
-  if (bgp !== "native" && bgp !== "frr") throw new Complaint(`--bgp ${bgp}: there are native and frr`)
+  if (bgp !== "native" && bgp !== "frr") throw new UserError(`--bgp ${bgp}: there are native and frr`)
   if (bgp === "frr" && !(await frrInstalled()))
-    throw new Complaint("--bgp frr needs FRR: install Debian's packages frr and frr-pythontools")
+    throw new UserError("--bgp frr needs FRR: install Debian's packages frr and frr-pythontools")
   await preflight()
   const plan = layout(options.name, options.nodes)
   const stopped = new AbortController()
@@ -90,7 +91,7 @@ export async function unattended(
     say(`every step held (${((performance.now() - began) / 1000).toFixed(1)} s)`)
     return 0
   } catch (error) {
-    if (!(error instanceof Complaint)) throw error
+    if (!(error instanceof UserError)) throw error
     say(`FAILED: ${error.message}`)
     await setTimeout(100)
     for (const line of await lastLogLines(directory)) console.log(line)

@@ -1,8 +1,8 @@
-import { Complaint } from "../cli/complaint.ts"
-import { killActor } from "../cli/debug-client.ts"
+import { UserError } from "../common/user-error.ts"
+import { killActor } from "../admin/connect/debug-client.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
-import { debugSocket } from "./layout.ts"
+import { debugSocket } from "../admin/connect/local-labs.ts"
 import { service } from "./objects.ts"
 import { watchRouterLog } from "./router-log.ts"
 import { until } from "./wait.ts"
@@ -46,7 +46,7 @@ export async function demo(lab: Lab, say: (line: string) => void): Promise<void>
 
   const killed = performance.now()
   await step(`kill -9 the speaker on ${leader}`, async () => {
-    if (!(await lab.processes.kill(leader))) throw new Complaint(`the speaker on ${leader} was not running`)
+    if (!(await lab.processes.kill(leader))) throw new UserError(`the speaker on ${leader} was not running`)
     return "dead"
   })
   const successor = await step("the successor answers ARP", () => actions.arpAnswerer(lab, web.ipv4, { not: leader }))
@@ -94,7 +94,7 @@ async function routed(lab: Lab, step: Step, victim: string) {
   const kept = (restarts: number): Promise<string> =>
     until("the router to see the session restart gracefully", 30_000, async () => {
       const seen = events()
-      if (seen.changes.length > 0) throw new Complaint(`the router's log: ${seen.changes.join("; ")}`)
+      if (seen.changes.length > 0) throw new UserError(`the router's log: ${seen.changes.join("; ")}`)
       return (
         seen.restarts >= restarts && `${seen.restarts} graceful restart${restarts === 1 ? "" : "s"}, 0 route changes`
       )

@@ -1,6 +1,6 @@
-import { Complaint } from "../cli/complaint.ts"
-import type { Experiments } from "../dashboard/content.ts"
-import type { Experiment } from "../dashboard/picture.ts"
+import { UserError } from "../common/user-error.ts"
+import type { Experiments } from "../ui/web/content.ts"
+import type { Experiment } from "../ui/model/picture.ts"
 import { arpAnswerer } from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import type { Host } from "./layout.ts"
@@ -19,7 +19,7 @@ export function experimentsIn(lab: Lab): Experiments {
 
   async function change({ what, node, broken }: Experiment): Promise<void> {
     const host = nodes.find(({ name }) => name === node)
-    if (host === undefined) throw new Complaint(`there is no node ${node} in this lab`)
+    if (host === undefined) throw new UserError(`there is no node ${node} in this lab`)
     if (what === "speaker") {
       if (broken) await lab.processes.kill(node)
       else lab.startSpeaker(node)

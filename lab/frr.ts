@@ -5,7 +5,7 @@ import type { Program } from "./processes.ts"
 import { installed, run } from "./run.ts"
 
 const daemons = "/usr/lib/frr"
-const reloader = fileURLToPath(new URL("../cli/frr/frr-reloader.sh", import.meta.url))
+const reloader = fileURLToPath(new URL("../daemon/frr/frr-reloader.sh", import.meta.url))
 
 /** What Debian's packages `frr` and `frr-pythontools` bring. */
 export const frrInstalled = async (): Promise<boolean> =>

@@ -1,4 +1,4 @@
-import { Complaint } from "../cli/complaint.ts"
+import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
 /** A Kubernetes object as JSON; the lab writes a few and reads fewer. */
@@ -62,7 +62,7 @@ export function kube(url: string): Kube {
     return { status: response.status, answer }
   }
   const check = (what: string, { status, answer }: Awaited<ReturnType<typeof call>>) => {
-    if (status >= 300) throw new Complaint(`${what}: ${answer.message ?? `HTTP ${status}`}`)
+    if (status >= 300) throw new UserError(`${what}: ${answer.message ?? `HTTP ${status}`}`)
     return answer
   }
   const pathOf = (object: KubeObject) => {

@@ -1,5 +1,4 @@
-import os from "node:os"
-import path from "node:path"
+import { labDirectory } from "../admin/connect/local-labs.ts"
 
 /**
  * Where everything in a lab is: names, addresses, files. All addresses are documentation ranges (RFC 5737, RFC 3849), and
@@ -48,9 +47,6 @@ export const routerAs = 64513
 /** Where the nodes' processes find the API: a relay in their own namespace. */
 export const nodeApiPort = 6443
 
-/** Names that are safe in paths and namespace names. */
-export const isLabName = (text: string): boolean => /^[a-z][a-z0-9-]{0,30}$/.test(text)
-
 export function layout(name: string, nodes: number): Layout {
   /** The last octet in both families: `192.0.2.11` and `2001:db8:1::11`. */
   const host = (short: string, last: number): Host => ({
@@ -71,20 +67,6 @@ export function layout(name: string, nodes: number): Layout {
   }
 }
 
-/** `/run` where there is one, so that nothing survives a reboot. */
-export const labDirectory = (name: string): string =>
-  `${process.platform === "linux" ? "/run" : os.tmpdir()}/troupe-${name}`
-
-/** The lab whose kubeconfig this is. */
-export const labOfKubeconfig = (file: string): string | undefined => {
-  const name = path.basename(path.dirname(file)).replace(/^troupe-/, "")
-  return isLabName(name) && path.resolve(file) === `${labDirectory(name)}/kubeconfig` ? name : undefined
-}
-
 export const hostsOf = (lab: Layout): readonly Host[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
 
-/** The Unix sockets that `troupe actors` and `troupe status` ask. */
-export const debugSocket = (lab: Pick<Layout, "directory">, process: string): string =>
-  `${lab.directory}/${process}.debug.sock`
-export const apiSocket = (lab: Pick<Layout, "directory">): string => `${lab.directory}/api.sock`
 export const kubeconfigPath = (lab: Layout): string => `${lab.directory}/kubeconfig`

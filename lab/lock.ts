@@ -1,18 +1,19 @@
 import fs from "node:fs"
-import { Complaint } from "../cli/complaint.ts"
-import { type Layout, labDirectory } from "./layout.ts"
+import { UserError } from "../common/user-error.ts"
+import { ownerOf, startOf } from "../admin/connect/local-labs.ts"
+import type { Layout } from "./layout.ts"
 import { removeNetwork } from "./network.ts"
-import { installed, run } from "./run.ts"
+import { installed } from "./run.ts"
 
 /** What a lab needs of the machine; the error says what to do. */
 export async function preflight(): Promise<void> {
   if (process.platform !== "linux")
-    throw new Complaint("the lab needs Linux: it builds its hosts from network namespaces")
+    throw new UserError("the lab needs Linux: it builds its hosts from network namespaces")
   for (const [program, hint] of [
     ["ip", "install iproute2"],
     ["curl", "install curl"],
   ] as const) {
-    if (!(await installed(program))) throw new Complaint(`the lab needs the program ${program} (${hint})`)
+    if (!(await installed(program))) throw new UserError(`the lab needs the program ${program} (${hint})`)
   }
   const capabilities = /^CapEff:\s*([0-9a-f]+)/m.exec(fs.readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0"
   const missing = (
@@ -24,7 +25,7 @@ export async function preflight(): Promise<void> {
   )
     .filter(([, bit]) => (BigInt(`0x${capabilities}`) & (1n << bit)) === 0n)
     .map(([name]) => name)
-  if (missing.length > 0) throw new Complaint(`the lab needs ${missing.join(", ")}: run it as root`)
+  if (missing.length > 0) throw new UserError(`the lab needs ${missing.join(", ")}: run it as root`)
 }
 
 /**
@@ -34,7 +35,7 @@ export async function preflight(): Promise<void> {
 export async function lock(lab: Layout): Promise<void> {
   const owner = ownerOf(lab.name)
   if (owner !== undefined) {
-    throw new Complaint(
+    throw new UserError(
       `a lab named ${lab.name} is running already (process ${owner}): stop it, or start this one with --name OTHER`,
     )
   }
@@ -44,8 +45,8 @@ export async function lock(lab: Layout): Promise<void> {
     fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${startOf(process.pid)}\n`, { flag: "wx" })
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
-    if (code === "EEXIST") throw new Complaint(`another lab named ${lab.name} is just starting`)
-    throw new Complaint(`cannot make the directory ${lab.directory}: ${code}`)
+    if (code === "EEXIST") throw new UserError(`another lab named ${lab.name} is just starting`)
+    throw new UserError(`cannot make the directory ${lab.directory}: ${code}`)
   }
 }
 
@@ -77,33 +78,4 @@ function commandOf(pid: number): string {
   } catch {
     return ""
   }
-}
-
-/** The process that has the name, as long as it lives. */
-function ownerOf(name: string): number | undefined {
-  try {
-    const [pid, start] = fs
-      .readFileSync(`${labDirectory(name)}/pid`, "utf8")
-      .trim()
-      .split(" ")
-      .map(Number)
-    return pid !== undefined && start !== undefined && startOf(pid) === start ? pid : undefined
-  } catch {
-    return undefined
-  }
-}
-
-/** When the process was started, in the kernel's ticks: tells it from a later one that was given the same number. */
-function startOf(pid: number): number {
-  const afterName = fs.readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1) ?? ""
-  return Number(afterName.split(" ")[19])
-}
-
-/** Names of the labs that run on this machine. */
-export async function runningLabs(): Promise<string[]> {
-  const { out } = await run("sh", ["-c", "ls -d /run/troupe-*/pid 2>/dev/null"])
-  return out
-    .split("\n")
-    .flatMap((line) => /^\/run\/troupe-(.+)\/pid$/.exec(line)?.[1] ?? [])
-    .filter((name) => ownerOf(name) !== undefined)
 }

@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import { Complaint } from "../cli/complaint.ts"
+import { UserError } from "../common/user-error.ts"
 import { type Host, hostsOf, type Layout } from "./layout.ts"
 import { firstLine, ipBatch, run } from "./run.ts"
 
@@ -28,7 +28,7 @@ export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise
   for (const host of hosts) {
     const added = await run("ip", ["netns", "add", host.namespace])
     if (added.code !== 0)
-      throw new Complaint(`cannot make the network namespace ${host.namespace}: ${firstLine(added.error)}`)
+      throw new UserError(`cannot make the network namespace ${host.namespace}: ${firstLine(added.error)}`)
   }
   await ipBatch(lab.switch.namespace, ["link add lan type bridge stp_state 0", "link set lan up", "link set lo up"])
   for (const host of hosts) if (host !== lab.switch) await plugIn(lab, host)
@@ -83,7 +83,7 @@ async function plugIn(lab: Layout, host: Host): Promise<void> {
 export async function sysctl(host: Host, values: Readonly<Record<string, number>>): Promise<void> {
   const script = Object.entries(values).map(([key, value]) => `echo ${value} > /proc/sys/${key.replaceAll(".", "/")}`)
   const ran = await run("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
-  if (ran.code !== 0) throw new Complaint(`cannot set the network of ${host.name}: ${firstLine(ran.error)}`)
+  if (ran.code !== 0) throw new UserError(`cannot set the network of ${host.name}: ${firstLine(ran.error)}`)
 }
 
 /** Ends what still runs in the namespaces and removes them with all their links. Safe to call twice or half-way. */

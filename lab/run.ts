@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process"
-import { Complaint } from "../cli/complaint.ts"
+import { UserError } from "../common/user-error.ts"
 
 export interface Ran {
   readonly code: number
@@ -36,7 +36,7 @@ export async function installed(program: string): Promise<boolean> {
 export async function ipBatch(namespace: string | undefined, commands: readonly string[]): Promise<void> {
   const where = namespace === undefined ? [] : ["-n", namespace]
   const ran = await run("ip", [...where, "-batch", "-"], { input: `${commands.join("\n")}\n` })
-  if (ran.code !== 0) throw new Complaint(`the network of the lab cannot be built: ${firstLine(ran.error)}`)
+  if (ran.code !== 0) throw new UserError(`the network of the lab cannot be built: ${firstLine(ran.error)}`)
 }
 
 export const firstLine = (text: string): string => text.trim().split("\n")[0] ?? ""

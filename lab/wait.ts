@@ -1,4 +1,4 @@
-import { Complaint } from "../cli/complaint.ts"
+import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
 /** Asks until there is an answer, other than undefined and false; past the limit an error that says what was waited for. */
@@ -12,7 +12,7 @@ export async function until<T>(
   for (;;) {
     const answer = await ask()
     if (answer !== undefined && answer !== false) return answer
-    if (performance.now() > end) throw new Complaint(`waited ${(limitMs / 1000).toFixed(0)} s in vain for ${what}`)
+    if (performance.now() > end) throw new UserError(`waited ${(limitMs / 1000).toFixed(0)} s in vain for ${what}`)
     await setTimeout(everyMs)
   }
 }
@@ -22,7 +22,7 @@ export async function unlessStopped<T>(stopped: AbortSignal | undefined, work: P
   if (stopped === undefined) return work
   const heard = new AbortController()
   const interrupted = new Promise<never>((_, reject) => {
-    const stop = () => reject(new Complaint("interrupted"))
+    const stop = () => reject(new UserError("interrupted"))
     if (stopped.aborted) stop()
     stopped.addEventListener("abort", stop, { signal: heard.signal })
   })

@@ -1,5 +1,5 @@
 import type { ActorRef } from "./reference.ts"
-import type { World } from "./world.ts"
+import type { Environment } from "./environment.ts"
 
 /**
  * The behaviour of an actor: three functions over its own state. `receive` returns the next state; while a promise it
@@ -80,7 +80,7 @@ type Asked<R> = { readonly ok: true; readonly value: R } | { readonly ok: false;
 export interface Context<Message> {
   /** This incarnation. */
   readonly self: ActorRef<Message>
-  readonly world: World
+  readonly environment: Environment
   readonly log: Log
   /** Never fails and never waits: what cannot be delivered is a dead letter, counted. */
   send<M>(to: ActorRef<M>, message: M): void

@@ -9,7 +9,7 @@ import { type Letter, Mailbox, nothing } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Runnable } from "./run-queue.ts"
 import { treeNode } from "./tree-node.ts"
-import type { Cancel } from "./world.ts"
+import type { Cancel } from "./environment.ts"
 
 export type AnyActor = Actor<unknown, unknown, unknown>
 
@@ -145,7 +145,7 @@ export class Cell extends NactActor implements Runnable {
     }
     if (!this.#inFlight) return this.#unwind()
     if (before === "starting") this.abortStart()
-    this.#guard = this.kernel.world.timers.after(this.spec.shutdownMs, () => {
+    this.#guard = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
       this.kernel.log.warn("actor did not finish its message in time", { actor: this.location })
       this.#inFlight = false
       this.#unwind()
@@ -298,7 +298,7 @@ export class Cell extends NactActor implements Runnable {
     try {
       const done: unknown = actor.stop(this.#state, this.context)
       if (!isPromise(done)) return this.#gone()
-      this.#guard = this.kernel.world.timers.after(this.stopLimitMs(), () => {
+      this.#guard = this.kernel.environment.timers.after(this.stopLimitMs(), () => {
         this.kernel.log.warn("actor did not stop in time", { actor: this.location })
         this.#gone()
       })

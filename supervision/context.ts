@@ -2,7 +2,7 @@ import type { AskFailure, ChildSpec, Context, Exit, Log, ThreadSpec } from "./ac
 import type { Cell } from "./cell.ts"
 import { NamedTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
-import type { Cancel, World } from "./world.ts"
+import type { Cancel, Environment } from "./environment.ts"
 
 export type Asked<R> = { readonly ok: true; readonly value: R } | { readonly ok: false; readonly error: AskFailure }
 
@@ -25,8 +25,8 @@ export class ActorContext implements Context<unknown> {
     this.self = cell.ref()
   }
 
-  get world(): World {
-    return this.#cell.kernel.world
+  get environment(): Environment {
+    return this.#cell.kernel.environment
   }
 
   get log(): Log {

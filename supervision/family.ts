@@ -1,7 +1,7 @@
 import type { Cell, Spec } from "./cell.ts"
 import { Fifo } from "./fifo.ts"
 import { defaultPolicy, type Effect, onExit, type Supervised, type Supervisor } from "./policy.ts"
-import type { Cancel } from "./world.ts"
+import type { Cancel } from "./environment.ts"
 
 /** A child that its siblings no longer wait for under one_for_one, where they do not depend on each other. */
 const siblingWaitMs = 5_000
@@ -135,7 +135,7 @@ export class Family {
     const { kernel } = this.#owner
     const exit = cell.exit ?? { reason: "normal" }
     const { id } = child.spec
-    const [next, effects] = onExit(this.#supervisor, id, exit, this.#nowMs(), kernel.world.random)
+    const [next, effects] = onExit(this.#supervisor, id, exit, this.#nowMs(), kernel.environment.random)
     this.#supervisor = next
     const stop = effects.find((effect) => effect.kind === "stop")?.ids ?? []
     for (const effect of effects) this.#perform(effect, child, stop)
@@ -177,7 +177,7 @@ export class Family {
       child.cell.end("normal")
       return
     }
-    const cancel = this.#owner.kernel.world.timers.after(plan.afterMs, () => {
+    const cancel = this.#owner.kernel.environment.timers.after(plan.afterMs, () => {
       this.#delays.delete(cancel)
       this.#launch(plan)
     })
@@ -226,7 +226,7 @@ export class Family {
       if (before === undefined) cell.begin()
       else before.watch(() => this.#soon(() => cell.begin()))
       if (this.#starting === cell && this.#supervisor.policy.strategy === "one_for_one")
-        this.#siblingWait = this.#owner.kernel.world.timers.after(siblingWaitMs, () => this.#startNext(cell))
+        this.#siblingWait = this.#owner.kernel.environment.timers.after(siblingWaitMs, () => this.#startNext(cell))
     })
   }
 
@@ -256,7 +256,7 @@ export class Family {
   }
 
   #nowMs(): number {
-    return this.#owner.kernel.world.clock.monotonicMs()
+    return this.#owner.kernel.environment.clock.monotonicMs()
   }
 }
 

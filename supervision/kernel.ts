@@ -7,11 +7,11 @@ import type { Asked } from "./context.ts"
 import { type DeadLetterReason, nothingCounted, sum, type ThreadCounters } from "./counters.ts"
 import { Family } from "./family.ts"
 import type { SystemCounters } from "./introspection.ts"
-import { NactDoor } from "./nact-door.ts"
+import { NactDoor } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { RunQueue } from "./run-queue.ts"
 import { defaultLiveness, threadSpec } from "./thread-host.ts"
-import type { Cancel, World } from "./world.ts"
+import type { Cancel, Environment } from "./environment.ts"
 
 export interface DeadLetter {
   readonly to: ActorRef<never>
@@ -28,7 +28,7 @@ export interface Link {
 
 export interface KernelOptions {
   readonly thread: string
-  readonly world: World
+  readonly environment: Environment
   readonly log: Log
   readonly deadLetter?: ((letter: DeadLetter) => void) | undefined
   readonly crashed?: ((path: string, error: string) => void) | undefined
@@ -45,7 +45,7 @@ let systems = 0
 /** All actors of one thread: who lives where, who gets what, and what became of the rest. */
 export class Kernel {
   readonly thread: string
-  readonly world: World
+  readonly environment: Environment
   readonly log: Log
   readonly queue: RunQueue
   readonly tree: NactSystem
@@ -71,12 +71,12 @@ export class Kernel {
 
   constructor(options: KernelOptions) {
     this.thread = options.thread
-    this.world = options.world
+    this.environment = options.environment
     this.log = options.log
     this.#sink = options.deadLetter
     this.crashed = options.crashed
     this.#uid = options.uidBase
-    this.queue = new RunQueue(options.world)
+    this.queue = new RunQueue(options.environment)
     // nact keeps its systems in a map by name and replaces one of the same name without a word.
     const name = `${options.thread.replace(/[^a-z0-9-]/gi, "-")}-${++systems}`
     startNact({ name })
@@ -220,7 +220,7 @@ export class Kernel {
       if (!this.#asks.has(uid)) return
       forget = [
         cancelWatch,
-        this.world.timers.after(timeoutMs, () => settle({ ok: false, error: { kind: "timeout" } })),
+        this.environment.timers.after(timeoutMs, () => settle({ ok: false, error: { kind: "timeout" } })),
       ]
       this.deliver(to, message, false)
     })

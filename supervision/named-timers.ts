@@ -1,5 +1,5 @@
 import type { Cell } from "./cell.ts"
-import type { Cancel } from "./world.ts"
+import type { Cancel } from "./environment.ts"
 
 interface Timer {
   readonly message: unknown
@@ -53,7 +53,7 @@ export class NamedTimers {
   }
 
   #arm(name: string, timer: Timer): void {
-    timer.cancel = this.#cell.kernel.world.timers.after(Math.max(0, timer.dueMs - this.#nowMs()), () => {
+    timer.cancel = this.#cell.kernel.environment.timers.after(Math.max(0, timer.dueMs - this.#nowMs()), () => {
       if (!timer.queued) {
         timer.queued = true
         this.#cell.post({ open: () => this.#open(name, timer) })
@@ -73,6 +73,6 @@ export class NamedTimers {
   }
 
   #nowMs(): number {
-    return this.#cell.kernel.world.clock.monotonicMs()
+    return this.#cell.kernel.environment.clock.monotonicMs()
   }
 }

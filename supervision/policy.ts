@@ -1,5 +1,5 @@
 import type { Exit, Restart, SupervisionPolicy } from "./actor.ts"
-import type { Random } from "./world.ts"
+import type { Random } from "./environment.ts"
 
 /**
  * What holds unless an actor says otherwise. The first restart comes at once for a human; a child that keeps failing is

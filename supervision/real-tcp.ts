@@ -11,7 +11,7 @@ import type {
   TcpListenAt,
   TcpListener,
   TcpTarget,
-} from "./world.ts"
+} from "./environment.ts"
 
 /** A socket that has every option its target asks for, the source address too, and has sent nothing yet. */
 export interface PreparedTcp {

@@ -1,6 +1,6 @@
 import dgram from "node:dgram"
 import { isIPv4, isIPv6 } from "node:net"
-import type { Endpoint, Network, NetworkError, UdpPort } from "./world.ts"
+import type { Endpoint, Network, NetworkError, UdpPort } from "./environment.ts"
 
 /** One socket. Bound to `::` it takes IPv4 too; such peers appear under their IPv4 address. */
 export const openUdp: Network["openUdp"] = (at, on) =>

@@ -1,5 +1,5 @@
 import { Fifo } from "./fifo.ts"
-import type { World } from "./world.ts"
+import type { Environment } from "./environment.ts"
 
 export interface Runnable {
   run(): void
@@ -16,7 +16,7 @@ const slowMs = 0.1
  * sockets wait, and one turn of the event loop serves many messages.
  */
 export class RunQueue {
-  readonly #world: World
+  readonly #environment: Environment
   readonly #ready = new Fifo<Runnable>()
   /** Starts, exits, stops: ahead of the actors' messages, or a stop under load would wait its turn at every actor. */
   readonly #lifecycle = new Fifo<Runnable>()
@@ -27,8 +27,8 @@ export class RunQueue {
   #checkedMs = 0
   #untilCheck = 1
 
-  constructor(world: World) {
-    this.#world = world
+  constructor(environment: Environment) {
+    this.#environment = environment
   }
 
   push(actor: Runnable): void {
@@ -40,8 +40,8 @@ export class RunQueue {
   }
 
   #add(runnable: Runnable, lane: Fifo<Runnable>): void {
-    if (this.#world.interleave === true) {
-      this.#world.immediate(() => {
+    if (this.#environment.interleave === true) {
+      this.#environment.immediate(() => {
         runnable.run()
         this.#flush()
       })
@@ -62,9 +62,9 @@ export class RunQueue {
    * few of them, and each time as soon as they turn out to be slow.
    */
   mayContinue(): boolean {
-    if (this.#world.interleave === true || this.#sliceOver) return false
+    if (this.#environment.interleave === true || this.#sliceOver) return false
     if (--this.#untilCheck > 0) return true
-    const nowMs = this.#world.clock.monotonicMs()
+    const nowMs = this.#environment.clock.monotonicMs()
     this.#untilCheck = nowMs - this.#checkedMs > slowMs ? 1 : checkEvery
     this.#checkedMs = nowMs
     this.#sliceOver = nowMs >= this.#sliceEndsMs
@@ -74,11 +74,11 @@ export class RunQueue {
   #arm(): void {
     if (this.#armed) return
     this.#armed = true
-    this.#world.immediate(() => this.#drain())
+    this.#environment.immediate(() => this.#drain())
   }
 
   #drain(): void {
-    this.#checkedMs = this.#world.clock.monotonicMs()
+    this.#checkedMs = this.#environment.clock.monotonicMs()
     this.#sliceEndsMs = this.#checkedMs + sliceMs
     this.#sliceOver = false
     this.#untilCheck = 1

@@ -5,7 +5,7 @@ import type { SystemCounters, TreeNode } from "./introspection.ts"
 import type { DeadLetterReason } from "./counters.ts"
 import { type DeadLetter, Kernel } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import type { Cancel, World } from "./world.ts"
+import type { Cancel, Environment } from "./environment.ts"
 
 export type { DeadLetterReason } from "./counters.ts"
 export type { DeadLetter } from "./kernel.ts"
@@ -13,7 +13,7 @@ export type { DeadLetter } from "./kernel.ts"
 export interface SystemOptions {
   /** For people: it appears in logs, not in paths. */
   readonly name: string
-  readonly world: World
+  readonly environment: Environment
   readonly log: Log
   /** Told each message that could not be delivered; must not throw. */
   readonly deadLetter?: (letter: DeadLetter) => void
@@ -43,8 +43,8 @@ export interface System {
 }
 
 export function startSystem(options: SystemOptions): System {
-  const { world, log, deadLetter, crashed, thread = "main" } = options
-  const kernel = new Kernel({ thread, world, log, deadLetter, crashed, base: "", uidBase: 0 })
+  const { environment, log, deadLetter, crashed, thread = "main" } = options
+  const kernel = new Kernel({ thread, environment, log, deadLetter, crashed, base: "", uidBase: 0 })
   const asks = new Set<Cancel>()
   const exited = new Promise<Exit>((resolve) => kernel.onEnd(resolve))
   void exited.then(() => {

@@ -6,7 +6,7 @@ import type { TreeNode } from "./introspection.ts"
 import type { Kernel } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 import { type Control, ThreadPort, type Wire } from "./thread-port.ts"
-import type { Cancel } from "./world.ts"
+import type { Cancel } from "./environment.ts"
 
 export interface ThreadBirth {
   readonly thread: string
@@ -129,7 +129,7 @@ class ThreadHost {
     const { id, url, shutdownMs } = this.#thread
     const config = isPromise(this.#thread.config) ? await this.#arrived(this.#thread.config) : this.#thread.config
     // Of all numbers that fit, so that no two threads and no two lives of one count from the same.
-    const uidBase = (1 + (this.#kernel.world.random.u32() >>> 12)) * 2 ** 32
+    const uidBase = (1 + (this.#kernel.environment.random.u32() >>> 12)) * 2 ** 32
     const birth: ThreadBirth = { thread: id, path: cell.location, uid: cell.uid, uidBase, shutdownMs, config }
     const worker = new Worker(new URL(url), { name: id, workerData: birth })
     this.#worker = worker
@@ -177,7 +177,7 @@ class ThreadHost {
       this.#beat?.()
       this.link?.flush()
       this.link?.control({ kind: "stop" })
-      this.#beat = this.#kernel.world.timers.after(this.#thread.shutdownMs, () =>
+      this.#beat = this.#kernel.environment.timers.after(this.#thread.shutdownMs, () =>
         this.terminate("did not stop in time"),
       )
     })
@@ -195,7 +195,7 @@ class ThreadHost {
     const worker = this.#worker
     if (worker === undefined || this.#exit !== undefined) return false
     this.#reason ??= reason
-    this.#lastResort ??= this.#kernel.world.timers.after(terminateMs, () => {
+    this.#lastResort ??= this.#kernel.environment.timers.after(terminateMs, () => {
       // It may hang for ever, and must not keep the process.
       worker.unref()
       this.#finish("thread does not end")
@@ -209,8 +209,8 @@ class ThreadHost {
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {
       // Where this thread was itself held up, the answer has come and is read before the next immediate.
-      const { world } = this.#kernel
-      const cancel = world.timers.after(snapshotMs, () => void world.immediate(() => resolve(undefined)))
+      const { environment } = this.#kernel
+      const cancel = environment.timers.after(snapshotMs, () => void environment.immediate(() => resolve(undefined)))
       void link.snapshot().then((tree) => {
         cancel()
         resolve(tree)
@@ -254,7 +254,7 @@ class ThreadHost {
    */
   #listen(): void {
     const { everyMs } = this.#thread.liveness
-    const { clock, timers } = this.#kernel.world
+    const { clock, timers } = this.#kernel.environment
     const nowMs = clock.monotonicMs()
     const nextMs = Math.round(nowMs / everyMs + 1) * everyMs
     this.link?.control({ kind: "ping" })

@@ -3,7 +3,7 @@ import type { ThreadCounters } from "./counters.ts"
 import type { TreeNode } from "./introspection.ts"
 import type { Kernel, Link } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import type { Cancel } from "./world.ts"
+import type { Cancel } from "./environment.ts"
 
 /** Messages under way in one direction: sent, not yet taken into a mailbox on the other side. */
 const window = 8_192

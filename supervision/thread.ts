@@ -5,11 +5,11 @@ import { Family } from "./family.ts"
 import { Kernel } from "./kernel.ts"
 import type { ThreadBirth } from "./thread-host.ts"
 import { type Control, ThreadPort, type Wire } from "./thread-port.ts"
-import type { World } from "./world.ts"
+import type { Environment } from "./environment.ts"
 
 export interface ThreadOptions<Config> {
-  /** The world of this thread; the config is the one that `spawnThread` was given: the actor's own and more. */
-  world(config: Config): World
+  /** The environment of this thread; the config is the one that `spawnThread` was given: the actor's own and more. */
+  environment(config: Config): Environment
   log(thread: string, config: Config): Log
 }
 
@@ -30,7 +30,7 @@ export function serveThread<Config, State, Message>(
   const config = birth.config as Config
   const kernel = new Kernel({
     thread,
-    world: options.world(config),
+    environment: options.environment(config),
     log: options.log(thread, config),
     base: path.slice(0, -thread.length - 1),
     uidBase,

@@ -2,13 +2,13 @@ import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ConfigurationFault } from "../../config/fault.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type WorkMeter, workMeter } from "../../config/work-meter.ts"
+import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { World } from "../../supervision/world.ts"
+import type { Environment } from "../../supervision/environment.ts"
 import type { HistoryCommand } from "../history/messages.ts"
-import { ingressOf } from "./intent.ts"
+import { ingressOf } from "../../decisions/allocation/intent.ts"
 import type { PoolDirectory, PoolMessage, ServiceMessage, TurnOver, WriterMessage } from "./messages.ts"
-import type { PoolCounters } from "./pool-book.ts"
+import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
 export interface AllocatorConfig {
   readonly writer: ActorRef<WriterMessage>
@@ -95,7 +95,7 @@ export interface AllocatorState {
 
 export const beginning = (
   config: AllocatorConfig,
-  { world: { clock } }: { readonly world: Pick<World, "clock"> },
+  { environment: { clock } }: { readonly environment: Pick<Environment, "clock"> },
 ): AllocatorState => ({
   config,
   pools: new Map(),

@@ -1,11 +1,11 @@
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { type AllocatorConfig, type AllocatorState, becomesDue, beginning } from "./allocator-state.ts"
-import { addressAssigned } from "./condition.ts"
+import { addressAssigned } from "../../decisions/allocation/condition.ts"
 import type { AllocatorInternal, AllocatorMessage } from "./messages.ts"
 import { inUse, metricsOf, statusOf } from "./metrics.ts"
 import { allUp, configure } from "./pool-set.ts"
-import { poolAnnotation } from "./request.ts"
+import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { serviceActor } from "./service.ts"
 import { beginPass, cameFree, goOn, nextTurn, turnOver } from "./turns.ts"
 
@@ -174,7 +174,7 @@ function remove(state: AllocatorState, key: ServiceKey, context: Self): void {
   context.send(state.config.writer, { kind: "settled", key })
   context.log.info("service deleted", { event: "serviceDeleted", service: key })
   if (holding !== undefined && state.config.history !== undefined) {
-    const atMs = context.world.clock.wallMs()
+    const atMs = context.environment.clock.wallMs()
     context.send(state.config.history, { kind: "service-gone", atMs, service: key, ips: holding.addresses })
   }
   if (!certain || holding !== undefined) cameFree(state, certain ? holding?.pool : undefined)

@@ -1,6 +1,6 @@
 import type { AllocatorState } from "./allocator-state.ts"
-import type { PoolAnswer, PoolRequest } from "./address-book.ts"
-import type { AllocationReason } from "./reasons.ts"
+import type { PoolAnswer, PoolRequest } from "../../decisions/allocation/allocation-table.ts"
+import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 
 /*
  * Remembers which pools are full. Until an address becomes free in such a pool, a Service that shares with nobody need

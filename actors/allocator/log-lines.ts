@@ -1,6 +1,6 @@
 import type { Severity } from "../../supervision/actor.ts"
-import { type AllocationReason, describeRefusal } from "./reasons.ts"
-import type { EventDraft } from "./outcome.ts"
+import { type AllocationReason, describeRefusal } from "../../decisions/allocation/reasons.ts"
+import type { EventDraft } from "../../decisions/allocation/outcome.ts"
 
 export interface LogLine {
   readonly level: Severity

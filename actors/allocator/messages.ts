@@ -2,14 +2,14 @@ import type { ConfigurationCondition, PoolStatus, ServiceEvent } from "../../con
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ConfigurationFault } from "../../config/fault.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { WorkCounts } from "../../config/work-meter.ts"
+import type { WorkCounts } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
-import type { PoolAnswer, PoolRequest } from "./address-book.ts"
-import type { Intent, Want } from "./intent.ts"
-import type { AllocationVerdict, ServiceOutcome } from "./outcome.ts"
-import type { Holding, PoolCounters, SharingTerms } from "./pool-book.ts"
+import type { PoolAnswer, PoolRequest } from "../../decisions/allocation/allocation-table.ts"
+import type { Intent, Want } from "../../decisions/allocation/intent.ts"
+import type { AllocationVerdict, ServiceOutcome } from "../../decisions/allocation/outcome.ts"
+import type { Holding, PoolCounters, SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
 
 /*
  *   api ──service, configuration──► allocator ──serve, release──► pools/<name>

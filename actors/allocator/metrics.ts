@@ -1,7 +1,7 @@
 import type { PoolStatus } from "../../config/cluster-api.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorMetrics } from "./messages.ts"
-import type { PoolCounters } from "./pool-book.ts"
+import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
 const none: PoolCounters = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
 

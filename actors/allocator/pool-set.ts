@@ -47,7 +47,7 @@ function report(
   const isNews = !isDeepStrictEqual(state.reported, condition)
   const { history } = state.config
   if (history !== undefined && (isNews || became === "adopted"))
-    context.send(history, { kind: "configuration-judged", atMs: context.world.clock.wallMs(), condition })
+    context.send(history, { kind: "configuration-judged", atMs: context.environment.clock.wallMs(), condition })
   if (!isNews) return
   state.reported = condition
   context.send(state.config.writer, { kind: "configuration-report", condition })

@@ -1,9 +1,9 @@
 import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { answerFrom } from "./address-book.ts"
+import { answerFrom } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocatorInternal, PoolMessage, PoolReply } from "./messages.ts"
-import { PoolBook, type PoolCounters } from "./pool-book.ts"
+import { PoolAllocator, type PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
 export interface PoolConfig {
   readonly pool: Pool
@@ -12,7 +12,7 @@ export interface PoolConfig {
 
 interface PoolState {
   readonly allocator: ActorRef<AllocatorInternal>
-  readonly book: PoolBook
+  readonly book: PoolAllocator
   /** False until everybody has claimed what they hold: until then an address that looks free may not be. */
   readonly serving: boolean
   /** What the allocator was told last. */
@@ -23,7 +23,7 @@ interface PoolState {
 export const poolActor: Actor<PoolConfig, PoolState, PoolMessage> = {
   kind: "pool",
   start({ pool, allocator }, context) {
-    const book = new PoolBook(pool)
+    const book = new PoolAllocator(pool)
     const state: PoolState = { allocator, book, serving: false, told: book.counters() }
     // Its own incarnation: a `serve` for an earlier one must not reach this one.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })

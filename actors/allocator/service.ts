@@ -3,13 +3,20 @@ import { parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocatedOn, Asked, HistoryCommand } from "../history/messages.ts"
-import type { BookRequest, PoolAnswer } from "./address-book.ts"
-import { incompatibility } from "./compatibility.ts"
-import { converge, wakesOthers } from "./decide.ts"
+import type { BookRequest, PoolAnswer } from "../../decisions/allocation/allocation-table.ts"
+import { incompatibility } from "../../decisions/allocation/compatibility.ts"
+import { converge, wakesOthers } from "../../decisions/allocation/decide.ts"
 import { answerOf } from "./exhausted.ts"
-import { stackFamilyOf } from "./families.ts"
+import { stackFamilyOf } from "../../decisions/allocation/families.ts"
 import { logLinesOf } from "./log-lines.ts"
-import { type Intent, ingressOf, isOutstanding, isStale, wantFrom, withIntent } from "./intent.ts"
+import {
+  type Intent,
+  ingressOf,
+  isOutstanding,
+  isStale,
+  wantFrom,
+  withIntent,
+} from "../../decisions/allocation/intent.ts"
 import type {
   AllocatorInternal,
   PoolDirectory,
@@ -19,10 +26,10 @@ import type {
   TurnOver,
   WriterMessage,
 } from "./messages.ts"
-import type { AllocationVerdict } from "./outcome.ts"
-import type { Holding } from "./pool-book.ts"
-import { poolOf } from "./pool-index.ts"
-import { sharingTermsOf } from "./request.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { Holding } from "../../decisions/allocation/pool-allocator.ts"
+import { poolOf } from "../../decisions/allocation/pool-index.ts"
+import { sharingTermsOf } from "../../decisions/allocation/request.ts"
 
 /** Pools answer from memory; this long means that something is broken. */
 const askMs = 10_000
@@ -206,7 +213,7 @@ function act(
     context.send(writer, { kind: "event", event: whole })
   }
   if (decision.changed && history !== undefined) {
-    const atMs = context.world.clock.wallMs()
+    const atMs = context.environment.clock.wallMs()
     const decided = { atMs, service: key, before: ingressOf(effective), decision, on: { service: effective, ...on } }
     context.send(history, { kind: "addresses-decided", ...decided })
   }

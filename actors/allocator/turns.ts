@@ -1,10 +1,10 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { WorkResult } from "../../config/work-meter.ts"
+import type { WorkResult } from "../../common/work-meter.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { type AllocatorState, becomesDue, firstOf, inOrder } from "./allocator-state.ts"
 import { forgetExhausted, learnExhausted } from "./exhausted.ts"
 import type { AllocatorInternal, AllocatorMessage, ServiceMessage, TurnOver } from "./messages.ts"
-import type { AllocationVerdict } from "./outcome.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 
 /*
  * One Service looks at itself at a time. That makes the outcome independent of chance, and it lets every Service claim
@@ -61,7 +61,7 @@ export function nextTurn(state: AllocatorState, context: Self): void {
   if (key !== undefined) return give(state, key, "converge", context)
   if (state.absent.size + state.stalled.size > 0 || state.ready) return
   state.ready = true
-  context.log.info("all services have been looked at", { services: state.services.size })
+  context.log.info("initial sync complete", { services: state.services.size })
 }
 
 function give(state: AllocatorState, key: ServiceKey, what: ServiceMessage["what"], context: Self): void {

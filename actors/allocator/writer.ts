@@ -1,8 +1,8 @@
 import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { type WorkMeter, workMeter } from "../../config/work-meter.ts"
+import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { ingressOf, type Intent, type Want } from "./intent.ts"
+import { ingressOf, type Intent, type Want } from "../../decisions/allocation/intent.ts"
 import type { WriterMessage } from "./messages.ts"
 
 /** Writes on their way at once, over all Services. */
@@ -49,12 +49,12 @@ interface WriterState {
  */
 export const writerActor: Actor<WriterConfig, WriterState, Message> = {
   kind: "writer",
-  start: ({ api }, { world }) => ({
+  start: ({ api }, { environment }) => ({
     api,
     entries: new Map(),
     ready: new Set(),
     inFlight: new Map(),
-    writing: workMeter(() => world.clock.monotonicMs()),
+    writing: workMeter(() => environment.clock.monotonicMs()),
   }),
   receive(state, message, context) {
     const { entries } = state
@@ -230,7 +230,8 @@ function cameBack(state: WriterState, key: ServiceKey, outcome: WriteOutcome, co
 const didWell = ({ kind }: WriteOutcome) => kind === "written" || kind === "gone"
 
 /** Plus or minus a fifth. */
-const jittered = (ms: number, context: Context<Message>) => ms * (0.8 + (0.4 * context.world.random.u32()) / 2 ** 32)
+const jittered = (ms: number, context: Context<Message>) =>
+  ms * (0.8 + (0.4 * context.environment.random.u32()) / 2 ** 32)
 
 function withoutNext({ next: _next, ...entry }: Entry): Entry {
   return entry

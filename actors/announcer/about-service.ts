@@ -1,6 +1,6 @@
 import type { Member } from "../../cluster/messages.ts"
 import type { Endpoint, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Facts } from "./facts.ts"
 import { type Decided, leaderOf } from "./service.ts"
 
@@ -31,7 +31,7 @@ export function aboutService(
 ): AboutService {
   const { service, decided } = records.get(key) ?? {}
   const known = service && knownService(service, endpoints.get(key)?.endpoints ?? [], decided)
-  return given({ kind: "about-service", known, members, nodes })
+  return omitUndefined({ kind: "about-service", known, members, nodes })
 }
 
 /** `decided` is absent until the first decision. */
@@ -43,7 +43,7 @@ function knownService(
   const decision = decided?.verdict.decision
   const considered = decision?.kind === "considered" ? decision : undefined
   const leader = decided && leaderOf(decided)
-  return given({
+  return omitUndefined({
     addresses: considered?.ips ?? ingress.map(({ ip }) => ip).filter((ip) => ip !== ""),
     tcpPorts: ports.filter(({ protocol }) => protocol === "TCP").map(({ port }) => port),
     endpoints,

@@ -60,7 +60,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, Message> = {
     }
     listenToLayer2(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    return beginning(config, context.world)
+    return beginning(config, context.environment)
   },
   receive(state, message, context) {
     const before = { ...state }
@@ -214,7 +214,7 @@ function handle(state: AnnouncerState, message: Message, context: Context<Messag
       state.drain = { ...drain, drained: message.drained, waitingFor: allToDecide(facts.records, canDecide(state)) }
       return
     case "drain-status":
-      return context.send(message.replyTo, drainStatusOf(state, message.bgp, context.world.clock.monotonicMs()))
+      return context.send(message.replyTo, drainStatusOf(state, message.bgp, context.environment.clock.monotonicMs()))
     case "leave": {
       const { replyTo } = message
       const waitingFor = drain.leaving ? drain.waitingFor : allToDecide(facts.records, canDecide(state))
@@ -254,7 +254,7 @@ function configure(state: AnnouncerState, context: Context<Message>): void {
   if (condition === undefined) return
   const isNews = condition !== configuration.reported
   if (config.history !== undefined && (isNews || verdict.kind === "accepted"))
-    context.send(config.history, { kind: "configuration-judged", atMs: context.world.clock.wallMs(), condition })
+    context.send(config.history, { kind: "configuration-judged", atMs: context.environment.clock.wallMs(), condition })
   if (!isNews) return
   config.api.reportConfiguration({ component: "speaker", nodeName, condition })
 }
@@ -306,10 +306,10 @@ function membershipChanged(state: AnnouncerState, membership: Membership, contex
 }
 
 /** Whenever the witness or gossip has news. */
-function yieldToWitness(state: AnnouncerState, { world, timers, log }: Context<Message>): void {
+function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Context<Message>): void {
   const { config, members, witness } = state
   if (config.witness === undefined || witness.report === undefined) return
-  const nowMs = world.clock.monotonicMs()
+  const nowMs = environment.clock.monotonicMs()
   const by = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
   const { next, dueMs } = withYielded(witness, by, nowMs)
   state.witness = next
@@ -320,14 +320,14 @@ function yieldToWitness(state: AnnouncerState, { world, timers, log }: Context<M
 
 function layer2Reported(state: AnnouncerState, report: Layer2Report, context: Context<Message>): void {
   const known = state.layer2.report
-  state.layer2 = withReport(state.layer2, report, context.world.clock.monotonicMs())
+  state.layer2 = withReport(state.layer2, report, context.environment.clock.monotonicMs())
   if (!isDeepStrictEqual(known?.wire, report.wire)) claimWhatIsHeld(state, context)
   tellWitness(state, context)
 }
 
 function happened(state: AnnouncerState, message: Layer2Happened, context: Context<Message>): void {
   const { config, drain, layer2, members } = state
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
   if (config.history !== undefined) context.send(config.history, message)
   noteHandedOver(drain, message)

@@ -1,9 +1,9 @@
 import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
 import { selectsAny } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
-import type { ClusterView } from "./decision/cluster-view.ts"
-import { isLocal, nodesOf, servable } from "./decision/endpoints.ts"
-import { nodeFault } from "./decision/node-eligibility.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { isLocal, nodesOf, servable } from "../../decisions/announcement/endpoints.ts"
+import { nodeFault } from "../../decisions/announcement/node-eligibility.ts"
 
 /** How many nodes announce a Service of that pool by BGP, this node included. */
 export type CountBgpNodes = (service: ServiceFacts, endpoints: EndpointFacts | undefined, poolName: string) => number

@@ -1,7 +1,7 @@
-import { describeBgp } from "./decision/bgp.ts"
-import { describeLayer2 } from "./decision/layer2-reasons.ts"
-import { describeService, type ServiceVerdict } from "./decision/service.ts"
-import { describeNodeFault, isOurOwn, type NodeFault } from "./decision/node-eligibility.ts"
+import { describeBgp } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2 } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { describeNodeFault, isOurOwn, type NodeFault } from "../../decisions/announcement/node-eligibility.ts"
 
 /** A verdict that somebody has to do something about. The messages are those of MetalLB, which people search for. */
 export interface Complaint {

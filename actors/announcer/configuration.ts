@@ -5,9 +5,9 @@ import { type Mode, modeNotes } from "../../config/modes.ts"
 import type { ConfigurationFacts, ServiceKey } from "../../config/facts.ts"
 import type { ConfigurationFault } from "../../config/fault.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
-import { type WorkMeter, workMeter } from "../../config/work-meter.ts"
+import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { poolOf } from "./decision/service.ts"
+import { poolOf } from "../../decisions/announcement/service.ts"
 import type { Announcements } from "./facts.ts"
 
 /** The newest resources, and those in force. */

@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { NodeFault } from "./decision/node-eligibility.ts"
+import type { NodeFault } from "../../decisions/announcement/node-eligibility.ts"
 
 /** This node is ready to be left: the layer 2 thread knows what it hands over. */
 export interface Prepared {

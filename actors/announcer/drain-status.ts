@@ -1,10 +1,10 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { PeersStatus } from "../peers/messages.ts"
-import { decideBgp } from "./decision/bgp.ts"
-import type { ClusterView } from "./decision/cluster-view.ts"
-import { isOnlyDrained } from "./decision/layer2.ts"
-import { isOurOwn, nodeFault } from "./decision/node-eligibility.ts"
-import { decideService, poolOf, type ServiceVerdict } from "./decision/service.ts"
+import { decideBgp } from "../../decisions/announcement/bgp.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { isOnlyDrained } from "../../decisions/announcement/layer2.ts"
+import { isOurOwn, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
+import { decideService, poolOf, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { DrainedService, DrainStatus } from "./drain-messages.ts"
 import { drainsIn, isHandingOver } from "./drain.ts"
 import type { Facts, ServiceRecord } from "./facts.ts"
@@ -20,7 +20,7 @@ export function drainStatusOf(state: AnnouncerState, { sessions }: PeersStatus, 
     sessions.flatMap(({ name, prefixesSent }) => (prefixesSent > 0 ? [[name, prefixesSent]] : [])),
   )
   const isEmpty = !services.some(({ state }) => state === "announced" || state === "handing-over")
-  return given({
+  return omitUndefined({
     node,
     command: drain.drained,
     fault: view && nodeFault(view, node),

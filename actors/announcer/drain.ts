@@ -1,10 +1,10 @@
 import { drainVersion } from "../../cluster/speaker-mark.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
-import type { ClusterView } from "./decision/cluster-view.ts"
-import { successorIn } from "./decision/layer2.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { successorIn } from "../../decisions/announcement/layer2.ts"
 import type { Prepared } from "./drain-messages.ts"
 import type { Records } from "./facts.ts"
 import type { Layer2, Table } from "./layer2-table.ts"
@@ -110,7 +110,7 @@ export function drainsIn(
     if (mark?.drained === true) drained.add(name)
     if (mark === undefined || mark.version < drainVersion) unaware.add(name)
   }
-  return given({
+  return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,
     unaware: unaware.size > 0 ? unaware : undefined,
   })

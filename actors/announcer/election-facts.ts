@@ -10,11 +10,11 @@ import {
   scoreOf,
   whyDropped,
   ineligibleForEveryone,
-} from "./decision/candidates.ts"
-import type { ClusterView } from "./decision/cluster-view.ts"
-import { type ElectionFacts, factsFrom, policiesFor } from "./decision/policies.ts"
-import { serviceAddresses } from "./decision/service.ts"
-import { noSpread, type Spread, type SpreadEntry, spreadOver } from "./decision/spread.ts"
+} from "../../decisions/announcement/candidates.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { type ElectionFacts, factsFrom, policiesFor } from "../../decisions/announcement/policies.ts"
+import { serviceAddresses } from "../../decisions/announcement/service.ts"
+import { noSpread, type Spread, type SpreadEntry, spreadOver } from "../../decisions/announcement/spread.ts"
 import type { Facts } from "./facts.ts"
 import { type KnownMembers, livenessOf } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"

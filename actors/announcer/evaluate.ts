@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
-import type { ClusterView } from "./decision/cluster-view.ts"
-import { isLocal } from "./decision/endpoints.ts"
-import { isEmptied } from "./decision/node-eligibility.ts"
-import type { ElectionFacts } from "./decision/policies.ts"
-import { reachable } from "../service-conditions/condition.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { isLocal } from "../../decisions/announcement/endpoints.ts"
+import { isEmptied } from "../../decisions/announcement/node-eligibility.ts"
+import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
+import { reachable } from "../../decisions/service-conditions.ts"
 import { drainsIn } from "./drain.ts"
 import { electionOf, spreadAnew } from "./election-facts.ts"
 import { isWanted } from "./facts.ts"
@@ -24,7 +24,7 @@ function viewOf(state: AnnouncerState): ClusterView | undefined {
   const { drained, unaware } = drainsIn(drain, members, config.nodeName)
   // Speakers that ignore drains matter only while there is a drain.
   const matters = drained !== undefined || facts.nodes.values().some(isEmptied)
-  return given({
+  return omitUndefined({
     nodeName: config.nodeName,
     snapshot,
     nodes: facts.nodes,
@@ -178,7 +178,7 @@ export function decided({ config, facts, pending }: AnnouncerState, message: Dec
     tellPeopleSoon(pending, context)
   const before = record.decided?.announcement
   if (config.history !== undefined && announcement !== before) {
-    const atMs = context.world.clock.wallMs()
+    const atMs = context.environment.clock.wallMs()
     const { verdict } = message
     const changed = { atMs, service: key, before, after: announcement, verdict, on }
     context.send(config.history, { kind: "announcement-changed", ...changed })

@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from "node:util"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
-import { isOurs } from "./decision/service.ts"
-import type { Announcement } from "./decision/transition.ts"
+import { isOurs } from "../../decisions/announcement/service.ts"
+import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { Decided, Evaluate } from "./service.ts"
 
 /** The newest facts from the API server, and the newest decision for each Service. */

@@ -9,8 +9,8 @@ import type {
   Layer2Standby,
   Layer2Wire,
 } from "../layer2/messages.ts"
-import type { Standing } from "./decision/standing.ts"
-import { withoutYielded } from "./decision/yield-to-witness.ts"
+import type { Standing } from "../../decisions/announcement/standing.ts"
+import { withoutYielded } from "./yield-to-witness.ts"
 import type { Announcements, Records } from "./facts.ts"
 import { isLinkDown, type KnownMembers, livenessOf, stateOf } from "./members.ts"
 import type { LastTold } from "./messages.ts"

@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import { type WorkMeter, workMeter } from "../../config/work-meter.ts"
+import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 
 /** What is still to be done: Services to decide, and threads to tell. Changed in place. */
 export interface Pending {

@@ -4,12 +4,12 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { complaintsOf } from "./complaints.ts"
-import type { ClusterView } from "./decision/cluster-view.ts"
-import { successorIn } from "./decision/layer2.ts"
-import { describePolicy, isPolicyReason } from "./decision/policies.ts"
-import { decideService, type ServiceVerdict } from "./decision/service.ts"
-import { type Standing, standingOf } from "./decision/standing.ts"
-import { type Announcement, move, type Step } from "./decision/transition.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { successorIn } from "../../decisions/announcement/layer2.ts"
+import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
+import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { type Standing, standingOf } from "../../decisions/announcement/standing.ts"
+import { type Announcement, move, type Step } from "../../decisions/announcement/transition.ts"
 
 /** Everything that the decision needs. Each message is complete: earlier ones do not matter. */
 export interface Evaluate {

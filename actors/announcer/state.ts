@@ -1,8 +1,8 @@
-import type { World } from "../../supervision/world.ts"
+import type { Environment } from "../../supervision/environment.ts"
 import type { Advertise } from "../peers/messages.ts"
 import type { Neighbours } from "../reports/messages.ts"
 import { type Configuration, noConfiguration } from "./configuration.ts"
-import type { ClusterView } from "./decision/cluster-view.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type Drain, notDraining } from "./drain.ts"
 import { nothingSpread, type Spreading } from "./election-facts.ts"
 import { type Facts, noFacts } from "./facts.ts"
@@ -37,7 +37,7 @@ export interface AnnouncerState {
   neighbours: Neighbours | undefined
 }
 
-export function beginning(config: AnnouncerConfig, { clock }: Pick<World, "clock">): AnnouncerState {
+export function beginning(config: AnnouncerConfig, { clock }: Pick<Environment, "clock">): AnnouncerState {
   const nowMs = () => clock.monotonicMs()
   return {
     config,

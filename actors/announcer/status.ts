@@ -1,14 +1,14 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { WorkCounts } from "../../config/work-meter.ts"
-import { given } from "../../protocols/given.ts"
+import type { WorkCounts } from "../../common/work-meter.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { PeersStatus } from "../peers/messages.ts"
-import { type BgpDecision, describeBgp } from "./decision/bgp.ts"
-import { describeLayer2 } from "./decision/layer2-reasons.ts"
-import type { Layer2Decision } from "./decision/layer2.ts"
-import { type NodeFault, nodeFault } from "./decision/node-eligibility.ts"
-import { describeService } from "./decision/service.ts"
-import type { Protocol } from "./decision/transition.ts"
-import type { Withdrawal } from "./decision/withdrawal.ts"
+import { type BgpDecision, describeBgp } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2 } from "../../decisions/announcement/layer2-reasons.ts"
+import type { Layer2Decision } from "../../decisions/announcement/layer2.ts"
+import { type NodeFault, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
+import { describeService } from "../../decisions/announcement/service.ts"
+import type { Protocol } from "../../decisions/announcement/transition.ts"
+import type { Withdrawal } from "../../decisions/announcement/withdrawal.ts"
 import { missingToJoin } from "./joining.ts"
 import { livenessOf } from "./members.ts"
 import type {
@@ -26,7 +26,7 @@ import type { AnnouncerState } from "./state.ts"
 export function statusOf(state: AnnouncerState, bgp: PeersStatus): SpeakerStatus {
   const { config, facts, configuration, layer2 } = state
   const decided = facts.records.values().flatMap((record) => (record.decided === undefined ? [] : [record.decided]))
-  return given({
+  return omitUndefined({
     node: config.nodeName,
     synced: facts.synced,
     fault: faultOf(state),
@@ -53,14 +53,16 @@ function livenessStatus({ config, members, layer2 }: AnnouncerState): LivenessSt
   const liveness = livenessOf(config, members)
   if (liveness === undefined) return undefined
   const wire = layer2.report?.wire
-  return liveness === "on" ? given({ state: "on", wire }) : given({ state: "off", reason: liveness.off, wire })
+  return liveness === "on"
+    ? omitUndefined({ state: "on", wire })
+    : omitUndefined({ state: "off", reason: liveness.off, wire })
 }
 
 function policiesStatus({ view, sticky }: AnnouncerState): PoliciesStatus | undefined {
   const election = view?.election
   if (election === undefined) return undefined
   const reason = election.kind === "off" ? election.why : undefined
-  return given({ state: election.kind, reason, claims: sticky.claiming?.claims.length ?? 0 })
+  return omitUndefined({ state: election.kind, reason, claims: sticky.claiming?.claims.length ?? 0 })
 }
 
 function witnessStatus({ config, witness }: AnnouncerState): WitnessStatus | undefined {
@@ -81,7 +83,7 @@ function serviceStatus({ key, announcement, verdict }: Decided): ServiceStatus {
   const common = { key, reasons: because.map(describeService), verdict }
   if (decision.kind !== "considered") {
     const withheld = decision.kind === "stopped" ? decision.reason : undefined
-    const neither: ServiceStatus["bgp"] = given({ announced: false, withheld, reasons: [] })
+    const neither: ServiceStatus["bgp"] = omitUndefined({ announced: false, withheld, reasons: [] })
     return { ...common, ips: [], bgp: neither, layer2: neither }
   }
   const { pool, ips, bgp, layer2 } = decision
@@ -90,12 +92,12 @@ function serviceStatus({ key, announcement, verdict }: Decided): ServiceStatus {
     ...common,
     ips,
     pool,
-    bgp: given({
+    bgp: omitUndefined({
       announced: announcement?.bgp !== undefined,
       withheld: withheldBy(bgp.decision),
       reasons: bgp.because.map(describeBgp),
     }),
-    layer2: given({
+    layer2: omitUndefined({
       announced: announcement?.layer2 !== undefined,
       withheld: withheldBy(layer2.decision),
       reasons: layer2.because.map(describeLayer2),
@@ -124,12 +126,12 @@ export function metricsOf(state: AnnouncerState, bgp: PeersStatus): SpeakerMetri
     }
   }
   const { requestsReceived = {}, responsesSent = {}, gratuitousSent = {}, dropped, wire } = layer2.report ?? {}
-  return given({
+  return omitUndefined({
     node: config.nodeName,
     announced,
     fault: faultOf(state),
     handOvers: { ...drain.handOvers },
-    layer2: given({ requestsReceived, responsesSent, gratuitousSent, dropped, wire }),
+    layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, wire }),
     policies: policiesStatus(state),
     witness: witnessStatus(state),
     ...bgp,

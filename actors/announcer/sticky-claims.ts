@@ -1,5 +1,5 @@
 import { addressTag, type MarkClaim, markVersion, type SpeakerMark } from "../../cluster/speaker-mark.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import type { Records } from "./facts.ts"
@@ -148,7 +148,7 @@ export function markOfOurs(
   if (config.gossip === undefined || config.wire === undefined || report?.macs === undefined) return undefined
   // An announcer before this one may have claimed addresses: gossip tells first which.
   if (claiming === undefined && members.membership.heard === undefined) return undefined
-  return given({
+  return omitUndefined({
     version: markVersion,
     macs: report.macs,
     subnets: report.subnets,

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Context } from "../../supervision/actor.ts"
 import type { Advertise } from "../peers/messages.ts"
-import { isHandedOver, nodeFault } from "./decision/node-eligibility.ts"
+import { isHandedOver, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
 import { noteHandOvers, preparedBy } from "./drain.ts"
 import { type Announcements, announcementsOf, type ServiceRecord } from "./facts.ts"
 import { type Table, tableAgain, tableOf } from "./layer2-table.ts"
@@ -29,7 +29,7 @@ export function flush(state: AnnouncerState, context: Context<Message>): void {
   const announcements = announcementsOf(state.facts.records)
   const table = wantedTable(state, sources, announcements)
   if (table !== undefined && !isDeepStrictEqual(table, state.layer2.table)) {
-    noteHandOvers(state.drain, state.layer2.table, table, context.world.clock.monotonicMs())
+    noteHandOvers(state.drain, state.layer2.table, table, context.environment.clock.monotonicMs())
     state.layer2 = { ...state.layer2, table }
     context.send(config.layer2, { kind: "table", ...table })
     context.send(config.keeper, { kind: "told", table })
@@ -46,8 +46,8 @@ export function flush(state: AnnouncerState, context: Context<Message>): void {
 }
 
 /** People may hear of a change late, so that a burst of changes is told once. In a large cluster a burst may last for hours. */
-export function tellPeopleSoon(pending: Pending, { timers, world }: Context<Message>): void {
-  const nowMs = world.clock.monotonicMs()
+export function tellPeopleSoon(pending: Pending, { timers, environment }: Context<Message>): void {
+  const nowMs = environment.clock.monotonicMs()
   pending.tellPeopleByMs ??= nowMs + reportAtLatestMs
   // After this time the timer is not put off any more.
   if (nowMs + reportWithinMs <= pending.tellPeopleByMs) timers.set("reports", reportWithinMs, { kind: "reports-due" })
@@ -115,7 +115,7 @@ export function claimWhatIsHeld(state: AnnouncerState, context: Context<Message>
   const { config, facts, members, layer2, witness, sticky, pending } = state
   // Nothing is answered for before the first table, and what was claimed by an announcer before this one goes on.
   if (layer2.table === undefined || pending.undecided.size > 0) return
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   const held = { nodeName: config.nodeName, records: facts.records, members, layer2, yieldedToWitness: witness.yielded }
   const claiming = claimsOf(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }

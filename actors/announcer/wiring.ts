@@ -7,7 +7,7 @@ import type { HistoryCommand } from "../history/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
 import type { PeersCommand } from "../peers/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
-import type { WitnessLink } from "./decision/yield-to-witness.ts"
+import type { WitnessLink } from "./yield-to-witness.ts"
 import type { AnnouncerCommand, LastTold } from "./messages.ts"
 import type { Decided } from "./service.ts"
 

@@ -1,7 +1,7 @@
 import type { Member } from "../../cluster/messages.ts"
 import type { WitnessCommand, WitnessReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { toYield, type OnSplit, settleAfterMs } from "./decision/yield-to-witness.ts"
+import { toYield, type OnSplit, settleAfterMs } from "./yield-to-witness.ts"
 import type { Layer2 } from "./layer2-table.ts"
 
 /** What the witness has found and was told, and which addresses this node leaves to others because of that. */

@@ -1,5 +1,5 @@
 import type { Endpoint, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import { canServe, isLocal } from "./decision/endpoints.ts"
+import { canServe, isLocal } from "../../decisions/announcement/endpoints.ts"
 
 /**
  * kube-proxy hears of an endpoint when this speaker does, and needs a moment to make its rules: a second by its settings, more on a

@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Target } from "./demultiplex.ts"
 import type { DesiredBfdSession } from "./messages.ts"
@@ -22,7 +22,7 @@ export function attend(receiver: Receiver, sessions: Iterable<Attended>): void {
     const { multihop, profile } = desired
     needed.push(listeningFor(desired))
     targets.push(
-      given({
+      omitUndefined({
         owner: ref,
         discriminator,
         peer,
@@ -39,4 +39,4 @@ export function attend(receiver: Receiver, sessions: Iterable<Attended>): void {
 }
 
 export const listeningFor = ({ peer, multihop, vrf }: DesiredBfdSession): Listening =>
-  given({ family: peer.includes(":") ? "ipv6" : "ipv4", multihop, vrf })
+  omitUndefined({ family: peer.includes(":") ? "ipv6" : "ipv4", multihop, vrf })

@@ -1,7 +1,7 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Cancel, NetworkInterface } from "../../supervision/world.ts"
+import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
 import { attend, listeningFor } from "./attend.ts"
 import { noCounters, sum } from "./counters.ts"
 import { withHops } from "./hops.ts"
@@ -79,11 +79,11 @@ export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },
   start(_config, context) {
-    const { world, log } = context
+    const { environment, log } = context
     context.timers.every("tick", tickMs, { kind: "tick" })
-    const watch = world.packets.watchInterfaces(() => context.send(context.self, { kind: "links-changed" }))
+    const watch = environment.packets.watchInterfaces(() => context.send(context.self, { kind: "links-changed" }))
     if (!watch.ok) log.error("couldn't watch interfaces", { op: "watchInterfaces", error: watch.error.message })
-    const receiver = new Receiver(world, log, (to, heard) => context.send(to, heard))
+    const receiver = new Receiver(environment, log, (to, heard) => context.send(to, heard))
     return {
       receiver,
       links: linksNow(receiver, context),
@@ -131,8 +131,8 @@ export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
 }
 
 /** Sessions are bound to interfaces by name, but packets carry the index. */
-function linksNow(receiver: Receiver, { world, log }: Self): readonly NetworkInterface[] | undefined {
-  const links = world.packets.interfaces()
+function linksNow(receiver: Receiver, { environment, log }: Self): readonly NetworkInterface[] | undefined {
+  const links = environment.packets.interfaces()
   if (links.ok) {
     receiver.interfaces = new Map(links.value.map(({ index, name }) => [index, name]))
     return links.value
@@ -143,7 +143,7 @@ function linksNow(receiver: Receiver, { world, log }: Self): readonly NetworkInt
 
 function want(state: BfdState, desired: readonly DesiredBfdSession[], context: Self): BfdState {
   const byKey = new Map(desired.map((session) => [bfdKey(session), session]))
-  context.world.realTime?.(byKey.size > 0)
+  context.environment.realTime?.(byKey.size > 0)
   let next: BfdState = { ...state, refused: 0 }
   for (const key of state.sessions.keys()) if (!byKey.has(key)) next = close(next, key, context)
   const sessions = new Map(next.sessions)
@@ -195,7 +195,7 @@ function spawn(
     mailbox: { capacity: 256, overflow: "drop-oldest" },
     started: () => ({ kind: "session-started", key }),
   })
-  const report = unstarted(desired, context.world.clock.wallMs(), "starting")
+  const report = unstarted(desired, context.environment.clock.wallMs(), "starting")
   return { ref, desired, slot, discriminator, alive: false, closing: false, report, carried: noCounters }
 }
 
@@ -207,10 +207,10 @@ function freeSlot(sessions: ReadonlyMap<string, Entry>): number | undefined {
 }
 
 /** RFC 5880 §6.8.1: unique among ours, not 0, and better by chance. */
-function freeDiscriminator(sessions: ReadonlyMap<string, Entry>, { world }: Self): number {
+function freeDiscriminator(sessions: ReadonlyMap<string, Entry>, { environment }: Self): number {
   const taken = new Set(Array.from(sessions.values(), ({ discriminator }) => discriminator))
   for (;;) {
-    const discriminator = world.random.u32()
+    const discriminator = environment.random.u32()
     if (discriminator !== 0 && !taken.has(discriminator)) return discriminator
   }
 }
@@ -257,10 +257,10 @@ function exited(state: BfdState, key: string, exit: Exit, context: Self): BfdSta
   if (entry === undefined) return state
   if (entry.closing) return closed(state, key, context)
   const { counters, state: was, lastDown } = entry.report
-  const nowMs = context.world.clock.wallMs()
+  const nowMs = context.environment.clock.wallMs()
   const fault = `session was restarted after a fault: ${exit.error ?? exit.reason}`
   const carried = was === "up" ? sum(counters, { ...noCounters, sessionDownEvents: 1 }) : counters
-  const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: fault } } : given({ lastDown })
+  const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: fault } } : omitUndefined({ lastDown })
   const report = { ...unstarted(entry.desired, nowMs, fault), ...down, counters: carried }
   const sessions = new Map(state.sessions).set(key, { ...entry, alive: false, report, carried })
   return publishSoon({ ...state, sessions }, context)
@@ -271,7 +271,7 @@ function told(state: BfdState, news: Extract<SessionNews, { kind: "session" }>, 
   if (entry === undefined) return state
   const { report, carried } = entry
   const { lastDown = report.lastDown, ...rest } = news.report
-  const whole: BfdSessionReport = given({ ...rest, lastDown, counters: sum(carried, rest.counters) })
+  const whole: BfdSessionReport = omitUndefined({ ...rest, lastDown, counters: sum(carried, rest.counters) })
   const sessions = new Map(state.sessions).set(news.key, { ...entry, report: whole })
   return news.urgent ? publishSoon({ ...state, sessions }, context) : { ...state, sessions, stale: true }
 }

@@ -1,5 +1,5 @@
 import type { DecodeError, Packet } from "../../protocols/bfd/packet.ts"
-import type { Arrival } from "../../supervision/world.ts"
+import type { Arrival } from "../../supervision/environment.ts"
 
 /** What is needed to find the session that a packet belongs to. */
 export interface Target<Owner> {

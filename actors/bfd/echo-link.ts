@@ -1,7 +1,7 @@
 import { encodeEcho, readFrame } from "../../protocols/bfd/echo.ts"
 import { familyOf, type Ip } from "../../protocols/ip.ts"
-import { err, ok, type Result } from "../../protocols/result.ts"
-import type { PacketSocket, World } from "../../supervision/world.ts"
+import { err, ok, type Result } from "../../common/result.ts"
+import type { PacketSocket, Environment } from "../../supervision/environment.ts"
 
 export interface EchoPlace {
   readonly peer: Ip
@@ -29,14 +29,18 @@ export class EchoLink {
     this.#socket = socket
   }
 
-  static open(world: World, place: EchoPlace, returned: (sequence: number) => void): Result<EchoLink, string> {
+  static open(
+    environment: Environment,
+    place: EchoPlace,
+    returned: (sequence: number) => void,
+  ): Result<EchoLink, string> {
     if (familyOf(place.own) !== "ipv4") return err("echo mode is for IPv4 only")
-    const links = world.packets.interfaces()
+    const links = environment.packets.interfaces()
     if (!links.ok) return err(links.error.message)
     const link = links.value.find(({ index }) => index === place.interfaceIndex)
     if (link?.mac.length !== 6) return err(`interface ${link?.name ?? place.interfaceIndex} is no Ethernet`)
     let made: EchoLink | undefined
-    const socket = world.packets.open(
+    const socket = environment.packets.open(
       { interfaceIndex: place.interfaceIndex, frames: "bfd" },
       {
         frame: (bytes) => made?.hear(bytes, returned),

@@ -1,6 +1,6 @@
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixAround, prefixContains } from "../../protocols/prefix.ts"
-import type { NetworkInterface } from "../../supervision/world.ts"
+import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { DesiredBfdSession } from "./messages.ts"
 
 /**

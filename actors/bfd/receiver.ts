@@ -1,10 +1,10 @@
 import { port } from "../../protocols/bfd/iana.ts"
 import { decode, type Packet } from "../../protocols/bfd/packet.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family } from "../../protocols/ip.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Arrival, DatagramBinding, DatagramSocket, Endpoint, World } from "../../supervision/world.ts"
+import type { Arrival, DatagramBinding, DatagramSocket, Endpoint, Environment } from "../../supervision/environment.ts"
 import { type Directory, directoryOf, type DropReason, findOwner, type Target } from "./demultiplex.ts"
 
 /** What a session's actor hears of the wire. */
@@ -33,7 +33,7 @@ export class Receiver {
   droppedTotal = 0
   /** Names by index. */
   interfaces: ReadonlyMap<number, string> = new Map()
-  readonly #world: World
+  readonly #environment: Environment
   readonly #log: Log
   readonly #deliver: (to: Owner, heard: Heard) => void
   #directory: Directory<Owner> = directoryOf<Owner>([])
@@ -42,8 +42,8 @@ export class Receiver {
   readonly #faults = new Map<string, string>()
   #shared = false
 
-  constructor(world: World, log: Log, deliver: (to: Owner, heard: Heard) => void) {
-    this.#world = world
+  constructor(environment: Environment, log: Log, deliver: (to: Owner, heard: Heard) => void) {
+    this.#environment = environment
     this.#log = log
     this.#deliver = deliver
   }
@@ -84,14 +84,14 @@ export class Receiver {
 
   #open(key: string, which: Listening): void {
     const { family, multihop, vrf } = which
-    const at: DatagramBinding = given({
+    const at: DatagramBinding = omitUndefined({
       address: family === "ipv4" ? "0.0.0.0" : "::",
       port: multihop ? port.multihop : port.singleHop,
       ttl: 255,
       interface: vrf,
       ...(this.#shared ? { shared: true as const } : {}),
     })
-    const opened = this.#world.datagrams.open(at, {
+    const opened = this.#environment.datagrams.open(at, {
       datagram: (bytes, from, arrival) => this.#receive(bytes, from, arrival, which),
       error: ({ message }) => this.#log.warn("couldn't receive BFD packets", { op: "receive", error: message }),
     })

@@ -1,7 +1,7 @@
 import { describeDiagnostic, diagnostic } from "../../protocols/bfd/iana.ts"
 import type { Remote, Session } from "../../protocols/bfd/state.ts"
 import { detectionTimeUs, transmitIntervalUs } from "../../protocols/bfd/timing.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { noCounters } from "./counters.ts"
 import {
   type BfdCounters,
@@ -29,7 +29,7 @@ export function reportOf({ desired, session, sinceMs, lastDown, counters, fault 
     return { ...common, state: "down", diagnostic: why, localDiscriminator: 0, transmitIntervalMs: 0, echo: "off" }
   }
   const timeUs = detectionTimeUs(session)
-  return given({
+  return omitUndefined({
     ...common,
     state: session.state,
     diagnostic: fault ?? explain(session),

@@ -2,11 +2,11 @@ import { port } from "../../protocols/bfd/iana.ts"
 import { encode, type Packet } from "../../protocols/bfd/packet.ts"
 import { type Effect, type Event, farewellMs, newSession, step, type Timer } from "../../protocols/bfd/session.ts"
 import type { Session } from "../../protocols/bfd/state.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { DatagramBinding, DatagramSocket } from "../../supervision/world.ts"
+import type { DatagramBinding, DatagramSocket } from "../../supervision/environment.ts"
 import { counted, noCounters } from "./counters.ts"
 import { EchoLink, type EchoPlace } from "./echo-link.ts"
 import type { BfdCounters, BfdSessionReport, DesiredBfdSession } from "./messages.ts"
@@ -77,7 +77,7 @@ export const bfdSessionActor: Actor<SessionConfig, SessionState, SessionMessage>
   start: (config, context) => ({
     config,
     closing: false,
-    sinceMs: context.world.clock.wallMs(),
+    sinceMs: context.environment.clock.wallMs(),
     counters: noCounters,
     telling: false,
   }),
@@ -167,14 +167,14 @@ function begin(state: SessionState, context: Self): SessionState {
   return advance({ ...sound, sender, session }, { kind: "enable" }, context)
 }
 
-function openSender({ desired, config }: SessionState, plan: Plan, { world }: Self): Sender | string {
+function openSender({ desired, config }: SessionState, plan: Plan, { environment }: Self): Sender | string {
   const any = plan.peer.includes(":") ? "::" : "0.0.0.0"
   const device = desired?.interface ?? desired?.vrf
   let why = "no source port is free"
-  for (const from of portsOf(config.slot, world.random.u32())) {
-    const at: DatagramBinding = given({ address: plan.local ?? any, port: from, ttl: 255, interface: device })
+  for (const from of portsOf(config.slot, environment.random.u32())) {
+    const at: DatagramBinding = omitUndefined({ address: plan.local ?? any, port: from, ttl: 255, interface: device })
     // Peers send to BFD's own port. Whatever comes to the source port is ignored.
-    const opened = world.datagrams.open(at, { datagram: () => {}, error: () => {} })
+    const opened = environment.datagrams.open(at, { datagram: () => {}, error: () => {} })
     if (opened.ok) return { socket: opened.value, port: from }
     why = opened.error.message
     if (opened.error.code !== "EADDRINUSE") break
@@ -211,7 +211,7 @@ function linkEchoes(state: SessionState, to: string, interfaceIndex: number, con
   if (echoLink !== undefined && !echoLink.lost && samePlace(echoLink.place, own, interfaceIndex)) return state
   echoLink?.close()
   const { echoLink: _link, echoFault: before, ...rest } = state
-  const opened = EchoLink.open(context.world, place, (sequence) =>
+  const opened = EchoLink.open(context.environment, place, (sequence) =>
     context.send(context.self, { kind: "echo-returned", sequence }),
   )
   if (opened.ok) return { ...rest, echoLink: opened.value }
@@ -233,7 +233,7 @@ function withoutIdleLink(state: SessionState): SessionState {
 
 function advance(state: SessionState, event: Event, context: Self): SessionState {
   if (state.session === undefined) return state
-  const [session, effects] = step(state.session, event, context.world.random.u32())
+  const [session, effects] = step(state.session, event, context.environment.random.u32())
   return effects.reduce<SessionState>((next, effect) => perform(next, effect, context), { ...state, session })
 }
 
@@ -290,7 +290,7 @@ function changed(
   { from, to }: Extract<Effect, { kind: "state-changed" }>,
   context: Self,
 ): SessionState {
-  const sinceMs = context.world.clock.wallMs()
+  const sinceMs = context.environment.clock.wallMs()
   const why = state.session === undefined ? "" : explain(state.session)
   const { interface: device, vrf } = state.desired ?? {}
   const fields = { peer: state.plan?.peer, ...(device && { interface: device }), ...(vrf && { vrf }) }

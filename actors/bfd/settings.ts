@@ -1,7 +1,7 @@
 import type { Settings } from "../../protocols/bfd/state.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import type { BfdProfile, DesiredBfdSession } from "./messages.ts"
 
 /** The most sessions of one thread. The source ports are divided among them. */
@@ -62,7 +62,7 @@ export function planOf(desired: DesiredBfdSession): Result<Plan, string> {
   const withoutEcho = echoObstacle(profile, multihop, peer)
   const echo = profile.echoMode === true && withoutEcho === undefined
   return ok(
-    given({
+    omitUndefined({
       peer,
       local,
       settings: {

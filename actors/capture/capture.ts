@@ -2,7 +2,7 @@ import { parseIp } from "../../protocols/ip.ts"
 import { prefixAround, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { NetworkInterface, PacketSocket } from "../../supervision/world.ts"
+import type { NetworkInterface, PacketSocket } from "../../supervision/environment.ts"
 import type { CaptureCommand, Captured, CapturedFrame } from "./messages.ts"
 
 /** A thread costs some 14 MB of memory. */
@@ -74,7 +74,7 @@ export const framesActor: Actor<FramesConfig, FramesState, FramesMessage> = {
   },
   receive(state, message, context) {
     const { captures } = state
-    const nowMs = context.world.clock.monotonicMs()
+    const nowMs = context.environment.clock.monotonicMs()
     if (message.kind === "look-who-is-gone") {
       for (const [id, capture] of captures) {
         if (nowMs - capture.askedMs < goneAfterMs) continue
@@ -105,8 +105,8 @@ function taken(capture: Capture, nowMs: number): Captured {
   return { kind: "captured", frames, dropped, interfaces: sockets.length, ...(problem !== undefined && { problem }) }
 }
 
-function begin(address: string, { gossipPort }: FramesConfig, { world }: Context<FramesMessage>): Capture {
-  const { clock, packets } = world
+function begin(address: string, { gossipPort }: FramesConfig, { environment }: Context<FramesMessage>): Capture {
+  const { clock, packets } = environment
   const sockets: PacketSocket[] = []
   const problems: string[] = []
   // The clock for people counts whole milliseconds.

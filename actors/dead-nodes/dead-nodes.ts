@@ -5,7 +5,14 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
 import { askKernel } from "../node-watch/ask-kernel.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "./messages.ts"
-import { judgeNode, type KnownNode, type NodeEvidence, type Limits, type NodeVerdict, reasonText } from "./verdict.ts"
+import {
+  judgeNode,
+  type KnownNode,
+  type NodeEvidence,
+  type Limits,
+  type NodeVerdict,
+  reasonText,
+} from "../../decisions/dead-node.ts"
 
 export interface DeadNodesConfig {
   readonly api: ClusterApi
@@ -97,7 +104,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
     }
   },
   receive(state, message, context) {
-    const nowMs = context.world.clock.monotonicMs()
+    const nowMs = context.environment.clock.monotonicMs()
     switch (message.kind) {
       case "node":
         nodeChanged(state, message.name, message.node)
@@ -204,7 +211,7 @@ function ownAnswer({ asked, answeredAgainMs }: DeadNodesState, node: string, now
 }
 
 function beginAsking(state: DeadNodesState, node: string, context: Context<Message>): void {
-  const atMs = context.world.clock.monotonicMs()
+  const atMs = context.environment.clock.monotonicMs()
   state.asked.set(node, { atMs, answers: "not-known-yet" })
   askNode(state, node, context)
   context.timers.set(`ask again ${node}`, answerWithinMs / 2, { kind: "ask-again", node })
@@ -214,7 +221,7 @@ function beginAsking(state: DeadNodesState, node: string, context: Context<Messa
 function askNode({ nodes }: DeadNodesState, node: string, context: Context<Message>): void {
   for (const address of nodes.get(node)?.internalIPs ?? [])
     for (const port of askedPorts)
-      askKernel(context.world.network, { address, port, timeoutMs: answerWithinMs }, () =>
+      askKernel(context.environment.network, { address, port, timeoutMs: answerWithinMs }, () =>
         context.send(context.self, { kind: "answered", node, answers: "yes" }),
       )
 }

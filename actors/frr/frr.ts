@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { FrrHost, FrrSeen } from "../../config/frr-host.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { FrrConfiguration } from "../../protocols/frr/configuration.ts"
@@ -106,7 +106,7 @@ function want(state: FrrState, peers: readonly DesiredPeer[], context: Context<M
 
 function noticed(state: FrrState, context: Context<Message>): FrrState {
   const { peers = [], seen, leftOut, known: before } = state
-  const known = sessionsAfter(before, peers, seen, leftOut, context.world.clock.wallMs())
+  const known = sessionsAfter(before, peers, seen, leftOut, context.environment.clock.wallMs())
   for (const { name, session } of peers) {
     const [was, is] = [before.get(name)?.state, known.get(name)?.state]
     const fields = { peer: session.address, localASN: session.myASN, peerASN: session.peerASN }
@@ -114,14 +114,14 @@ function noticed(state: FrrState, context: Context<Message>): FrrState {
       context.log.info("BGP session established", { event: "sessionUp", ...fields })
     if (was === "established" && was !== is) {
       const error = known.get(name)?.lastError
-      context.log.warn("BGP session down", given({ event: "sessionDown", ...fields, error }))
+      context.log.warn("BGP session down", omitUndefined({ event: "sessionDown", ...fields, error }))
     }
   }
   return reportSoon({ ...state, known }, context)
 }
 
 function reportSoon(state: FrrState, context: Context<Message>): FrrState {
-  const waitMs = state.lastReportMs + reportEveryMs - context.world.clock.monotonicMs()
+  const waitMs = state.lastReportMs + reportEveryMs - context.environment.clock.monotonicMs()
   if (waitMs <= 0) return publish(state, context)
   context.timers.set("report", waitMs, { kind: "report-due" })
   return state
@@ -137,7 +137,7 @@ function publish(state: FrrState, context: Context<Message>): FrrState {
   }
   if (isDeepStrictEqual(report, reported)) return state
   context.send(subscriber, report)
-  return { ...state, reported: report, lastReportMs: context.world.clock.monotonicMs() }
+  return { ...state, reported: report, lastReportMs: context.environment.clock.monotonicMs() }
 }
 
 /** Others wrote the text, and may have quoted what they were given. */

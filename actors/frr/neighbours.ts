@@ -5,7 +5,7 @@ import {
   type FrrRouter,
   type Neighbour,
 } from "../../protocols/frr/configuration.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { whyUnsayable } from "../../protocols/frr/words.ts"
 import type { DesiredPeer, RouteGroup } from "../session/messages.ts"
 
@@ -37,7 +37,7 @@ export function toldToFrr(peers: readonly DesiredPeer[]): ToldToFrr {
     const key = JSON.stringify([asn, id, vrf])
     const known = routers.get(key)
     if (known !== undefined) known.neighbours.push(neighbour)
-    else routers.set(key, given({ asn, id, vrf, neighbours: [neighbour] }))
+    else routers.set(key, omitUndefined({ asn, id, vrf, neighbours: [neighbour] }))
   }
   return { configuration: { routers: [...routers.values()], bfdProfiles: [...profiles.values()] }, leftOut }
 }
@@ -53,7 +53,7 @@ export const leavingRouters = (before: FrrConfiguration, next: FrrConfiguration)
 
 function neighbourOf({ session, frr, routes }: DesiredPeer): Neighbour {
   const { address, families } = session
-  const neighbour: Omit<Neighbour, "routes"> = given({
+  const neighbour: Omit<Neighbour, "routes"> = omitUndefined({
     at: address,
     unnumbered: address === session.interface,
     asn: session.peerASN,

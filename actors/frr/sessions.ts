@@ -1,6 +1,6 @@
 import type { FrrSeen, FrrSession } from "../../config/frr-host.ts"
 import { familyOfPrefix, neighbourId } from "../../protocols/frr/configuration.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DesiredPeer, SessionReport, TransportReport } from "../session/messages.ts"
 import { familiesOf } from "../session/offer.ts"
 
@@ -31,7 +31,7 @@ export function sessionsAfter(
       const changed = known.state !== state
       return [
         peer.name,
-        given({
+        omitUndefined({
           state,
           sinceMs: changed ? nowMs : known.sinceMs,
           ups: known.ups + Number(changed && state === "established"),
@@ -61,7 +61,7 @@ export function sessionReports(
       messages,
       prefixesSent = wanted.filter((one) => seen.announced.has(one)).length,
     } = sessionOf(peer, seen) ?? {}
-    return given({
+    return omitUndefined({
       name,
       address,
       port,
@@ -94,7 +94,7 @@ export const announcedOf = ({ routes }: DesiredPeer, { announced }: FrrSeen): De
   routes.map((group) => ({ ...group, prefixes: group.prefixes.filter((prefix) => announced.has(prefix)) }))
 
 const transportOf = ({ session, frr }: DesiredPeer): TransportReport =>
-  given({
+  omitUndefined({
     remote: { address: session.address, port: session.port },
     authentication: session.password === undefined && frr?.passwordSecret === undefined ? "none" : "md5",
     interface: session.interface,

@@ -1,8 +1,8 @@
-import { describeBgp } from "../announcer/decision/bgp.ts"
-import { describeLayer2, type Layer2Reason } from "../announcer/decision/layer2-reasons.ts"
-import { successorIn } from "../announcer/decision/layer2.ts"
-import { describeService, type ServiceDecision, type ServiceVerdict } from "../announcer/decision/service.ts"
-import type { Announcement, Protocol } from "../announcer/decision/transition.ts"
+import { describeBgp } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { successorIn } from "../../decisions/announcement/layer2.ts"
+import { describeService, type ServiceDecision, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import type { Announcement, Protocol } from "../../decisions/announcement/transition.ts"
 import type { Entry } from "./entry.ts"
 import type { AnnouncementChanged } from "./messages.ts"
 

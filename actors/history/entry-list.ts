@@ -171,7 +171,7 @@ function subjectOf(entry: Entry | Fact): string | undefined {
     case "given-back":
     case "handed-over":
     case "conflict":
-    case "brain-split":
+    case "split-brain":
     case "routes-sent":
     case "actor-crashed":
       return undefined

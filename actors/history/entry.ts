@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Protocol } from "../announcer/decision/transition.ts"
+import type { Protocol } from "../../decisions/announcement/transition.ts"
 
 /** Something that a controller or a speaker has done or seen. */
 export type Entry = {
@@ -58,7 +58,7 @@ type WireEntry =
   /** Somebody who is no speaker claims an address of this node. */
   | { readonly what: "conflict"; readonly ips: readonly string[]; readonly mac: string }
   /** `node` answers for the address as well, and gossip calls that node dead. */
-  | { readonly what: "brain-split"; readonly ips: readonly string[]; readonly node: string }
+  | { readonly what: "split-brain"; readonly ips: readonly string[]; readonly node: string }
 
 /** From a speaker: its BGP sessions, and the paths that BFD watches. */
 type SessionEntry =
@@ -91,7 +91,7 @@ const fields: Readonly<Record<Entry["what"], readonly string[]>> = {
   "given-back": ["ips", "to"],
   "handed-over": ["ips"],
   conflict: ["ips", "mac"],
-  "brain-split": ["ips", "node"],
+  "split-brain": ["ips", "node"],
   "session-up": ["peer", "address"],
   "session-down": ["peer", "address"],
   "routes-sent": ["peer", "address", "routes"],

@@ -1,12 +1,12 @@
 import { addressTag } from "../../cluster/speaker-mark.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { ClusterView } from "../announcer/decision/cluster-view.ts"
-import { canServe } from "../announcer/decision/endpoints.ts"
-import type { ElectionFacts } from "../announcer/decision/policies.ts"
-import { noSpread } from "../announcer/decision/spread.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { canServe } from "../../decisions/announcement/endpoints.ts"
+import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
+import { noSpread } from "../../decisions/announcement/spread.ts"
 import type { DecidedOn } from "../announcer/service.ts"
 import { toJson } from "./json-value.ts"
 import type { AllocatedOn, Asked } from "./messages.ts"
@@ -74,7 +74,7 @@ export function* announcementFacts(
   if (before === undefined) yield nothingKnown(atMs)
   if (view !== before) {
     const { nodes, snapshot, standings: _, election, ...others } = view
-    const speaker = given<SpeakerFact>({ ...others, election: election && withoutAddresses(election) })
+    const speaker = omitUndefined<SpeakerFact>({ ...others, election: election && withoutAddresses(election) })
     yield fact(atMs, "speaker", speaker)
     yield* changes(atMs, "node", nodes, before?.nodes, nodeFact)
     yield* changes(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
@@ -82,7 +82,7 @@ export function* announcementFacts(
   if (service === undefined) return yield gone(atMs, `service ${key}`)
   const ip = parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
-  const known = given<ServiceFact>({
+  const known = omitUndefined<ServiceFact>({
     service: serviceFact(service),
     endpoints: endpoints && endpointFact(endpoints),
     claims: ip && claims?.get(addressTag(ip)),
@@ -100,7 +100,7 @@ export function* allocationFacts(
   if (before === undefined) yield nothingKnown(atMs)
   if (pools !== before) yield* changes(atMs, "pool", pools, before, (pool) => pool)
   const answers = asked.length > mostAsked ? undefined : asked
-  yield fact(atMs, `service ${key}`, given<ServiceFact>({ service: serviceFact(service), asked: answers }))
+  yield fact(atMs, `service ${key}`, omitUndefined<ServiceFact>({ service: serviceFact(service), asked: answers }))
 }
 
 export const gone = (atMs: number, about: string): Fact => ({ atMs, what: "fact", about })
@@ -141,7 +141,7 @@ function endpointFact({ key, endpoints }: EndpointFacts): EndpointFacts {
   const inOrder = [...kinds.keys()].sort().flatMap((kind) => kinds.get(kind)?.[0] ?? [])
   return {
     key,
-    endpoints: inOrder.map(({ addresses, nodeName }) => given({ addresses: addresses.slice(0, 1), nodeName })),
+    endpoints: inOrder.map(({ addresses, nodeName }) => omitUndefined({ addresses: addresses.slice(0, 1), nodeName })),
   }
 }
 

@@ -1,9 +1,9 @@
-import { shortened } from "../../config/plain-text.ts"
+import { shortened } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { refTo } from "../../supervision/system.ts"
-import type { ClusterView } from "../announcer/decision/cluster-view.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { SessionReport } from "../session/messages.ts"
 import { addressEntry, serviceGoneEntry } from "./addresses.ts"
@@ -92,9 +92,9 @@ const longestReason = 300
 
 const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
   kind: "history-entries",
-  async start(config, { world }) {
+  async start(config, { environment }) {
     const { lines, characters } = (await config.files?.read()) ?? { lines: [], characters: 0 }
-    const entries = new EntryList(config.mostEntries, world.random.u32().toString(36), lines)
+    const entries = new EntryList(config.mostEntries, environment.random.u32().toString(36), lines)
     const file = { fileCharacters: characters, fullAtCharacters: fullAt(config, lengthOf(entries.holding())) }
     return { config, entries, sessions: [], paths: [], ...file, waiting: new Map(), asked: 0 }
   },
@@ -119,7 +119,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
       case "layer2-happened":
         return write(state, [wireEntry(message)], context)
       case "bgp-report": {
-        const entries = sessionEntries(state.sessions, message.sessions, context.world.clock.wallMs())
+        const entries = sessionEntries(state.sessions, message.sessions, context.environment.clock.wallMs())
         return write({ ...state, sessions: message.sessions }, entries, context)
       }
       case "bfd-report": {

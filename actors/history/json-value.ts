@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** JSON has no maps and no sets, so they become objects here. `fromJson` makes maps and sets of them again. */
 export function toJson(value: unknown): unknown {
@@ -7,7 +7,7 @@ export function toJson(value: unknown): unknown {
   if (value instanceof Set) return { $set: [...value].map(String).sort() }
   if (Array.isArray(value)) return value.map(toJson)
   if (typeof value !== "object" || value === null) return value
-  return given(Object.fromEntries(Object.entries(value).map(([name, one]) => [name, toJson(one)])))
+  return omitUndefined(Object.fromEntries(Object.entries(value).map(([name, one]) => [name, toJson(one)])))
 }
 
 export function fromJson(value: unknown): unknown {

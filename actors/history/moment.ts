@@ -66,7 +66,7 @@ export function momentAt(told: readonly Told[], atMs: number): Moment {
         break
       case "address-refused":
       case "conflict":
-      case "brain-split":
+      case "split-brain":
       case "routes-sent":
       case "path-up":
       case "path-down":

@@ -2,17 +2,17 @@ import { isDeepStrictEqual } from "node:util"
 import { addressTag } from "../../cluster/speaker-mark.ts"
 import type { NodeFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { BookRequest } from "../allocator/address-book.ts"
-import { converge } from "../allocator/decide.ts"
-import { ingressOf } from "../allocator/intent.ts"
-import type { AllocationVerdict } from "../allocator/outcome.ts"
-import type { ClusterView } from "../announcer/decision/cluster-view.ts"
-import type { ElectionFacts } from "../announcer/decision/policies.ts"
-import { decideService } from "../announcer/decision/service.ts"
+import type { BookRequest } from "../../decisions/allocation/allocation-table.ts"
+import { converge } from "../../decisions/allocation/decide.ts"
+import { ingressOf } from "../../decisions/allocation/intent.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
+import { decideService } from "../../decisions/announcement/service.ts"
 import type { DecidedOn } from "../announcer/service.ts"
-import type { Protocol } from "../announcer/decision/transition.ts"
+import type { Protocol } from "../../decisions/announcement/transition.ts"
 import { addressEntry } from "./addresses.ts"
 import { announcementEntry, reasonsOf } from "./announcements.ts"
 import type { Entry } from "./entry.ts"
@@ -66,7 +66,7 @@ export function replay(recorded: readonly (Entry | Fact)[]): Replay {
       else differences.push({ was: entry, now })
     }
   }
-  return given({ nodeName: known.nodeName, same, differences, unknown })
+  return omitUndefined({ nodeName: known.nodeName, same, differences, unknown })
 }
 
 /** Two versions may give the same reason in different words. */

@@ -23,8 +23,8 @@ export function wireEntry({ atMs, interface: name, happening }: Layer2Happened):
       const { ip, mac, answer } = happening
       return { atMs, what: "conflict", ips: [ip], mac, because: `on ${name}, ${answers[answer]}` }
     }
-    case "brain-split":
-      return { atMs, what: "brain-split", ips: [happening.ip], node: happening.node, because: `on ${name}` }
+    case "split-brain":
+      return { atMs, what: "split-brain", ips: [happening.ip], node: happening.node, because: `on ${name}` }
     case "contested":
     case "paused":
       return undefined

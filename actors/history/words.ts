@@ -43,7 +43,7 @@ function happened(entry: Entry): string {
       return `has stopped answering for ${entry.ips.join(", ")}${entry.to === undefined ? "" : `, ${entry.to} answers`}`
     case "conflict":
       return `hears ${entry.mac} claim ${entry.ips.join(", ")}, which is no speaker's`
-    case "brain-split":
+    case "split-brain":
       return `hears ${entry.node} answer for ${entry.ips.join(", ")} as well, which gossip calls dead`
     case "session-up":
       return `has a BGP session with ${entry.peer} (${entry.address})`

@@ -6,7 +6,7 @@ import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp
 import { allNodes, groupMac } from "../../protocols/ndp/groups.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type { NetworkInterface, PacketPort, PacketSocket } from "../../supervision/world.ts"
+import type { NetworkInterface, PacketPort, PacketSocket } from "../../supervision/environment.ts"
 
 export interface ClaimHandlers {
   heard(ip: Ip, mac: Uint8Array, gratuitous: boolean): void

@@ -4,7 +4,7 @@ import { sameBytes } from "../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { NetworkInterface } from "../../supervision/world.ts"
+import type { NetworkInterface } from "../../supervision/environment.ts"
 import { again, type Bursts, heard, nextInMs, takeDue } from "./bursts.ts"
 import { type Counts, Ledger } from "./counts.ts"
 import { type Protocol, Responder } from "./responder.ts"
@@ -216,7 +216,7 @@ function wired(
 function announceAgain(state: InterfaceState, ip: Ip, how: "burst" | "once", context: Self): InterfaceState {
   if (!state.audible.has(ip)) return state
   if (how === "burst") {
-    return announce({ ...state, bursts: again(state.bursts, ip, context.world.clock.monotonicMs()) }, context)
+    return announce({ ...state, bursts: again(state.bursts, ip, context.environment.clock.monotonicMs()) }, context)
   }
   state.responders[protocolOf(ip)]?.announce(ip)
   return state
@@ -239,7 +239,7 @@ function settle(state: InterfaceState, context: Self): InterfaceState {
   const audible = new Set(answered.filter((ip) => state.wire.handingOver?.has(ip) !== true))
   // A new socket has announced nothing yet, whatever the socket before it has.
   const before = new Set([...state.audible].filter((ip) => sameResponder(state, responders, protocolOf(ip))))
-  const bursts = heard(state.bursts, before, audible, context.world.clock.monotonicMs())
+  const bursts = heard(state.bursts, before, audible, context.environment.clock.monotonicMs())
   return tellHandedOver(announce({ ...state, responders, audible, bursts }, context), context)
 }
 
@@ -270,21 +270,21 @@ function responderFor(
   const fits = present?.open === true && present.index === link.index && sameBytes(present.mac, link.mac)
   if (!desired[protocol] || !fits) present?.stop()
   if (!desired[protocol]) return undefined
-  const { world, log } = context
+  const { environment, log } = context
   const { receive } = state.config.settings
   const failed = (error: Error) => context.send(context.self, { kind: "failed", error })
   const responder = fits
     ? present
-    : new Responder(protocol, link, { world, log, ledger: state.ledger, receive, failed })
+    : new Responder(protocol, link, { environment, log, ledger: state.ledger, receive, failed })
   responder.answers = answers
   if (!fits) responder.start()
   return responder.open ? responder : undefined
 }
 
 function announce(state: InterfaceState, context: Self): InterfaceState {
-  const { due, bursts } = takeDue(state.bursts, context.world.clock.monotonicMs(), state.config.settings.repeatMs)
+  const { due, bursts } = takeDue(state.bursts, context.environment.clock.monotonicMs(), state.config.settings.repeatMs)
   for (const ip of due) state.responders[protocolOf(ip)]?.announce(ip)
-  const waitMs = nextInMs(bursts, context.world.clock.monotonicMs())
+  const waitMs = nextInMs(bursts, context.environment.clock.monotonicMs())
   if (waitMs === undefined) context.timers.cancel("burst")
   else context.timers.set("burst", waitMs, { kind: "burst" })
   return { ...state, bursts }

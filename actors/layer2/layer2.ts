@@ -3,7 +3,7 @@ import { sameBytes } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Cancel } from "../../supervision/world.ts"
+import type { Cancel } from "../../supervision/environment.ts"
 import { answersOf, type Table, tableOf } from "./answers.ts"
 import { askersFor } from "./askers.ts"
 import { noCounts, sum } from "./counts.ts"
@@ -111,7 +111,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       }
       case "requests-heard": {
         const { addresses, replyTo } = message
-        const nowMs = context.world.clock.monotonicMs()
+        const nowMs = context.environment.clock.monotonicMs()
         const requests = requestsHeard(state.totals, addresses, nowMs)
         const askers = askersFor(state.totals.askers, addresses, nowMs)
         context.send(replyTo, { kind: "heard-requests", requests, askers })
@@ -176,7 +176,7 @@ const handedOver = (state: Layer2State, name: string, context: Self): Layer2Stat
 })
 
 function watchLinks(context: Self): Cancel | undefined {
-  const watch = context.world.packets.watchInterfaces(() => context.send(context.self, { kind: "links-changed" }))
+  const watch = context.environment.packets.watchInterfaces(() => context.send(context.self, { kind: "links-changed" }))
   if (watch.ok) return watch.value
   context.log.error("couldn't watch interfaces", { op: "watchInterfaces", error: watch.error.message })
   return undefined
@@ -185,7 +185,7 @@ function watchLinks(context: Self): Cancel | undefined {
 function tabled(state: Layer2State, table: Table, context: Self): Layer2State {
   for (const ip of table.refused) context.log.error("not an IP address", { op: "setTable", ip })
   const next = { ...state, table }
-  context.world.realTime?.(table.entries.size > 0 || (state.wire?.standby.length ?? 0) > 0)
+  context.environment.realTime?.(table.entries.size > 0 || (state.wire?.standby.length ?? 0) > 0)
   for (const name of next.answering.keys()) tell(next, name, context, takenBefore(next))
   return next
 }
@@ -212,7 +212,7 @@ function tell(state: Layer2State, name: string, context: Self, taken?: ReadonlyS
 }
 
 function changed(state: Layer2State, context: Self): Layer2State {
-  const sinceMs = context.world.clock.monotonicMs() - state.scannedMs
+  const sinceMs = context.environment.clock.monotonicMs() - state.scannedMs
   if (sinceMs >= scanPauseMs) return scan(state, "changes-only", context)
   context.timers.set("links", scanPauseMs - sinceMs, { kind: "links-changed" })
   return state
@@ -223,8 +223,8 @@ function changed(state: Layer2State, context: Self): Layer2State {
  * that they try again what has failed.
  */
 function scan(state: Layer2State, how: "changes-only" | "told-again", context: Self): Layer2State {
-  const scannedMs = context.world.clock.monotonicMs()
-  const links = context.world.packets.interfaces()
+  const scannedMs = context.environment.clock.monotonicMs()
+  const links = context.environment.packets.interfaces()
   if (!links.ok) {
     context.log.error("couldn't list interfaces", { op: "getInterfaces", error: links.error.message })
     return { ...state, scannedMs }
@@ -277,7 +277,7 @@ function subscribed(state: Layer2State, subscriber: ActorRef<Layer2Report>, cont
 }
 
 function reportSoon(state: Layer2State, context: Self): Layer2State {
-  const sinceMs = context.world.clock.monotonicMs() - state.reportedMs
+  const sinceMs = context.environment.clock.monotonicMs() - state.reportedMs
   if (sinceMs >= reportPauseMs) return report(state, context)
   context.timers.set("report", reportPauseMs - sinceMs, { kind: "report" })
   return state
@@ -286,5 +286,5 @@ function reportSoon(state: Layer2State, context: Self): Layer2State {
 function report(state: Layer2State, context: Self): Layer2State {
   context.timers.cancel("report")
   for (const subscriber of state.subscribers) context.send(subscriber, reportOf(state))
-  return { ...state, reportedMs: context.world.clock.monotonicMs() }
+  return { ...state, reportedMs: context.environment.clock.monotonicMs() }
 }

@@ -29,10 +29,10 @@ export function logHappening(happening: Happening, where: Readonly<Record<string
         ...where,
       })
     }
-    case "brain-split": {
+    case "split-brain": {
       const { ip, node, mac } = happening
-      return log.error("brain split: gossip calls a member dead that has an address on the wire", {
-        event: "brainSplit",
+      return log.error("split brain: gossip calls a member dead that has an address on the wire", {
+        event: "splitBrain",
         ip,
         node,
         mac,

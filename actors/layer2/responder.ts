@@ -8,7 +8,13 @@ import { groupMac, solicitedNodeGroup } from "../../protocols/ndp/groups.ts"
 import { respond as respondToNdp } from "../../protocols/ndp/respond.ts"
 import { carriesNonce } from "../../protocols/ndp/solicitation.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type { NetworkError, NetworkInterface, PacketFilter, PacketSocket, World } from "../../supervision/world.ts"
+import type {
+  NetworkError,
+  NetworkInterface,
+  PacketFilter,
+  PacketSocket,
+  Environment,
+} from "../../supervision/environment.ts"
 import type { Ledger } from "./counts.ts"
 
 /** What differs between the two: bytes, and words in the log. */
@@ -37,7 +43,7 @@ const protocols = {
 export type Protocol = keyof typeof protocols
 
 export interface ResponderSetup {
-  readonly world: World
+  readonly environment: Environment
   readonly log: Log
   readonly ledger: Ledger
   readonly receive: PacketFilter["receive"] | undefined
@@ -89,8 +95,8 @@ export class Responder {
 
   start(): void {
     const { label, frames } = this.#protocol
-    const { world, log, receive } = this.#setup
-    const opened = world.packets.open(
+    const { environment, log, receive } = this.#setup
+    const opened = environment.packets.open(
       { interfaceIndex: this.index, frames, ...(receive === undefined ? {} : { receive }) },
       { frame: (bytes) => this.#received(bytes), error: (error) => this.#failed(error) },
     )
@@ -181,7 +187,7 @@ export class Responder {
 
   /** So that people can find out where requests or replies are lost. */
   #noteInquiry(ip: Ip, frame: Uint8Array, mac: string, answered: boolean): void {
-    const { ledger, world } = this.#setup
+    const { ledger, environment } = this.#setup
     const broadcast = isGroupMac(frame.subarray(0, 6))
     ledger.inquiry({
       ip,
@@ -190,18 +196,22 @@ export class Responder {
       byBroadcast: Number(broadcast),
       toThisNodeAlone: Number(!broadcast),
       answered: Number(answered),
-      atMs: world.clock.monotonicMs(),
+      atMs: environment.clock.monotonicMs(),
     })
   }
 
   /** From these hosts `troupe diagnose` knows a client without `--from`. */
   #noteAsker(ip: Ip, senderIp: Ip, senderMac: Uint8Array): void {
-    const { ledger, world } = this.#setup
-    ledger.asked(ip, senderIp, () => ({ ip: senderIp, mac: formatMac(senderMac), atMs: world.clock.monotonicMs() }))
+    const { ledger, environment } = this.#setup
+    ledger.asked(ip, senderIp, () => ({
+      ip: senderIp,
+      mac: formatMac(senderMac),
+      atMs: environment.clock.monotonicMs(),
+    }))
   }
 
   #complain(fields: Readonly<Record<string, unknown>>): void {
-    const nowMs = this.#setup.world.clock.monotonicMs()
+    const nowMs = this.#setup.environment.clock.monotonicMs()
     if (nowMs - this.#complainedMs < complaintMs) return
     this.#complainedMs = nowMs
     this.#setup.log.error("failed to send ARP reply", fields)

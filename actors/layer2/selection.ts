@@ -1,7 +1,7 @@
 import { familyOf, parseIp } from "../../protocols/ip.ts"
-import { err, ok, type Result } from "../../protocols/result.ts"
-import type { NetworkInterface } from "../../supervision/world.ts"
-import type { Verdict } from "../verdict.ts"
+import { err, ok, type Result } from "../../common/result.ts"
+import type { NetworkInterface } from "../../supervision/environment.ts"
+import type { Verdict } from "../../decisions/verdict.ts"
 import { goPattern } from "./go-pattern.ts"
 
 /** What this node does on one of its interfaces. */

@@ -1,6 +1,6 @@
 import type { LivenessCounts, NodesHeard } from "../../cluster/liveness/state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Cancel, NetworkInterface } from "../../supervision/world.ts"
+import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
 import type { Table } from "./answers.ts"
 import type { Counts } from "./counts.ts"
 import type { HandingOver } from "./handing-over.ts"

@@ -1,7 +1,7 @@
 import { interfaceTag, type MarkSubnets } from "../../cluster/speaker-mark.ts"
 import { familyOf, parseIp } from "../../protocols/ip.ts"
 import { bitsOf, type Prefix, prefixAround } from "../../protocols/prefix.ts"
-import type { NetworkInterface } from "../../supervision/world.ts"
+import type { NetworkInterface } from "../../supervision/environment.ts"
 
 /**
  * The subnets of these interfaces. Link-local ones are left out, since every link has them. So are single addresses

@@ -1,7 +1,7 @@
 import type { Watched } from "../../cluster/liveness/state.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
-import type { NetworkInterface } from "../../supervision/world.ts"
+import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Table } from "./answers.ts"
 import type { InterfaceWatch } from "./interface.ts"
 import type { Layer2Wire } from "./messages.ts"

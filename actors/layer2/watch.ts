@@ -19,7 +19,7 @@ import { formatMac, sameBytes } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Cancel, NetworkInterface } from "../../supervision/world.ts"
+import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
 import { ClaimSockets } from "./claim-sockets.ts"
 import { logHappening } from "./log-happening.ts"
 import type { Layer2Happened } from "./messages.ts"
@@ -118,7 +118,7 @@ class Watch {
   constructor(config: WatchConfig, context: Self) {
     this.#config = config
     this.#context = context
-    const { clock } = context.world
+    const { clock } = context.environment
     this.#machine = initialState({ ...livenessSettings, sharedClockMs: clock.wallMs() - clock.monotonicMs() })
   }
 
@@ -143,8 +143,8 @@ class Watch {
   happen(event: Event): void {
     // A connection may end later than this actor. It must not set a timer that nobody would ever stop.
     if (this.#ended) return
-    const { world } = this.#context
-    const [machine, effects] = step(this.#machine, event, world.clock.monotonicMs())
+    const { environment } = this.#context
+    const [machine, effects] = step(this.#machine, event, environment.clock.monotonicMs())
     const { dueMs, counts } = this.#machine
     this.#machine = machine
     for (const effect of effects) this.#perform(effect)
@@ -174,7 +174,7 @@ class Watch {
       name,
       counts: since,
       wire: this.#wire(),
-      unheard: unheardOn(this.#machine, this.#context.world.clock.monotonicMs()),
+      unheard: unheardOn(this.#machine, this.#context.environment.clock.monotonicMs()),
       dropped,
     })
   }
@@ -197,14 +197,14 @@ class Watch {
    * loop.
    */
   #wake(): void {
-    const { world } = this.#context
+    const { environment } = this.#context
     const { dueMs } = this.#machine
     this.#sleeping?.()
     this.#sleeping = undefined
     if (dueMs === Number.POSITIVE_INFINITY) return
     // A difference may be rounded down, and then nothing would be due when the timer fires.
-    const waitMs = Math.max(0, dueMs - world.clock.monotonicMs()) + roundingMs
-    this.#sleeping = world.timers.after(waitMs, () => {
+    const waitMs = Math.max(0, dueMs - environment.clock.monotonicMs()) + roundingMs
+    this.#sleeping = environment.timers.after(waitMs, () => {
       this.#orCrash(() => this.happen({ kind: "tick" }))
       return this.#connections === 0 ? "settled" : undefined
     })
@@ -222,8 +222,8 @@ class Watch {
 
   #openSockets({ link, arp, ndp }: WatchDesired): void {
     this.#sockets?.close()
-    const { world, log } = this.#context
-    this.#sockets = new ClaimSockets(link, { arp, ndp }, world.packets, log, {
+    const { environment, log } = this.#context
+    this.#sockets = new ClaimSockets(link, { arp, ndp }, environment.packets, log, {
       heard: (ip, mac, gratuitous) => this.#heard(ip, mac, gratuitous),
       allHeard: () => this.#orCrash(() => this.#allHeard()),
       dropped: (reason) => {
@@ -307,7 +307,7 @@ class Watch {
     const timeoutMs = livenessSettings.connectWithinMs
     this.#connections++
     let opened = false
-    const connection = this.#context.world.network.connectTcp(
+    const connection = this.#context.environment.network.connectTcp(
       { address, port, timeoutMs },
       {
         opened: () => {
@@ -335,7 +335,7 @@ class Watch {
     const mac = formatMac(link.mac)
     logHappening(happening, { interface: link.name, ownMAC: mac }, this.#context.log)
     if (happening.what === "paused") return
-    const atMs = this.#context.world.clock.wallMs()
+    const atMs = this.#context.environment.clock.wallMs()
     this.#context.send(this.#config.reporter, { kind: "layer2-happened", atMs, interface: link.name, mac, happening })
   }
 }

@@ -1,4 +1,4 @@
-import type { Network } from "../../supervision/world.ts"
+import type { Network } from "../../supervision/environment.ts"
 
 export interface KernelAt {
   readonly address: string

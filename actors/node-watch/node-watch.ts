@@ -144,7 +144,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
 const worthAsking = (nodes: ReadonlyMap<string, NodeFacts>): readonly string[] =>
   [...nodes.values()].filter((node) => !isNotReady(node) && node.internalIPs.length > 0).map(({ name }) => name)
 
-const nowMs = (context: Context<Message>): number => context.world.clock.monotonicMs()
+const nowMs = (context: Context<Message>): number => context.environment.clock.monotonicMs()
 
 function heardOnWire(state: NodeWatchState, nodes: NodesHeard, context: Context<Message>): NodeWatchState {
   const { watch, next } = hearWire(state.watch, nodes, nowMs(context))
@@ -194,7 +194,7 @@ function askSilent({ config, nodes, questions, answered, portOf, round }: NodeWa
     const ports = questions.thorough ? [known, ...[quiet, ...others].filter((port) => port !== known)] : [known]
     for (const address of node.internalIPs)
       for (const port of ports)
-        askKernel(context.world.network, { address, port, timeoutMs: answerWithinMs }, () =>
+        askKernel(context.environment.network, { address, port, timeoutMs: answerWithinMs }, () =>
           context.send(context.self, { kind: "answered", round, node: name, port }),
         )
     if (!questions.thorough) continue
@@ -220,7 +220,7 @@ function over(state: NodeWatchState, context: Context<Message>): void {
   const answers: Answers = { questions, answered, askedMs, nowMs: nowMs(context) }
   const { watch, next, silence } = hear(state.watch, answers)
   state.watch = watch
-  const wallMs = context.world.clock.wallMs()
+  const wallMs = context.environment.clock.wallMs()
   if (silence !== undefined) config.api.reportSilentNodes({ nodeName: config.nodeName, ...silence, wallMs })
   plan(state, next, context)
 }

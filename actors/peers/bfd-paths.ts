@@ -1,6 +1,6 @@
 import { selectsAny } from "../../config/selector.ts"
 import type { Peer } from "../../config/snapshot.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { bfdKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
 import type { Paths, SessionReport } from "../session/messages.ts"
 
@@ -25,7 +25,7 @@ export function watchedPaths(
     const address = device === undefined ? session.address : found.get(name)
     if (bfd === undefined || address === undefined || !selectsAny(nodeSelectors, labels)) continue
     const internal = peerASN === "internal" || peerASN === myASN
-    const desired: DesiredBfdSession = given({
+    const desired: DesiredBfdSession = omitUndefined({
       peer: address,
       local: sourceAddress,
       interface: device,

@@ -1,4 +1,5 @@
 import type { Peer } from "../../config/snapshot.ts"
+import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdReport, BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpReport, DesiredPeer, SessionReport } from "../session/messages.ts"
@@ -38,19 +39,6 @@ export interface Advertise {
   readonly routes: readonly AdvertisedRoute[]
   /** This node hands over what it announces. */
   readonly drained: boolean
-}
-
-/** One address through one advertisement. */
-export interface AdvertisedRoute {
-  /** Canonical CIDR text. */
-  readonly prefix: string
-  readonly localPref: number
-  /** Sorted, as an advertisement has them. */
-  readonly communities: readonly string[]
-  readonly med?: number
-  readonly prepend?: number
-  /** Names of the BGPPeers it goes to; empty: every peer. */
-  readonly peers: readonly string[]
 }
 
 /** To `/speaker`: which threads are needed, and what the next incarnation of this actor has to know. */

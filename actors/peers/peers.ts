@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ClusterApi } from "../../config/cluster-api.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
@@ -188,7 +188,7 @@ function tellProblem({ config, bgp }: PeersState, problem: string | undefined, c
 }
 
 const statusOf = ({ bgp, bfd }: PeersState): PeersStatus =>
-  given({
+  omitUndefined({
     sessions: bgp?.sessions ?? [],
     bfd: bfd?.sessions ?? [],
     bfdDropped: bfd?.dropped,

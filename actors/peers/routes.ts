@@ -1,5 +1,5 @@
 import type { RouteGroup } from "../session/messages.ts"
-import type { AdvertisedRoute } from "./messages.ts"
+import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 
 type Attributes = Omit<RouteGroup, "prefixes">
 

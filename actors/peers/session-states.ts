@@ -1,5 +1,5 @@
 import type { DesiredSessionStates, SessionState } from "../../config/cluster-api.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { bfdKey, type BfdSessionReport } from "../bfd/messages.ts"
 import type { DesiredPeer, SessionReport } from "../session/messages.ts"
 import type { WatchedPaths } from "./bfd-paths.ts"
@@ -35,7 +35,7 @@ export function sessionStates(
       const { state = "idle", sinceMs, lastError, bfd: told } = byName.get(name) ?? {}
       const path = watched?.get(name)
       const seen = told ?? (path === undefined ? undefined : bfd.find(({ key }) => key === bfdKey(path))?.state)
-      const status: SessionState = given({
+      const status: SessionState = omitUndefined({
         peer: address,
         vrf,
         bgpStatus: bgpStatuses[state],

@@ -1,6 +1,6 @@
 import { selectsAny } from "../../config/selector.ts"
 import type { Peer, PeerSession } from "../../config/snapshot.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DesiredPeer, SessionSettings } from "../session/messages.ts"
 import type { Advertise } from "./messages.ts"
 import { routerIdOf } from "./router-id.ts"
@@ -25,7 +25,7 @@ export function desiredPeers(
       // A session whose password cannot be read stays closed: it must not begin without one.
       .filter(({ passwordUnread }) => passwordUnread !== true)
       .map((peer) =>
-        given({
+        omitUndefined({
           name: peer.name,
           session: sessionOf(peer.session, nodeName),
           routes: routesOfSession(peer.name, routes),
@@ -38,7 +38,7 @@ export function desiredPeers(
 
 /** The settings as the session needs them: with the text of its secrets. */
 function sessionOf({ password, authentication, ...settings }: PeerSession, nodeName: string): SessionSettings {
-  return given({
+  return omitUndefined({
     ...settings,
     password: typeof password === "object" ? password.reveal() : password,
     authentication: authentication && { ...authentication, key: authentication.key.reveal() },

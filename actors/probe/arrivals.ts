@@ -1,5 +1,5 @@
 import type { ClientSeen, Observations } from "../../diagnosis/observations.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -21,13 +21,13 @@ export async function lookAtArrivals<Message>(
   context: Context<Message>,
 ): Promise<Observations["answers"]> {
   if (questions.length === 0) return {}
-  if (questions.includes("requestsHeard")) await pause(context.world, countedWithinMs)
+  if (questions.includes("requestsHeard")) await pause(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
   const make = (to: ActorRef<HeardRequests>): Layer2Command => ({ kind: "requests-heard", addresses, replyTo: to })
   const asked = await context.ask<Layer2Command, HeardRequests>(layer2, make, answerWithinMs)
   if (!asked.ok) return failed(questions, "the layer 2 thread did not answer in time")
   const { requests, askers } = asked.value
-  return given({
+  return omitUndefined({
     requestsHeard: questions.includes("requestsHeard") ? seen(requests) : undefined,
     clients: questions.includes("clients") ? seen(clientsAmong(askers, members, nodes)) : undefined,
   })

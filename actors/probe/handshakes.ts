@@ -3,7 +3,7 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { type Answer, decodeAnswer, type Flow } from "../../protocols/tcp/answer.ts"
 import { type Segment, segmentFrame } from "../../protocols/tcp/packet.ts"
-import type { NetworkError, PacketSocket, World } from "../../supervision/world.ts"
+import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
 import { type Link, tenths } from "./looking.ts"
 
 /** The system gives no connection of its own these ports, and the kernel's filter lets only them through. */
@@ -38,19 +38,19 @@ interface Waiting {
  */
 export class Handshakes {
   readonly #link: Link
-  readonly #world: World
+  readonly #environment: Environment
   readonly #socket: PacketSocket
   readonly #waiting: Set<Waiting>
 
-  constructor(link: Link, world: World, socket: PacketSocket, waiting: Set<Waiting>) {
+  constructor(link: Link, environment: Environment, socket: PacketSocket, waiting: Set<Waiting>) {
     this.#link = link
-    this.#world = world
+    this.#environment = environment
     this.#socket = socket
     this.#waiting = waiting
   }
 
   async begin({ source, destination, port, mac }: Target): Promise<Knocked> {
-    const { clock, timers, random } = this.#world
+    const { clock, timers, random } = this.#environment
     const segment: Segment = {
       source,
       destination,
@@ -68,7 +68,7 @@ export class Handshakes {
       const end = (outcome: Omit<Knocked, "afterMs">) => {
         const afterMs = tenths(clock.monotonicMs() - sentMs)
         // While only frames come, this thread's loop leaves no time for promises.
-        this.#world.immediate(() => resolve({ ...outcome, afterMs }))
+        this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
       const waiting = { segment, end }
       this.#waiting.add(waiting)
@@ -101,10 +101,10 @@ export class Handshakes {
 export function openHandshakes(
   link: Link,
   family: "ipv4" | "ipv6",
-  world: World,
+  environment: Environment,
 ): { readonly ok: true; readonly value: Handshakes } | { readonly ok: false; readonly error: NetworkError } {
   const waiting = new Set<Waiting>()
-  const opened = world.packets.open(
+  const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },
     {
       frame(bytes) {
@@ -120,7 +120,7 @@ export function openHandshakes(
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new Handshakes(link, world, opened.value, waiting) } : opened
+  return opened.ok ? { ok: true, value: new Handshakes(link, environment, opened.value, waiting) } : opened
 }
 
 /** Undefined: it answers another one. RFC 9293 §3.10.7.3: whoever answers a SYN acknowledges its number. */

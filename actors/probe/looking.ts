@@ -1,11 +1,11 @@
 import type { Hindrance, HindranceReason, Looked, Observations, Question } from "../../diagnosis/observations.ts"
-import type { HostPort, NetworkError, NetworkInterface, World } from "../../supervision/world.ts"
+import type { HostPort, NetworkError, NetworkInterface, Environment } from "../../supervision/environment.ts"
 import { judgeInterface } from "../layer2/selection.ts"
 import type { Subject } from "./messages.ts"
 
 /** What every question is answered with. */
 export interface Looking {
-  readonly world: World
+  readonly environment: Environment
   readonly host: HostPort
   readonly subject: Subject
   readonly links: readonly Link[]
@@ -43,8 +43,8 @@ export function together<Part>(parts: readonly Looked<Part>[]): Looked<readonly 
   return found.length === 0 && hindrance !== undefined ? hindrance : seen(found)
 }
 
-export const pause = (world: World, ms: number): Promise<void> =>
-  new Promise((resolve) => void world.timers.after(ms, resolve))
+export const pause = (environment: Environment, ms: number): Promise<void> =>
+  new Promise((resolve) => void environment.timers.after(ms, resolve))
 
 /** More digits would only look precise. */
 export const tenths = (ms: number): number => Math.round(ms * 10) / 10

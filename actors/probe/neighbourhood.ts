@@ -3,7 +3,7 @@ import { formatMac, parseMac } from "../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
 import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { NetworkError, PacketSocket, World } from "../../supervision/world.ts"
+import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
 import { type Link, pause } from "./looking.ts"
 
 export interface Reply {
@@ -24,13 +24,13 @@ const nobody = "0.0.0.0" as Ip
 /** Asks by ARP or NDP on one link, and hears who answers. Close it when the question is answered. */
 export class Neighbourhood {
   readonly #link: Link
-  readonly #world: World
+  readonly #environment: Environment
   readonly #socket: PacketSocket
   readonly replies: Reply[]
 
-  constructor(link: Link, world: World, socket: PacketSocket, replies: Reply[]) {
+  constructor(link: Link, environment: Environment, socket: PacketSocket, replies: Reply[]) {
     this.#link = link
-    this.#world = world
+    this.#environment = environment
     this.#socket = socket
     this.replies = replies
   }
@@ -45,20 +45,20 @@ export class Neighbourhood {
     const six = familyOf(target) === "ipv6"
     const sender = six ? (own ?? ownAddress(this.#link, linkLocal)) : introduced ? own : nobody
     if (sender === undefined) return undefined
-    const atMs = this.#world.clock.monotonicMs()
+    const atMs = this.#environment.clock.monotonicMs()
     const question = { mac, senderIp: sender, target, to: destination }
     // By it the leader's speaker knows these questions from all others.
-    const nonce = this.#world.random.bytes(6)
+    const nonce = this.#environment.random.bytes(6)
     const sent = this.#socket.send(six ? solicitationFrame({ ...question, nonce }) : arpRequestFrame(question))
     return sent.ok ? { sender, atMs } : undefined
   }
 
   /** The first who says that it has the address. It learns who we are. Undefined: nobody in time. */
   async find(target: Ip, withinMs: number): Promise<string | undefined> {
-    const endMs = this.#world.clock.monotonicMs() + withinMs
-    for (let asked = 0; this.#world.clock.monotonicMs() < endMs; asked++) {
+    const endMs = this.#environment.clock.monotonicMs() + withinMs
+    for (let asked = 0; this.#environment.clock.monotonicMs() < endMs; asked++) {
       if (asked % 10 === 0) this.ask(target, undefined, true)
-      await pause(this.#world, 5)
+      await pause(this.#environment, 5)
       const reply = this.replies.find(({ ip }) => ip === target)
       if (reply !== undefined) return reply.mac
     }
@@ -73,14 +73,14 @@ export class Neighbourhood {
 export function openNeighbourhood(
   link: Link,
   family: "ipv4" | "ipv6",
-  world: World,
+  environment: Environment,
 ): { readonly ok: true; readonly value: Neighbourhood } | { readonly ok: false; readonly error: NetworkError } {
   const replies: Reply[] = []
   const [frames, decode] =
     family === "ipv4"
       ? (["arp-claim", decodeArpClaim] as const)
       : (["neighbour-advertisement", decodeAdvertisementClaim] as const)
-  const opened = world.packets.open(
+  const opened = environment.packets.open(
     { interfaceIndex: link.index, frames },
     {
       frame(bytes) {
@@ -88,12 +88,12 @@ export function openNeighbourhood(
         // What is said without a question answers none.
         if (!claim.ok || claim.value.gratuitous || replies.length >= mostReplies) return
         const { ip, mac } = claim.value
-        replies.push({ ip, mac: formatMac(mac), to: addressee(bytes, family), atMs: world.clock.monotonicMs() })
+        replies.push({ ip, mac: formatMac(mac), to: addressee(bytes, family), atMs: environment.clock.monotonicMs() })
       },
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new Neighbourhood(link, world, opened.value, replies) } : opened
+  return opened.ok ? { ok: true, value: new Neighbourhood(link, environment, opened.value, replies) } : opened
 }
 
 /** Of a reply that has been decoded: the target of ARP (RFC 826), the destination of IPv6 (RFC 8200 §3). */

@@ -54,15 +54,15 @@ export const observerActor: Actor<ObserverConfig, ObserverState, Look> = {
 async function look(
   { exclude }: ObserverState,
   message: Look,
-  { world }: Context<Look>,
+  { environment }: Context<Look>,
 ): Promise<Observations["answers"]> {
-  const { host } = world
-  const interfaces = world.packets.interfaces()
+  const { host } = environment
+  const interfaces = environment.packets.interfaces()
   const failed = host === undefined ? hindered("failed", "this thread was given no way to ask its host") : undefined
   const asked = message.questions.map(async (name) => {
     if (host === undefined) return [name, failed] as const
     if (!interfaces.ok) return [name, refused(interfaces.error)] as const
-    const looking: Looking = { world, host, subject: message.subject, links: linksOf(interfaces.value, exclude) }
+    const looking: Looking = { environment, host, subject: message.subject, links: linksOf(interfaces.value, exclude) }
     return [name, await answer(name, looking)] as const
   })
   return Object.fromEntries(await Promise.all(asked))

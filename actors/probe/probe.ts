@@ -66,7 +66,7 @@ export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
 }
 
 async function answer(state: ProbeState, { service, questions, replyTo }: ProbeCommand, context: Context<Message>) {
-  const { clock } = context.world
+  const { clock } = context.environment
   const { announcer, nodeName } = state.config
   const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
   const make = (to: ActorRef<AboutService>): AnnouncerCommand => ({ kind: "about-service", key: service, replyTo: to })

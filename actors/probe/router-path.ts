@@ -1,6 +1,6 @@
 import type { Looked } from "../../diagnosis/observations.ts"
 import { parseMac } from "../../protocols/ethernet/mac.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
 import type { SessionReport } from "../session/messages.ts"
 import { hindered, type Link, type Looking, refused, seen } from "./looking.ts"
@@ -30,13 +30,16 @@ export function pathTo(
   const link = links.find(({ index }) => index === way.value.interfaceIndex)
   const gateway = way.value.gateway === undefined ? undefined : parseIp(way.value.gateway)
   if (link === undefined) return hindered("failed", "the interface to the peer is gone")
-  return seen(given({ link, peer, gateway }))
+  return seen(omitUndefined({ link, peer, gateway }))
 }
 
 /** The MAC of the peer, or of the router that leads to it. */
-export async function macOn({ link, peer, gateway }: RouterPath, { world }: Looking): Promise<Looked<Uint8Array>> {
+export async function macOn(
+  { link, peer, gateway }: RouterPath,
+  { environment }: Looking,
+): Promise<Looked<Uint8Array>> {
   const near = gateway ?? peer
-  const neighbourhood = openNeighbourhood(link, familyOf(near), world)
+  const neighbourhood = openNeighbourhood(link, familyOf(near), environment)
   if (!neighbourhood.ok) return refused(neighbourhood.error)
   const found = await neighbourhood.value.find(near, findWithinMs)
   neighbourhood.value.close()

@@ -22,7 +22,7 @@ const anyLinkLocal = "fe80::1" as Ip
 export async function asStranger(
   { link, peer, gateway }: RouterPath,
   { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
-  { world, host, subject }: Looking,
+  { environment, host, subject }: Looking,
 ): Promise<Pair | undefined> {
   const second = secondAddress(link, source, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
@@ -35,7 +35,7 @@ export async function asStranger(
       )
     : undefined
   const destination = parseIp(known?.address ?? "") ?? linkLocalOf(mac)
-  const neighbourhood = openNeighbourhood(link, "ipv6", world)
+  const neighbourhood = openNeighbourhood(link, "ipv6", environment)
   if (!neighbourhood.ok) return undefined
   const found = await neighbourhood.value.find(destination, findWithinMs)
   neighbourhood.value.close()

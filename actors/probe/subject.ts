@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { AboutService, KnownService } from "../announcer/about-service.ts"
 import type { SessionReport } from "../session/messages.ts"
 import type { AskedEndpoint, Leader, Subject } from "./messages.ts"
@@ -17,12 +17,14 @@ export function subjectOf(
   nodeName: string,
 ): Subject {
   const endpoints = known.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
-    addresses.flatMap((address) => tcpPorts.map((port): AskedEndpoint => given({ address, port, ready, node }))),
+    addresses.flatMap((address) =>
+      tcpPorts.map((port): AskedEndpoint => omitUndefined({ address, port, ready, node })),
+    ),
   )
   // The node of an endpoint is the one whose word counts most.
   const here = (endpoint: AskedEndpoint) => Number(endpoint.node === nodeName)
   endpoints.sort((a, b) => here(b) - here(a))
-  return given({
+  return omitUndefined({
     addresses: known.addresses.slice(0, mostAddresses),
     tcpPorts: known.tcpPorts.slice(0, mostPorts),
     endpoints: endpoints.slice(0, mostEndpoints),
@@ -46,5 +48,5 @@ function leaderOf(
   const member = members.get(node)
   const own = nodes.get(node)?.internalIPs ?? []
   const addresses = [...new Set([...(member === undefined ? [] : [member.address]), ...own])]
-  return given({ node, isThisNode: node === nodeName, addresses, macs: member?.mark?.macs ?? [], interfaces })
+  return omitUndefined({ node, isThisNode: node === nodeName, addresses, macs: member?.mark?.macs ?? [], interfaces })
 }

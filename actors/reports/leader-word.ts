@@ -1,7 +1,7 @@
 import type { FindingReason, ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { firstLine, notAnswering, repliesLost, requestsLost, type Said } from "../../diagnosis/first-line.ts"
-import { reachable } from "../service-conditions/condition.ts"
+import { reachable } from "../../decisions/service-conditions.ts"
 import type { KnownService, Neighbours } from "./messages.ts"
 
 /** What this node had counted when a Service began to say that nobody hears this node. */

@@ -4,7 +4,7 @@ import type { ClusterApi, DesiredServiceStatuses, ServiceFinding } from "../../c
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
-import { type BrainSplits, noteSplit, renewed, splitFindings } from "./brain-splits.ts"
+import { type SplitBrains, noteSplit, renewed, splitFindings } from "./split-brains.ts"
 import { type Beginnings, leaderFindings, unheardOfOurs } from "./leader-word.ts"
 import { nothingReported, type Reported, reportFindings } from "./findings.ts"
 import type { KnownService, Neighbours, ReportsCommand } from "./messages.ts"
@@ -35,7 +35,7 @@ interface ReportsState {
   /** Services whose routes no router had from this node at the time `sessionsLookedMs`. */
   readonly withoutSession: readonly ServiceFinding[]
   readonly sessionsLookedMs: number
-  readonly splits: BrainSplits
+  readonly splits: SplitBrains
   readonly reported: Reported
   /** Services that this node announces, and of which others hear no answer. */
   readonly unheardOfOurs: ReadonlyMap<ServiceKey, KnownService>
@@ -73,7 +73,7 @@ const firstLookMs = 12_000
  */
 export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
   kind: "reports",
-  start: (config, { world }) => ({
+  start: (config, { environment }) => ({
     config,
     services: undefined,
     layer2Told: false,
@@ -87,7 +87,7 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
     reported: nothingReported,
     unheardOfOurs: new Map(),
     beginnings: new Map(),
-    startedMs: world.clock.monotonicMs(),
+    startedMs: environment.clock.monotonicMs(),
     lookedMs: Number.NEGATIVE_INFINITY,
     isLookDue: false,
   }),
@@ -124,7 +124,7 @@ function sessionsChanged(
   news: Parameters<typeof withSessions>[1],
   context: Context<Message>,
 ): ReportsState {
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   const sessions = withSessions(state.sessions, news, nowMs)
   if (sessions.missingSinceMs.size === 0) return lookAgain({ ...state, sessions, withoutSession: [] }, context)
   const dueMs = Math.max(nowMs, state.sessionsLookedMs + lookEveryMs, state.startedMs + firstLookMs)
@@ -134,13 +134,13 @@ function sessionsChanged(
 
 function lookAtSessions(state: ReportsState, context: Context<Message>): ReportsState {
   const { services, sessions } = state
-  const sessionsLookedMs = context.world.clock.monotonicMs()
+  const sessionsLookedMs = context.environment.clock.monotonicMs()
   const withoutSession = services ? sessionFindings(services, sessions, sessionsLookedMs) : []
   return sessionsChanged(lookAgain({ ...state, sessionsLookedMs, withoutSession }, context), {}, context)
 }
 
 function writeSoon(state: ReportsState, context: Context<Message>): ReportsState {
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   const writeByMs = state.writeByMs ?? nowMs + writeAtLatestMs
   // After this time the timer is not put off any more.
   if (nowMs + writeWithinMs <= writeByMs)
@@ -169,7 +169,7 @@ function happened(state: ReportsState, message: Layer2Happened, context: Context
   const { config, neighbours, splits } = state
   const told = describeHappening(message, config.nodeName, neighbours.handsOverBecause)
   if (told !== undefined) recordEvent(state, told)
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   return lookAgain({ ...state, splits: noteSplit(splits, message, neighbours, config.nodeName, nowMs) }, context)
 }
 
@@ -179,7 +179,7 @@ function neighboursChanged(state: ReportsState, neighbours: Neighbours, context:
   const news = neighbours.conflicts.filter((conflict) => conflict.ownEpoch !== undefined && !known.has(keyOf(conflict)))
   for (const conflict of news) {
     const message = bothAnnounce(config.nodeName, neighbours.macs, conflict)
-    recordEvent(state, { ip: conflict.ip, type: "Warning", reason: "brainSplit", message })
+    recordEvent(state, { ip: conflict.ip, type: "Warning", reason: "splitBrain", message })
   }
   return lookAgain({ ...state, neighbours }, context)
 }
@@ -206,7 +206,7 @@ function lookAgain(state: ReportsState, context: Context<Message>): ReportsState
   const contested = conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined)
   const seen = [splits.size, yielded.length, unheard.size, ours.size, contested.length, withoutSession.length]
   if (reported.findings.length === 0 && seen.every((count) => count === 0)) return state
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   const dueMs = Math.max(nowMs + soonMs, lookedMs + lookEveryMs, startedMs + firstLookMs)
   context.timers.set("look", dueMs - nowMs, { kind: "look" })
   return { ...state, isLookDue: true }
@@ -215,7 +215,7 @@ function lookAgain(state: ReportsState, context: Context<Message>): ReportsState
 /** Works out what is wrong with which Service, and reports it to the controller. */
 function look(before: ReportsState, context: Context<Message>): ReportsState {
   const { services, neighbours, config } = before
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   const state = { ...before, lookedMs: nowMs, isLookDue: false }
   // Before the announcer knows everything, nothing can be said of Services.
   if (services === undefined) return lookAgain(state, context)

@@ -2,7 +2,7 @@ import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { firstLine } from "../../diagnosis/first-line.ts"
 import { noSession } from "../../diagnosis/session-error.ts"
-import { reachable } from "../service-conditions/condition.ts"
+import { reachable } from "../../decisions/service-conditions.ts"
 import type { DesiredPeer, SessionReport } from "../session/messages.ts"
 import type { KnownService } from "./messages.ts"
 

@@ -21,7 +21,7 @@ interface OnWire {
 
 /** For the Event and for the condition. */
 export const gossipSplit = (self: string, { ip, node, mac, interface: name, ownMac }: OnWire): string =>
-  `brain split: gossip of node "${self}" (${ownMac}) calls "${node}" dead, which has ${ip} on ${name} with MAC ${mac}`
+  `split brain: gossip of node "${self}" (${ownMac}) calls "${node}" dead, which has ${ip} on ${name} with MAC ${mac}`
 
 /** Likewise. */
 export const bothAnnounce = (
@@ -30,5 +30,5 @@ export const bothAnnounce = (
   { ip, node, macs, epoch, ownEpoch }: WitnessConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
-  return `brain split: ${own} and ${other} both announce ${ip}, by the witness; epochs ${ownEpoch} and ${epoch}`
+  return `split brain: ${own} and ${other} both announce ${ip}, by the witness; epochs ${ownEpoch} and ${epoch}`
 }

@@ -24,10 +24,10 @@ export function describeHappening(
       const message = `node "${node}" answers for ${ip} on ${name} in place of "${from}": ${describeCause(cause)}`
       return { ip, type: "Normal", reason: "takenOver", message }
     }
-    case "brain-split": {
+    case "split-brain": {
       const { ip, node: other, mac } = happening
       const message = gossipSplit(node, { ip, node: other, mac, interface: name, ownMac: own })
-      return { ip, type: "Warning", reason: "brainSplit", message }
+      return { ip, type: "Warning", reason: "splitBrain", message }
     }
     case "conflict": {
       const { ip, mac } = happening

@@ -8,7 +8,13 @@ import {
 import type { ServiceCondition, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
-import { brainSplit, type Claim, type ConditionKind, conditionToWrite, reachable } from "./condition.ts"
+import {
+  splitBrain,
+  type Claim,
+  type ConditionKind,
+  conditionToWrite,
+  reachable,
+} from "../../decisions/service-conditions.ts"
 
 export interface ServiceConditionsConfig {
   readonly api: ClusterApi
@@ -41,7 +47,7 @@ interface ServiceConditionsState {
   readonly told: Map<string, DesiredServiceConditions["services"]>
 }
 
-const kinds = [brainSplit, reachable]
+const kinds = [splitBrain, reachable]
 const lookEveryMs = 5_000
 
 /**
@@ -86,7 +92,7 @@ function keep(
 
 function hear(state: ServiceConditionsState, reports: readonly HeardServiceReport[], context: Context<Message>): void {
   const { heard, listed } = state
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   const there = new Set(reports.map(({ nodeName }) => nodeName))
   for (const [node, { atMs }] of heard) if (!there.has(node) && nowMs - atMs >= reportLastsMs) heard.delete(node)
   for (const report of reports) {
@@ -97,7 +103,7 @@ function hear(state: ServiceConditionsState, reports: readonly HeardServiceRepor
 }
 
 function look(state: ServiceConditionsState, context: Context<Message>): void {
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   const lasting = [...state.heard.values()].filter(
     ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < reportLastsMs,
   )

@@ -1,6 +1,6 @@
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { cease, type Notification } from "../../protocols/bgp/notification.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type Advertisers, tendAdvertisers } from "./advertiser.ts"
@@ -88,7 +88,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },
   start: (config, context) => ({
-    ...(context.world.routing === undefined ? {} : { kernel: { ref: spawnKernel(context) } }),
+    ...(context.environment.routing === undefined ? {} : { kernel: { ref: spawnKernel(context) } }),
     retry: config.retry ?? defaultRetry,
     drainMs: config.drainMs ?? defaultDrainMs,
     peers: new Map(),
@@ -180,7 +180,7 @@ function imported(state: BgpState, name: string, imports: PeerImports | undefine
   const entry = state.peers.get(name)
   if (entry === undefined || (entry.imports === undefined && imports === undefined)) return state
   const { imports: _, ...rest } = entry
-  const peers = new Map(state.peers).set(name, given({ ...rest, imports }))
+  const peers = new Map(state.peers).set(name, omitUndefined({ ...rest, imports }))
   return tellKernel({ ...state, peers }, context)
 }
 
@@ -255,7 +255,7 @@ function exited(state: BgpState, name: string, exit: Exit, context: BgpContext):
   if (entry.report === undefined) return next
   const { lastError: _, agreed: _agreed, ...report } = entry.report
   const { local: _local, ...transport } = report.transport
-  const sinceMs = context.world.clock.wallMs()
+  const sinceMs = context.environment.clock.wallMs()
   return heard(next, { ...report, state: "idle", sinceMs, prefixesSent: 0, transport }, context)
 }
 
@@ -303,7 +303,7 @@ function heard(state: BgpState, told: SessionReport, context: BgpContext): BgpSt
 
 /** At once, if the last report is long enough ago. */
 function reportSoon(state: BgpState, context: BgpContext): BgpState {
-  const waitMs = state.lastReportMs + reportEveryMs - context.world.clock.monotonicMs()
+  const waitMs = state.lastReportMs + reportEveryMs - context.environment.clock.monotonicMs()
   if (waitMs <= 0) return publish(state, context)
   context.timers.set("report", waitMs, { kind: "report-due" })
   return state
@@ -314,7 +314,7 @@ function publish(state: BgpState, context: BgpContext): BgpState {
   for (const subscriber of state.subscribers) context.send(subscriber, report)
   // On a busy node the message of this timer may already wait in the mailbox, and would cause a second report.
   context.timers.cancel("report")
-  return { ...state, lastReportMs: context.world.clock.monotonicMs() }
+  return { ...state, lastReportMs: context.environment.clock.monotonicMs() }
 }
 
 /** A peer is listed from its first report until it is no longer wanted. */
@@ -322,7 +322,7 @@ function reportOf(state: BgpState): BgpReport {
   const sessions: SessionReport[] = []
   for (const { report, closing } of state.peers.values()) if (report !== undefined && !closing) sessions.push(report)
   const listeners = [...state.listeners.values()].flatMap(({ report }) => (report === undefined ? [] : [report]))
-  return given({
+  return omitUndefined({
     kind: "bgp-report",
     sessions,
     listeners: listeners.length === 0 ? undefined : listeners,

@@ -38,13 +38,18 @@ export function receive(state: PeerState, incoming: Incoming, context: PeerConte
  * peer would have no routes until the hold time is over. In the first seconds of a session it is no restart: both sides
  * have connected at the same time.
  */
-const hasRestarted = ({ sinceMs }: PeerState, { negotiated }: Session, { world }: PeerContext): boolean =>
-  negotiated?.gracefulRestart !== undefined && world.clock.wallMs() - sinceMs >= stableMs
+const hasRestarted = ({ sinceMs }: PeerState, { negotiated }: Session, { environment }: PeerContext): boolean =>
+  negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= stableMs
 
 function take(state: PeerState, session: Session, incoming: Incoming, context: PeerContext): PeerState {
   const { second } = state
   const id = state.connections + 1
-  const { connection, opened } = takeConnection(context.world, incoming, optionsOf(state), handlersFor(id, context))
+  const { connection, opened } = takeConnection(
+    context.environment,
+    incoming,
+    optionsOf(state),
+    handlersFor(id, context),
+  )
   if (session.state === "active") {
     return advance({ ...withConnection(state, id, connection), connection: id, byPeer: true }, opened, context)
   }
@@ -101,7 +106,7 @@ function replaceFirst(state: PeerState, second: SecondSession, context: PeerCont
   const session: Session = { ...second.session, config, failures }
   const effects: readonly Effect[] = [
     { kind: "cancel-timers" },
-    ...rearm(session, context.world.random.u32()),
+    ...rearm(session, context.environment.random.u32()),
     { kind: "state-changed", from: before.state, to: session.state },
   ]
   const next: PeerState = { ...rest, session, connection: second.connection, byPeer: true }

@@ -3,9 +3,16 @@ import type { Notification } from "../../protocols/bgp/notification.ts"
 import { speaksFourOctetAs } from "../../protocols/bgp/open.ts"
 import { decode, encode, type Message, type Received } from "../../protocols/bgp/packet.ts"
 import type { Event } from "../../protocols/bgp/session.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
-import type { Endpoint, NetworkError, TcpConnection, TcpHandlers, TcpTarget, World } from "../../supervision/world.ts"
+import type {
+  Endpoint,
+  NetworkError,
+  TcpConnection,
+  TcpHandlers,
+  TcpTarget,
+  Environment,
+} from "../../supervision/environment.ts"
 import type { Counters } from "./counters.ts"
 import type { Incoming } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
@@ -62,34 +69,34 @@ export interface ConnectionOptions {
 }
 
 export const openConnection = (
-  world: World,
+  environment: Environment,
   target: TcpTarget,
   options: ConnectionOptions,
   on: ConnectionHandlers,
 ): Connection =>
   carry(
-    world,
+    environment,
     options,
     on,
-    (handlers) => world.network.connectTcp(target, handlers),
+    (handlers) => environment.network.connectTcp(target, handlers),
     (error, open) => describe(error, target, open),
   )
 
 /** Takes over a connection that the peer has opened, and returns the first event for the session. */
 export function takeConnection(
-  world: World,
+  environment: Environment,
   incoming: Incoming,
   options: ConnectionOptions,
   on: ConnectionHandlers,
 ): { readonly connection: Connection; readonly opened: Event } {
-  const connection = carry(world, options, on, (handlers) => incoming.take(handlers), describeNetworkError, true)
+  const connection = carry(environment, options, on, (handlers) => incoming.take(handlers), describeNetworkError, true)
   return { connection, opened: connection.opening() ?? { kind: "tcp-closed", error: noLocal } }
 }
 
 const noLocal = "the connection has no local address"
 
 function carry(
-  world: World,
+  environment: Environment,
   { counters, keepUpdates }: ConnectionOptions,
   on: ConnectionHandlers,
   begin: (handlers: TcpHandlers) => TcpConnection,
@@ -140,7 +147,7 @@ function carry(
       over = true
       stopSendHold()
       stopLinger()
-      if (!deaf) last([given({ kind: "tcp-closed", error: error && explain(error, open) })])
+      if (!deaf) last([omitUndefined({ kind: "tcp-closed", error: error && explain(error, open) })])
       on.gone()
     },
   })
@@ -175,7 +182,7 @@ function carry(
     counters.sent.count(bytes)
     const hasRoom = tcp.send(bytes)
     if (!hasRoom && !over)
-      cancelSendHold ??= world.timers.after(sendHoldMinutes * 60_000, () =>
+      cancelSendHold ??= environment.timers.after(sendHoldMinutes * 60_000, () =>
         fail(`the peer has not read what was sent for ${sendHoldMinutes} minutes (Send Hold Timer Expired)`),
       )
     return hasRoom
@@ -220,7 +227,7 @@ function carry(
       tcp.resume?.()
       if (!open) return tcp.destroy()
       tcp.end()
-      stopLinger = world.timers.after(lingerMs, () => tcp.destroy())
+      stopLinger = environment.timers.after(lingerMs, () => tcp.destroy())
     },
     destroy() {
       deaf = true

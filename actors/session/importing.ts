@@ -12,7 +12,7 @@ import {
   type RibIn,
 } from "../../protocols/bgp/rib-in.ts"
 import { u16, u32 } from "../../protocols/bgp/writer.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
 import type { PeerImports } from "./kernel-plan.ts"
 import type { ImportReport, SessionSettings } from "./messages.ts"
@@ -60,7 +60,7 @@ export function importsOf(
 ): PeerImports | undefined {
   if (importing === undefined || negotiated === undefined || importing.rib.routes.size === 0) return undefined
   const { settings, context, rib } = importing
-  return given({
+  return omitUndefined({
     peer,
     table: settings.table,
     external: context.myASN !== context.peerASN,

@@ -1,6 +1,6 @@
 import { encode } from "../../protocols/bgp/packet.ts"
 import type { Notification } from "../../protocols/bgp/notification.ts"
-import type { Endpoint, NetworkError, TcpConnection, TcpHandlers, World } from "../../supervision/world.ts"
+import type { Endpoint, NetworkError, TcpConnection, TcpHandlers, Environment } from "../../supervision/environment.ts"
 
 /** A connection that a listener has accepted. It keeps what arrives until a session takes it. */
 export interface Incoming {
@@ -17,11 +17,15 @@ const takenWithinMs = 5_000
 /** As for our last words on any connection. */
 const lingerMs = 1_000
 
-export function receiveConnection(world: World, tcp: TcpConnection, hand: (incoming: Incoming) => void): TcpHandlers {
+export function receiveConnection(
+  environment: Environment,
+  tcp: TcpConnection,
+  hand: (incoming: Incoming) => void,
+): TcpHandlers {
   let taker: TcpHandlers | undefined
   let kept: Uint8Array[] = []
   let over: { readonly error?: NetworkError } | undefined
-  const stopWaiting = world.timers.after(takenWithinMs, () => tcp.destroy())
+  const stopWaiting = environment.timers.after(takenWithinMs, () => tcp.destroy())
 
   function flush(): void {
     const waiting = kept
@@ -35,7 +39,7 @@ export function receiveConnection(world: World, tcp: TcpConnection, hand: (incom
     take(on) {
       stopWaiting()
       taker = on
-      if (kept.length > 0 || over !== undefined) world.immediate(flush)
+      if (kept.length > 0 || over !== undefined) environment.immediate(flush)
       return tcp
     },
     refuse(notification) {
@@ -43,7 +47,7 @@ export function receiveConnection(world: World, tcp: TcpConnection, hand: (incom
       if (notification === undefined) return tcp.destroy()
       tcp.send(encode(notification, { fourOctet: false }))
       tcp.end()
-      world.timers.after(lingerMs, () => tcp.destroy())
+      environment.timers.after(lingerMs, () => tcp.destroy())
     },
   }
   return {

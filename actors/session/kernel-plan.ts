@@ -1,11 +1,11 @@
 import { bestPaths, type Candidate } from "../../protocols/bgp/best-path.ts"
 import type { InRoute } from "../../protocols/bgp/rib-in.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { cover } from "../../protocols/prefix-cover.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
-import type { Result } from "../../protocols/result.ts"
-import type { KernelRoute, KernelRule, RoutingChange } from "../../supervision/world.ts"
+import type { Result } from "../../common/result.ts"
+import type { KernelRoute, KernelRule, RoutingChange } from "../../supervision/environment.ts"
 
 /**
  * The routing protocol number (rtm_protocol, FRA_PROTOCOL) that marks routes and rules of Troupe. No other program uses
@@ -100,7 +100,7 @@ export function planKernel(imports: readonly PeerImports[], announced: readonly 
     const route = { table, prefix, metric, nextHops: distinct(best.filter((hop) => hop !== undefined)) }
     routes.set(routeKey(route), route)
   }
-  return given({ routes, ...planRules(announced), unreachable, because })
+  return omitUndefined({ routes, ...planRules(announced), unreachable, because })
 }
 
 const hopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} ${interfaceIndex}`

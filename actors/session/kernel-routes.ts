@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
-import { given } from "../../protocols/given.ts"
-import { err, ok } from "../../protocols/result.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { err, ok } from "../../common/result.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { KernelRoute, KernelRule, RoutingChange, RoutingPort } from "../../supervision/world.ts"
+import type { KernelRoute, KernelRule, RoutingChange, RoutingPort } from "../../supervision/environment.ts"
 import {
   type Announced,
   changesBetween,
@@ -101,14 +101,14 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
     }
   },
   /** Removes all routes and rules, since nobody looks after them any more. */
-  stop({ installed }, { world }) {
+  stop({ installed }, { environment }) {
     if (installed === undefined) return
-    world.routing?.apply(changesBetween(installed, { routes: new Map(), rules: new Map() }))
+    environment.routing?.apply(changesBetween(installed, { routes: new Map(), rules: new Map() }))
   },
 }
 
-function read(state: KernelRoutesState, { world, log }: KernelContext): void {
-  const ours = world.routing?.ours()
+function read(state: KernelRoutesState, { environment, log }: KernelContext): void {
+  const ours = environment.routing?.ours()
   if (ours === undefined) return
   if (!ours.ok) return complain(state, ours.error.message, log)
   const { routes, rules } = ours.value
@@ -138,7 +138,7 @@ function verify(state: KernelRoutesState, context: KernelContext): void {
 }
 
 function reconcile(state: KernelRoutesState, context: KernelContext): void {
-  const { routing } = context.world
+  const { routing } = context.environment
   const { desired, installed } = state
   if (routing === undefined || desired === undefined || installed === undefined) return
   const plan = planKernel(desired.imports, desired.announced, reachBy(routing))
@@ -172,7 +172,7 @@ function reachBy(routing: RoutingPort): Reach {
 }
 
 function work(state: KernelRoutesState, context: KernelContext): void {
-  const { routing } = context.world
+  const { routing } = context.environment
   const { installed, pending } = state
   if (routing === undefined || installed === undefined) return
   const some = pending.splice(-changesPerTurn).reverse()
@@ -224,7 +224,7 @@ function complain(state: KernelRoutesState, error: string, log: KernelContext["l
 
 function report(state: KernelRoutesState, context: KernelContext): void {
   const { installed, plan, failed, error, config } = state
-  const next: KernelReport = given({
+  const next: KernelReport = omitUndefined({
     routes: installed?.routes.size ?? 0,
     rules: installed?.rules.size ?? 0,
     unreachable: plan?.unreachable ?? 0,

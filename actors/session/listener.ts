@@ -1,8 +1,8 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { familyOf, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { TcpKey, TcpListenAt, TcpListener } from "../../supervision/world.ts"
+import type { TcpKey, TcpListenAt, TcpListener } from "../../supervision/environment.ts"
 import { type Incoming, receiveConnection } from "./incoming.ts"
 import type { ListenerReport } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
@@ -97,16 +97,16 @@ export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage
 }
 
 async function open(state: ListenerState, context: Context<ListenerMessage>): Promise<ListenerState> {
-  const { world, self } = context
+  const { environment, self } = context
   const { at } = state.config
   const options = {
     ...at,
-    ...(world.network.tcpListening === true ? { ttl: largestTtl } : {}),
-    ...(at.address === "::" && world.network.tcpListening === true ? { onlyIpv6: true as const } : {}),
+    ...(environment.network.tcpListening === true ? { ttl: largestTtl } : {}),
+    ...(at.address === "::" && environment.network.tcpListening === true ? { onlyIpv6: true as const } : {}),
   }
-  const opened = await world.network.listenTcp(options, {
+  const opened = await environment.network.listenTcp(options, {
     connection: (tcp) =>
-      receiveConnection(world, tcp, (incoming) =>
+      receiveConnection(environment, tcp, (incoming) =>
         context.send(self, {
           kind: "knock",
           incoming,
@@ -131,7 +131,7 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
 }
 
 const where = ({ config: { at } }: ListenerState): Readonly<Record<string, unknown>> =>
-  given({ address: at.address, port: at.port, vrf: at.device })
+  omitUndefined({ address: at.address, port: at.port, vrf: at.device })
 
 /**
  * Gives the socket the key of each peer before that peer may connect. So no connection is unsigned where it should be
@@ -146,7 +146,7 @@ function admit(
   const admitted = new Map<string, Admission>()
   const keyed = new Set<string>()
   const tell = ({ ref }: Admission, error: string | undefined): void =>
-    context.send(ref, given({ kind: "listening", error }))
+    context.send(ref, omitUndefined({ kind: "listening", error }))
   for (const admission of admissions) {
     const { address, key, name } = admission
     const other = admitted.get(address)
@@ -186,11 +186,11 @@ function refuse(
   state: ListenerState,
   incoming: Incoming,
   error: string,
-  { world, log }: Context<ListenerMessage>,
+  { environment, log }: Context<ListenerMessage>,
 ): ListenerState {
   incoming.refuse()
   const refused = state.refused + 1
-  const nowMs = world.clock.monotonicMs()
+  const nowMs = environment.clock.monotonicMs()
   if (nowMs - state.saidRefusedMs < refusalEveryMs) return { ...state, refused }
   const from = incoming.remote.address
   log.warn("BGP connection refused", { op: "accept", from, ...where(state), refused, error })
@@ -203,7 +203,7 @@ function report(state: ListenerState, context: Context<ListenerMessage>): Listen
   context.send(config.parent, {
     kind: "listener",
     id: config.id,
-    report: given<ListenerReport>({
+    report: omitUndefined<ListenerReport>({
       address,
       port: listener?.local.port ?? port,
       vrf: device,

@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type Admission, listenerActor, type ListenerConfig, type ListenerMessage, wildcardFor } from "./listener.ts"
@@ -30,13 +30,13 @@ function wanted(
     const id = ["listener", wildcard === "::" ? "ipv6" : "ipv4", listenPort, ...(vrf === undefined ? [] : [vrf])].join(
       ":",
     )
-    const at: Wanted["at"] = given({ address: wildcard, port: listenPort, device: vrf })
+    const at: Wanted["at"] = omitUndefined({ address: wildcard, port: listenPort, device: vrf })
     const known = byId.get(id) ?? { id, at, admissions: [] }
     byId.set(id, known)
     known.admissions.push({
       name,
       address,
-      key: given({ md5Password: password, authentication }),
+      key: omitUndefined({ md5Password: password, authentication }),
       ...(ttlSecurityHops === undefined ? {} : { minimumTtl: minimumTtlOf(ttlSecurityHops) }),
       ref,
     })

@@ -2,7 +2,7 @@ import type { PeerForFrr, PeerSession } from "../../config/snapshot.ts"
 import type { Rejection } from "../../protocols/bgp/rib-in.ts"
 import type { Family } from "../../protocols/ip.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { TcpAuthentication } from "../../supervision/world.ts"
+import type { TcpAuthentication } from "../../supervision/environment.ts"
 
 /** What the BGP thread hears. */
 export type BgpCommand =

@@ -1,4 +1,4 @@
-import type { NetworkError } from "../../supervision/world.ts"
+import type { NetworkError } from "../../supervision/environment.ts"
 
 /** As `strerror` has them. They replace Node's text, which is for these codes `connect ECONNREFUSED 192.0.2.1:179`. */
 const words: Readonly<Record<string, string>> = {

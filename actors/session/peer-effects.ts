@@ -14,7 +14,7 @@ import { contextFor } from "./routes.ts"
 /** Hands one event to the session, and does what the session asks for. */
 export function advanceAlone(state: PeerState, event: Event, context: PeerContext): PeerState {
   if (state.session === undefined) return state
-  const [session, effects] = step(state.session, event, context.world.random.u32())
+  const [session, effects] = step(state.session, event, context.environment.random.u32())
   const opens = event.kind === "open" ? { ...state.opens, received: capabilitiesIn(event.open) } : state.opens
   const next = effects.reduce<PeerState>((so, effect) => perform(so, effect, context), { ...state, session, opens })
   const surplus = event.kind === "update" && event.update !== undefined ? hear(next, event.update, context) : undefined
@@ -57,7 +57,7 @@ export function perform(state: PeerState, effect: Effect, context: PeerContext):
 function connect(state: PeerState, context: PeerContext): PeerState {
   if (state.target === undefined) return state
   const id = state.connections + 1
-  const connection = openConnection(context.world, state.target, optionsOf(state), handlersFor(id, context))
+  const connection = openConnection(context.environment, state.target, optionsOf(state), handlersFor(id, context))
   return { ...withConnection(state, id, connection), connection: id, byPeer: false }
 }
 
@@ -84,7 +84,7 @@ function changed(
   context: PeerContext,
 ): PeerState {
   if (state.desired !== undefined) logChange(context.log, state.desired, effect)
-  const sinceMs = context.world.clock.wallMs()
+  const sinceMs = context.environment.clock.wallMs()
   const ups = state.ups + Number(effect.to === "established")
   const downs = state.downs + Number(effect.from === "established")
   const lost = effect.from === "established" ? { lostMs: sinceMs } : {}
@@ -161,7 +161,7 @@ export function sayAgain(state: PeerState, family: Family, context: PeerContext)
   const { announcing, session } = state
   const connection = connectionOf(state)
   if (announcing === undefined || connection === undefined) return state
-  const nowMs = context.world.clock.monotonicMs()
+  const nowMs = context.environment.clock.monotonicMs()
   const before = announcing.saidAgain.get(family)
   if (before !== undefined && nowMs < before.atMs + sayAgainMs) {
     if (!before.due) {

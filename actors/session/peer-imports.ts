@@ -2,7 +2,7 @@ import { afiSafiOf } from "../../protocols/bgp/family.ts"
 import { refreshSubtype } from "../../protocols/bgp/iana.ts"
 import { learn } from "../../protocols/bgp/rib-in.ts"
 import type { ReceivedUpdate } from "../../protocols/bgp/update.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family } from "../../protocols/ip.ts"
 import { importsOf } from "./importing.ts"
 import { logSurplus } from "./log.ts"
@@ -34,7 +34,7 @@ export function tellImports(state: PeerState, context: PeerContext): PeerState {
   if (desired === undefined || importing === undefined) return state
   importing.telling.due = false
   const imports = importsOf(config.name, desired.session, importing, session?.negotiated)
-  context.send(config.parent, given({ kind: "imports", name: config.name, imports }))
+  context.send(config.parent, omitUndefined({ kind: "imports", name: config.name, imports }))
   const room = importing.rib.surplus && importing.rib.routes.size < importing.settings.maximum
   if (room) context.timers.set("ask-again", askAgainMs, { kind: "ask-again" })
   return state

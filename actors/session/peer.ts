@@ -31,7 +31,7 @@ export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
     open: new Map(),
     connections: 0,
     closing: false,
-    sinceMs: context.world.clock.wallMs(),
+    sinceMs: context.environment.clock.wallMs(),
     updatesSent: 0,
     counters: newCounters(),
     ups: 0,
@@ -116,11 +116,11 @@ function desire(state: PeerState, peer: DesiredPeer, context: PeerContext): Peer
     ...state,
     desired: peer,
     closing: false,
-    ...(isRekeyed && { passwordChangedMs: context.world.clock.wallMs() }),
+    ...(isRekeyed && { passwordChangedMs: context.environment.clock.wallMs() }),
   }
   if (before !== undefined && sameSettings(before.session, peer.session))
     return announce(withGracefulShutdown(next, before, context), context)
-  const plan = planOf(peer.session, state.config.retry, context.world.network)
+  const plan = planOf(peer.session, state.config.retry, context.environment.network)
   const { session, target: _target, ...stopped } = stopSession(next, cease(goodbyeFor(before, peer)), context)
   if (!plan.ok) return { ...stopped, lastError: plan.error }
   const fresh: PeerState = {

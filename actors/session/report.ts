@@ -4,11 +4,11 @@ import { capabilityCodeOf, describeCapability } from "../../protocols/bgp/capabi
 import type { Open } from "../../protocols/bgp/open.ts"
 import { keepaliveSecondsOf, type Session } from "../../protocols/bgp/session.ts"
 import type { Why } from "../../protocols/bgp/why.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Announcing } from "./announcing.ts"
 import type { Counters } from "./counters.ts"
 import { type Importing, importReport } from "./importing.ts"
-import type { Endpoint } from "../../supervision/world.ts"
+import type { Endpoint } from "../../supervision/environment.ts"
 import type {
   CapabilityReport,
   DesiredPeer,
@@ -46,7 +46,7 @@ export type Opens = Pick<SessionReport, "offered" | "received">
 
 /** How a session stands, for people and metrics. Contains no password. */
 export function reportOf({ name, desired, announcing, session, counters, ...told }: Told): SessionReport {
-  return given({
+  return omitUndefined({
     name,
     address: desired.session.address,
     port: desired.session.port,
@@ -92,7 +92,7 @@ function transportOf(
   remote: Endpoint = settings,
 ): TransportReport {
   const { password, authentication, ttlSecurityHops, interface: device, vrf } = settings
-  return given({
+  return omitUndefined({
     local: local && { address: local.address, port: local.port },
     remote: { address: remote.address, port: remote.port },
     authentication: authentication !== undefined ? "ao" : password === undefined ? "none" : "md5",
@@ -107,7 +107,7 @@ function agreedIn(session: Session | undefined): Pick<SessionReport, "agreed"> {
   const { peerASN, peerIdentifier, holdSeconds, families, fourOctet, ...rest } = session.negotiated
   const { extendedMessage, extendedNextHop, routeRefresh, gracefulRestart } = rest
   return {
-    agreed: given({
+    agreed: omitUndefined({
       peerASN,
       peerRouterId: peerIdentifier,
       holdSeconds,

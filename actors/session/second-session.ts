@@ -42,7 +42,7 @@ export function stepSecond(
   connection: Connection | undefined,
   context: Context<SecondTimerMessage>,
 ): SecondSession | undefined {
-  const [session, effects] = step(before, event, context.world.random.u32())
+  const [session, effects] = step(before, event, context.environment.random.u32())
   let over = false
   for (const effect of effects) over = perform(effect, connection, context) || over
   return over ? undefined : { session, connection: number }

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
 import type { SessionConfig } from "../../protocols/bgp/session.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
-import { err, ok, type Result } from "../../protocols/result.ts"
-import type { Network, TcpTarget } from "../../supervision/world.ts"
+import { err, ok, type Result } from "../../common/result.ts"
+import type { Network, TcpTarget } from "../../supervision/environment.ts"
 import type { SessionSettings } from "./messages.ts"
 import { targetOf } from "./transport.ts"
 
@@ -29,7 +29,7 @@ export function planOf(settings: SessionSettings, retry: RetryWaits, network: Ne
   const connectMs = connectSeconds === undefined ? undefined : connectSeconds * 1000
   const passive = settings.passive === true
   return ok({
-    session: given({
+    session: omitUndefined({
       myASN,
       peerASN,
       holdSeconds,

@@ -1,7 +1,7 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { familyOf, parseIp } from "../../protocols/ip.ts"
-import { err, ok, type Result } from "../../protocols/result.ts"
-import type { Network, TcpTarget } from "../../supervision/world.ts"
+import { err, ok, type Result } from "../../common/result.ts"
+import type { Network, TcpTarget } from "../../supervision/environment.ts"
 import type { SessionSettings } from "./messages.ts"
 
 /** The longest time for one attempt to connect. It is the same as MetalLB's. */
@@ -59,7 +59,7 @@ export function targetOf(settings: SessionSettings, network: Network): Result<Tc
     return err("an interface, a VRF or TTL security is configured, but options of TCP sockets are not available here")
   }
   return ok(
-    given({
+    omitUndefined({
       address,
       port,
       timeoutMs: connectTimeoutMs,

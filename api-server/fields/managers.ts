@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Schema } from "../definition.ts"
 import { equal, isObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
 import { ApiError } from "../status.ts"
@@ -198,7 +198,7 @@ function encode(managers: Managers): ManagedFieldsEntry[] {
     .filter((manager) => !manager.fields.empty)
     .sort((a, b) => (JSON.stringify(order(a)) < JSON.stringify(order(b)) ? -1 : 1))
     .map((manager) =>
-      given({
+      omitUndefined({
         manager: manager.name,
         operation: manager.operation,
         apiVersion: manager.apiVersion,

@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Schema } from "../definition.ts"
 import type { JsonObject } from "../object.ts"
 import type { ServiceAllocator } from "./allocator.ts"
@@ -33,7 +33,7 @@ type Row = (kind: string, resource: string, details?: Details) => Kind
 
 function rowsOf(group: string, version: string, namespaced: boolean): Row {
   return (kind, resource, details = {}) =>
-    given({
+    omitUndefined({
       group,
       version,
       kind,

@@ -1,4 +1,4 @@
-import { exactJsonText } from "../../kubernetes/client/exact-json.ts"
+import { exactJsonText } from "../../common/exact-json.ts"
 import type { Schema } from "../definition.ts"
 import { copy, display, equal, get, isObject, type JsonObject, set } from "../object.ts"
 import { fieldSchema } from "../schema/shape.ts"

@@ -1,4 +1,4 @@
-import { exactJsonText } from "../../kubernetes/client/exact-json.ts"
+import { exactJsonText } from "../../common/exact-json.ts"
 import type { Schema } from "../definition.ts"
 import { get, isObject, type JsonObject } from "../object.ts"
 

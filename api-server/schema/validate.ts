@@ -1,5 +1,5 @@
 import { isIP } from "node:net"
-import { exactJsonText } from "../../kubernetes/client/exact-json.ts"
+import { exactJsonText } from "../../common/exact-json.ts"
 import { remember } from "../cache.ts"
 import type { Schema } from "../definition.ts"
 import { type Cause, equal, get, isObject } from "../object.ts"

@@ -1,6 +1,6 @@
-import { rank } from "../../actors/announcer/decision/election.ts"
+import { rank } from "../../decisions/announcement/election.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { ip } from "../../test/announcer/facts.ts"
+import { ip } from "../../test/support/announcer/facts.ts"
 
 /** For benchmarks (RFC 2544). */
 export const network = "198.18.0.0/15"

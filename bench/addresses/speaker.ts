@@ -1,17 +1,17 @@
 // A speaker of a node that has so many Services: gossip and packet thread as the daemon has them, Kubernetes in memory.
 // `node speaker.ts NODE ADDRESSES`; the nodes are node-1, node-2, node-3 of a lab. Ends when its input does.
-import type { Layer2ThreadConfig } from "../../cli/threads/layer2.ts"
-import type { GossipThreadConfig } from "../../cli/threads/gossip.ts"
+import type { Layer2ThreadConfig } from "../../daemon/threads/layer2.ts"
+import type { GossipThreadConfig } from "../../daemon/threads/gossip.ts"
 import { speakerActor } from "../../actors/speaker.ts"
 import type { BgpCommand } from "../../actors/session/messages.ts"
 import { markVersion } from "../../cluster/speaker-mark.ts"
 import { descriptorTable } from "../../io/descriptors.ts"
 import { layout } from "../../lab/layout.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
-import { realWorld } from "../../supervision/real-world.ts"
+import { realEnvironment } from "../../supervision/real-environment.ts"
 import { startSystem } from "../../supervision/system.ts"
-import { ip, node } from "../../test/announcer/facts.ts"
-import { pods, put } from "../../test/speaker/harness.ts"
+import { ip, node } from "../../test/support/announcer/facts.ts"
+import { pods, put } from "../../test/support/speaker/harness.ts"
 import { l2Named, nothing, poolNamed } from "../../test/support/configuration.ts"
 import { MemoryClusterApi } from "../../test/support/memory-cluster-api.ts"
 import { addressesLedBy, network } from "./plan.ts"
@@ -35,7 +35,7 @@ const told = (level: string) => (message: string, fields?: Readonly<Record<strin
 const log: Log = { debug: silent, info: silent, warn: silent, error: told("error") }
 const idle: Actor<unknown, unknown, BgpCommand> = { kind: "idle", start() {}, receive() {} }
 const thread = (file: string, config: unknown) =>
-  ({ kind: "module", url: new URL(`../../cli/threads/${file}`, import.meta.url).href, config }) as const
+  ({ kind: "module", url: new URL(`../../daemon/threads/${file}`, import.meta.url).href, config }) as const
 const gossip: GossipThreadConfig = {
   logLevel: "error",
   name,
@@ -46,7 +46,7 @@ const gossip: GossipThreadConfig = {
   mark: { version: markVersion, macs: [] },
 }
 const layer2: Layer2ThreadConfig = { logLevel: "error", descriptors: descriptorTable(), excludeInterfaces: "^lo$" }
-startSystem({ name, world: realWorld(), log }).spawn({
+startSystem({ name, environment: realEnvironment(), log }).spawn({
   id: "speaker",
   actor: speakerActor,
   config: {

@@ -5,7 +5,7 @@ import { once } from "node:events"
 import type { Layer2Command } from "../../actors/layer2/messages.ts"
 import { descriptorTable } from "../../io/descriptors.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
-import { realWorld } from "../../supervision/real-world.ts"
+import { realEnvironment } from "../../supervision/real-environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { startSystem } from "../../supervision/system.ts"
 
@@ -39,7 +39,7 @@ async function startC(program: string): Promise<number> {
 }
 
 function startTroupe(): number {
-  const system = startSystem({ name: "bench", world: realWorld(), log: quiet })
+  const system = startSystem({ name: "bench", environment: realEnvironment(), log: quiet })
   system.spawn({ id: "speaker", actor: parent, config: undefined })
   return process.pid
 }

@@ -4,15 +4,15 @@ import type { Layer2State } from "../../actors/layer2/state.ts"
 import { packetPort } from "../../io/packet-port.ts"
 import { createRawLoop } from "../../io/raw-loop.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { realWorld } from "../../supervision/real-world.ts"
+import { realEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 
 const quiet: Log = { debug: () => {}, info: () => {}, warn: console.error, error: console.error }
 
 serveThread<Layer2Config & { readonly descriptors: SharedArrayBuffer }, Layer2State, Layer2Message>(layer2Actor, {
-  world({ descriptors }) {
+  environment({ descriptors }) {
     const loop = createRawLoop(descriptors)
-    return realWorld({ timers: loop.timers, immediate: loop.immediate, packets: packetPort(loop) })
+    return realEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: packetPort(loop) })
   },
   log: () => quiet,
 })

@@ -1,7 +1,7 @@
 // Troupe with many peers, a process of its own, driven by JSON lines: the BGP actor in its thread, and a main thread that
 // can be kept busy.
 import { createInterface } from "node:readline"
-import { startSpeaker } from "../../test/session/system.ts"
+import { startSpeaker } from "../../test/support/session/system.ts"
 import { prefixes } from "./prefixes.ts"
 
 export type ManyCommand =

@@ -1,6 +1,6 @@
 import type { DesiredPeer } from "../../actors/session/messages.ts"
 
-/** The router of `test/frr/network.ts` as a speaker's peer, with these routes. */
+/** The router of `test/support/frr/network.ts` as a speaker's peer, with these routes. */
 export const routerPeer = (prefixes: readonly string[]): DesiredPeer => ({
   name: "router",
   session: { myASN: 64512, peerASN: 64600, address: "192.0.2.254", port: 179, holdSeconds: 90, connectSeconds: 1 },

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process"
-import type { Link } from "../../test/session/routers.ts"
+import type { Link } from "../../test/support/session/routers.ts"
 
 /** Unix milliseconds, with fractions, of each SYN towards port 179 on the link. */
 export class SynWatch {

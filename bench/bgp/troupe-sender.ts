@@ -2,7 +2,7 @@
 // Driven by JSON lines, answers with one whenever the report has changed.
 import { createInterface } from "node:readline"
 import type { DesiredPeer } from "../../actors/session/messages.ts"
-import { startSpeaker } from "../../test/session/system.ts"
+import { startSpeaker } from "../../test/support/session/system.ts"
 import { prefixes } from "./prefixes.ts"
 
 export interface SenderCommand {

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import type { Cluster } from "../../test/cluster/cluster.ts"
-import { cgroup } from "../../test/cluster/node.ts"
+import type { Cluster } from "../../dev-cluster/cluster.ts"
+import { cgroup } from "../../dev-cluster/node.ts"
 
 /** With `fence`, a cluster has dealt with a lost node within this time. */
 const turnMs = 2_500

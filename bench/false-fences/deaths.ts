@@ -1,5 +1,5 @@
 import { until } from "../../lab/wait.ts"
-import type { Cluster } from "../../test/cluster/cluster.ts"
+import type { Cluster } from "../../dev-cluster/cluster.ts"
 
 interface NodeEvent {
   readonly metadata: { readonly name: string }

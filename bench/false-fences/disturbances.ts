@@ -2,9 +2,9 @@ import { setTimeout } from "node:timers/promises"
 import { systemNamespace } from "../../lab/objects.ts"
 import { run } from "../../lab/run.ts"
 import { until } from "../../lab/wait.ts"
-import { succeeds } from "../../test/cluster/administrator.ts"
-import type { Cluster } from "../../test/cluster/cluster.ts"
-import { restartSpeakers } from "../../test/cluster/troupe.ts"
+import { succeeds } from "../../dev-cluster/administrator.ts"
+import type { Cluster } from "../../dev-cluster/cluster.ts"
+import { restartSpeakers } from "../../dev-cluster/troupe.ts"
 
 /** Random choices. The same seed gives the same choices. */
 export interface Chance {

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { deadNodeReason } from "../../kubernetes/client/pod-readiness.ts"
-import type { Cluster } from "../../test/cluster/cluster.ts"
-import { endsWithUs } from "../../test/cluster/process.ts"
+import type { Cluster } from "../../dev-cluster/cluster.ts"
+import { endsWithUs } from "../../dev-cluster/process.ts"
 
 /**
  * Gives a function that counts how often a Pod was stored with Troupe's reason for a dead node. The count comes from etcd,

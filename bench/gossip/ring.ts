@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { metallbKey } from "../../protocols/memberlist/encryption.ts"
-import { endAll, type Peer, startOurs, startReal, until } from "../../test/gossip/processes.ts"
+import { endAll, type Peer, startOurs, startReal, until } from "../../test/support/gossip/processes.ts"
 
 export interface Measured {
   readonly bytes: number

@@ -2,9 +2,9 @@ import { gossipActor } from "../../cluster/gossip.ts"
 import type { GossipConfig } from "../../cluster/gossip-config.ts"
 import type { GossipCommand } from "../../cluster/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { simulate } from "../../supervision/simulated-world.ts"
+import { simulate } from "../../supervision/simulator/environment.ts"
 import { refTo, startSystem } from "../../supervision/system.ts"
-import type { World } from "../../supervision/world.ts"
+import type { Environment } from "../../supervision/environment.ts"
 import type { Measured } from "./ring.ts"
 
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
@@ -24,8 +24,8 @@ export async function simulatedRing(size: number, seconds: number): Promise<Meas
   }
   const address = (i: number) => `10.${i >> 16}.${(i >> 8) & 255}.${(i & 255) + 1}`
   for (let i = 0; i < size; i++) {
-    const world = counting(sim.world(`node-${i}`, { addresses: [address(i)] }), count)
-    const system = startSystem({ name: `node-${i}`, world, log: silent })
+    const environment = counting(sim.environment(`node-${i}`, { addresses: [address(i)] }), count)
+    const system = startSystem({ name: `node-${i}`, environment, log: silent })
     const config: GossipConfig = {
       name: `node-${i}`,
       bindAddress: address(i),
@@ -45,10 +45,10 @@ export async function simulatedRing(size: number, seconds: number): Promise<Meas
   return { bytes: bytes - before.bytes, packets: packets - before.packets, cpuSeconds: (user + system) / 1e6 }
 }
 
-function counting(world: World, count: (bytes: number, packets?: number) => void): World {
-  const { network } = world
+function counting(environment: Environment, count: (bytes: number, packets?: number) => void): Environment {
+  const { network } = environment
   return {
-    ...world,
+    ...environment,
     network: {
       ...network,
       async openUdp(at, on) {

@@ -1,8 +1,8 @@
 import { unlessStopped } from "../../lab/wait.ts"
-import { type Cluster, startCluster } from "../../test/cluster/cluster.ts"
-import { answeredByAll } from "../../test/cluster/demo.ts"
-import { clusterMissing } from "../../test/cluster/needs.ts"
-import { addService, application, configure } from "../../test/cluster/troupe.ts"
+import { type Cluster, startCluster } from "../../dev-cluster/cluster.ts"
+import { answeredByAll } from "../../dev-cluster/demo.ts"
+import { clusterMissing } from "../../dev-cluster/needs.ts"
+import { addService, application, configure } from "../../dev-cluster/troupe.ts"
 import { refuse } from "./arguments.ts"
 
 interface Wanted {

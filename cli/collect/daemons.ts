@@ -1,6 +1,6 @@
 import http from "node:http"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { tailOf } from "./log-text.ts"
+import { tailOf } from "../../admin/connect/log-text.ts"
 
 /** A daemon that can be asked, and the ways to it, tried in this order. */
 export interface Daemon {

@@ -1,7 +1,7 @@
 import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { describeExplanation } from "../commands/explain.ts"
-import { objectSet } from "../manifests/objects.ts"
-import { explainer, type ExplainOptions } from "../planning/explain.ts"
+import { objectSet } from "../../admin/manifests/objects.ts"
+import { explainer, type ExplainOptions } from "../../admin/planning/explain.ts"
 
 /** More than people read. */
 const limit = 200

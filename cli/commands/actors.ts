@@ -1,10 +1,10 @@
 import type { TreeNode } from "../../supervision/introspection.ts"
-import { Complaint } from "../complaint.ts"
-import { type ActorsAnswer, actorTree, killActor } from "../debug-client.ts"
-import { exitCode } from "../exit-code.ts"
-import { complain, print, printJson } from "../output.ts"
-import { type DaemonOptions, withDaemons } from "../reach/daemons.ts"
-import type { Output } from "../reach/options.ts"
+import { UserError } from "../../common/user-error.ts"
+import { type ActorsAnswer, actorTree, killActor } from "../../admin/connect/debug-client.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { complain, print, printJson } from "../../common/output.ts"
+import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import type { Output } from "../connect-options.ts"
 
 export interface ActorsOptions extends DaemonOptions {
   readonly output: Output
@@ -19,7 +19,7 @@ export const actorsCommand = (options: ActorsOptions): Promise<number> =>
       try {
         answers[name] = await actorTree(at)
       } catch (thrown) {
-        if (!(thrown instanceof Complaint)) throw thrown
+        if (!(thrown instanceof UserError)) throw thrown
         silent.push(thrown.message)
       }
     }
@@ -42,7 +42,7 @@ export const killCommand = (target: string, options: DaemonOptions): Promise<num
     const chosen = daemons.length === 1 ? daemons[0] : daemons.find(({ name }) => name === process)
     if (!chosen || path === undefined) {
       const names = daemons.map(({ name }) => name).join(", ")
-      throw new Complaint(`which process? Give PROCESS:PATH with one of ${names}`)
+      throw new UserError(`which process? Give PROCESS:PATH with one of ${names}`)
     }
     await killActor(chosen.at, path)
     print(`killed ${target}`)

@@ -1,5 +1,5 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, systemNamespace, whichDaemons } from "../reach/options.ts"
+import { clusterOptions, systemNamespace, whichDaemons } from "../connect-options.ts"
 
 /** `troupe capture ADDRESS | PEER`. */
 export function addCaptureCommand(program: TroupeCommand, exit: (code: number) => void): void {

@@ -3,11 +3,11 @@ import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { parseIp } from "../../protocols/ip.ts"
 import { type NodeFrame, PcapngWriter } from "../capture/pcapng-writer.ts"
-import { Complaint } from "../complaint.ts"
-import { capture, speakerStatus } from "../debug-client.ts"
-import { exitCode } from "../exit-code.ts"
-import { complain, reasonOf } from "../output.ts"
-import { type Daemon, type DaemonOptions, withDaemons } from "../reach/daemons.ts"
+import { UserError } from "../../common/user-error.ts"
+import { capture, speakerStatus } from "../../admin/connect/debug-client.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { complain, reasonOf } from "../../common/output.ts"
+import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 
 export interface CaptureOptions extends DaemonOptions {
   readonly write?: string
@@ -51,7 +51,7 @@ export async function captureCommand(name: string, options: CaptureOptions): Pro
             if (said.interfaces === 0) refusing.add(node)
             for (const frame of said.frames) frames.push({ node, ...frame })
           } catch (thrown) {
-            if (!(thrown instanceof Complaint)) throw thrown
+            if (!(thrown instanceof UserError)) throw thrown
             note(problems, node, thrown.message)
           }
         }),
@@ -77,14 +77,14 @@ function note(problems: Map<string, string>, node: string, problem: string): voi
 }
 
 function positive(option: string, text: string): number {
-  if (!/^[1-9]\d{0,8}$/.test(text)) throw new Complaint(`${option} ${text}: give a whole number from 1`)
+  if (!/^[1-9]\d{0,8}$/.test(text)) throw new UserError(`${option} ${text}: give a whole number from 1`)
   return Number(text)
 }
 
 /** The file is opened when the first bytes arrive. So an older file stays if the capture cannot begin. */
 function writeTo(file: string | undefined): (bytes: Uint8Array) => void {
   if (file === undefined && process.stdout.isTTY)
-    throw new Complaint("this is no text: give -w FILE, or pipe it into `tcpdump -r -` or `wireshark -k -i -`")
+    throw new UserError("this is no text: give -w FILE, or pipe it into `tcpdump -r -` or `wireshark -k -i -`")
   if (file === undefined || file === "-") return (bytes) => void process.stdout.write(bytes)
   let descriptor: number | undefined
   return (bytes) => {
@@ -92,19 +92,19 @@ function writeTo(file: string | undefined): (bytes: Uint8Array) => void {
       descriptor ??= fs.openSync(file, "w", 0o600)
       fs.writeSync(descriptor, bytes)
     } catch (thrown) {
-      throw new Complaint(`${file} cannot be written: ${reasonOf(thrown)}`)
+      throw new UserError(`${file} cannot be written: ${reasonOf(thrown)}`)
     }
   }
 }
 
 function chosen(daemons: readonly Daemon[], nodes: string | undefined): readonly Daemon[] {
   const speakers = daemons.filter(({ component }) => component !== "controller")
-  if (speakers.length === 0) throw new Complaint("there is no speaker")
+  if (speakers.length === 0) throw new UserError("there is no speaker")
   if (nodes === undefined) return speakers
   const names = nodes.split(",")
   const unknown = names.find((name) => !speakers.some((speaker) => speaker.name === name))
   if (unknown !== undefined)
-    throw new Complaint(`--nodes ${unknown}: no speaker there; there is ${speakers.map(({ name }) => name).join(", ")}`)
+    throw new UserError(`--nodes ${unknown}: no speaker there; there is ${speakers.map(({ name }) => name).join(", ")}`)
   return speakers.filter(({ name }) => names.includes(name))
 }
 
@@ -116,5 +116,5 @@ async function addressOfPeer(name: string, speakers: readonly Daemon[]): Promise
     const address = session && parseIp(session.transport.remote.address)
     if (address !== undefined) return address
   }
-  throw new Complaint(`${name} is no IP address, and no speaker has a BGPPeer of that name`)
+  throw new UserError(`${name} is no IP address, and no speaker has a BGPPeer of that name`)
 }

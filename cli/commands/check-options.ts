@@ -1,5 +1,5 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, output } from "../reach/options.ts"
+import { clusterOptions, output } from "../connect-options.ts"
 
 /** `troupe check --pre`. */
 export function addCheckCommand(program: TroupeCommand, exit: (code: number) => void): void {

@@ -2,14 +2,14 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { type Collection, configMaps, namespaces, nodes } from "../../kubernetes/client/collections.ts"
 import { objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { beforeInstall } from "../check/before-install.ts"
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { list } from "../manifests/cluster.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { list } from "../../admin/manifests/cluster.ts"
 import type { MigrationFinding } from "../migrate/finding.ts"
-import { print, printJson } from "../output.ts"
-import { type ClusterOptions, withCluster } from "../reach/cluster.ts"
-import type { Output } from "../reach/options.ts"
-import { filled } from "../status/table.ts"
+import { print, printJson } from "../../common/output.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import type { Output } from "../connect-options.ts"
+import { filled } from "../../admin/status/table.ts"
 
 export interface CheckOptions extends ClusterOptions {
   readonly output: Output
@@ -49,9 +49,9 @@ export function checkCommand(options: CheckOptions): Promise<number> {
       Promise.all(wanted.map((one) => list(cluster, one))),
       Promise.all(created.map(([group, resource]) => isDenied(cluster, group, resource))),
     ])
-    if (!version.ok) throw new Complaint(version.error.message)
+    if (!version.ok) throw new UserError(version.error.message)
     const objects = lists.flatMap((found) => {
-      if ("failure" in found) throw new Complaint(`cannot list ${found.resource}: ${found.failure}`)
+      if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
       return found.objects
     })
     const { major, minor } = objectAt(version.value)

@@ -1,12 +1,12 @@
 import type { ApiRequest, Cluster } from "../../kubernetes/client/cluster.ts"
 import { type Collection, nodes, services } from "../../kubernetes/client/collections.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { list } from "../manifests/cluster.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { list } from "../../admin/manifests/cluster.ts"
 import { installedIn } from "../migrate/installed.ts"
-import { complain, print } from "../output.ts"
-import { type ClusterOptions, withCluster } from "../reach/cluster.ts"
+import { complain, print } from "../../common/output.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 
 export interface CleanupOptions extends ClusterOptions {
   readonly namespace: string
@@ -68,18 +68,18 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
   }
   const all = async (collection: Collection): Promise<readonly JsonObject[]> => {
     const found = await list(cluster, collection)
-    if ("failure" in found) throw new Complaint(`cannot list ${found.resource}: ${found.failure}`)
+    if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
     return found.objects
   }
   const held = await all(leases)
   const holder = held.find(isHeld)
   if (holder !== undefined)
-    throw new Complaint(
+    throw new UserError(
       `Troupe's controller ${textOf(objectAt(holder, "spec")["holderIdentity"])} still runs: go back to MetalLB first`,
     )
   const speakers = installedIn(await all(daemonSets))
   if (speakers?.isTroupe === true)
-    throw new Complaint(`Troupe's speakers still run in ${speakers.namespace}: go back to MetalLB first`)
+    throw new UserError(`Troupe's speakers still run in ${speakers.namespace}: go back to MetalLB first`)
   return [
     ...(await all(services)).flatMap(conditionsOf),
     ...(await all(nodes)).flatMap(taintsOf),

@@ -1,5 +1,5 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, systemNamespace } from "../reach/options.ts"
+import { clusterOptions, systemNamespace } from "../connect-options.ts"
 
 /** `exit` hears the code. */
 export function addCollectCommand(program: TroupeCommand, exit: (code: number) => void): void {

@@ -1,28 +1,28 @@
 import fs from "node:fs"
 import { stringify } from "yaml"
 import pkg from "../../package.json" with { type: "json" }
-import { parseDurationMs } from "../../config/duration.ts"
+import { parseDurationMs } from "../../common/duration.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { exactJsonText } from "../../kubernetes/client/exact-json.ts"
+import { exactJsonText } from "../../common/exact-json.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { loadCluster } from "../../kubernetes/client/load.ts"
-import { labDirectory } from "../../lab/layout.ts"
+import { labDirectory } from "../../admin/connect/local-labs.ts"
 import { plural } from "../../diagnosis/words.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Archive, startArchive } from "../collect/archive.ts"
 import { askDaemon, byPort, byPortForward, byProxy, bySocket, type Daemon } from "../collect/daemons.ts"
 import { explanations } from "../collect/explanations.ts"
 import { localFiles } from "../collect/local.ts"
-import { tailOf, withNote } from "../collect/log-text.ts"
-import { type OurPod, ourPods, readLog } from "../collect/pods.ts"
+import { tailOf, withNote } from "../../admin/connect/log-text.ts"
+import { type OurPod, ourPods, readLog } from "../../admin/connect/pods.ts"
 import { redactObject, redactText } from "../collect/redact.ts"
 import { Scrubber } from "../collect/scrub.ts"
 import { wantedObjects } from "../collect/what.ts"
-import { Complaint } from "../complaint.ts"
-import { list } from "../manifests/cluster.ts"
-import { loadBalancerClassIn } from "../manifests/load-balancer-class.ts"
-import { complain, reasonOf } from "../output.ts"
-import { type ClusterOptions, type Place, placeOf } from "../reach/cluster.ts"
+import { UserError } from "../../common/user-error.ts"
+import { list } from "../../admin/manifests/cluster.ts"
+import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
+import { complain, reasonOf } from "../../common/output.ts"
+import { type ClusterOptions, type Place, placeOf } from "../../admin/connect/cluster.ts"
 
 export interface CollectOptions extends ClusterOptions {
   readonly namespace: string
@@ -65,7 +65,7 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
     await archive.finish()
   } catch (error) {
     if (!toStdout) discard(file)
-    throw new Complaint(`${file} cannot be written: ${reasonOf(error)}`)
+    throw new UserError(`${file} cannot be written: ${reasonOf(error)}`)
   } finally {
     if (cluster.ok) await cluster.value.close()
   }
@@ -269,9 +269,9 @@ async function addLocal(collecting: Collecting): Promise<void> {
 }
 
 async function clusterOf(options: CollectOptions, { kubeconfig, context }: Place) {
-  const cluster = await loadCluster(given({ kubeconfig, ...(context && { context }) }))
+  const cluster = await loadCluster(omitUndefined({ kubeconfig, ...(context && { context }) }))
   // Without a cluster there is something to collect only where a daemon or this host is asked.
-  if (!cluster.ok && options.socket === undefined && options.local !== true) throw new Complaint(cluster.error)
+  if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
   return cluster
 }
 
@@ -280,19 +280,19 @@ function opened(file: string): Promise<fs.WriteStream> {
   const stream = fs.createWriteStream(file, { mode: 0o600 })
   return new Promise((resolve, reject) => {
     stream.once("open", () => resolve(stream))
-    stream.once("error", (error) => reject(new Complaint(`${file} cannot be written: ${reasonOf(error)}`)))
+    stream.once("error", (error) => reject(new UserError(`${file} cannot be written: ${reasonOf(error)}`)))
   })
 }
 
 function secondsOf(since: string | undefined): number | undefined {
   if (since === undefined) return undefined
   const ms = parseDurationMs(since)
-  if (ms === undefined || ms < 1000) throw new Complaint(`--since ${since}: give a duration such as 90m or 24h`)
+  if (ms === undefined || ms < 1000) throw new UserError(`--since ${since}: give a duration such as 90m or 24h`)
   return Math.floor(ms / 1000)
 }
 
 function mebibytes(flag: string, text: string): number {
   const number = Number(text)
-  if (!(number > 0 && number <= 100_000)) throw new Complaint(`${flag} ${text}: give a number of MiB`)
+  if (!(number > 0 && number <= 100_000)) throw new UserError(`${flag} ${text}: give a number of MiB`)
   return Math.floor(number * 1024 * 1024)
 }

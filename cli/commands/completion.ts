@@ -1,6 +1,6 @@
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { print } from "../output.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { print } from "../../common/output.ts"
 
 /** Each asks `troupe __complete`, and offers files where that has nothing to say. */
 const scripts: Readonly<Record<string, string>> = {
@@ -23,7 +23,7 @@ compdef _troupe troupe`,
 export function completionCommand(shell: string): number {
   const script = Object.hasOwn(scripts, shell) ? scripts[shell] : undefined
   if (script === undefined)
-    throw new Complaint(`there is no completion for ${shell}: there is ${Object.keys(scripts).join(", ")}`)
+    throw new UserError(`there is no completion for ${shell}: there is ${Object.keys(scripts).join(", ")}`)
   print(script)
   return exitCode.fine
 }

@@ -1,14 +1,14 @@
 import type { Mode } from "../../config/modes.ts"
-import { type Checked, checkManifests, type CheckReport, type Finding } from "../manifests/check.ts"
+import { type Checked, checkManifests, type CheckReport, type Finding } from "../../admin/manifests/check.ts"
 import { textOf } from "../../kubernetes/client/json.ts"
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { idOf, isOurs, keyOfId, metallbGroup } from "../manifests/objects.ts"
-import { type Manifest, parseManifests } from "../manifests/parse.ts"
-import { readSources } from "../manifests/sources.ts"
-import { complain, print, printJson } from "../output.ts"
-import type { ClusterOptions } from "../reach/cluster.ts"
-import type { Output } from "../reach/options.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { idOf, isOurs, keyOfId, metallbGroup } from "../../admin/manifests/objects.ts"
+import { type Manifest, parseManifests } from "../../admin/manifests/parse.ts"
+import { readSources } from "../../admin/manifests/sources.ts"
+import { complain, print, printJson } from "../../common/output.ts"
+import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import type { Output } from "../connect-options.ts"
 
 export interface ConfigCheckOptions extends ClusterOptions {
   readonly filename?: readonly string[]
@@ -25,7 +25,7 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
   // Without a file the cluster's resources are checked; with both, what the cluster would have after an apply.
   const asked = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
   const cluster = asked
-    ? await (await import("../manifests/cluster.ts")).readCluster(options, home, "configuration")
+    ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, home, "configuration")
     : undefined
   const written = new Set(parsed.manifests.map(({ object }) => keyOfId(idOf(object, home))))
   const present: readonly Checked[] = (cluster?.objects ?? [])
@@ -39,7 +39,7 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
     filename.length === 0 ? report.resources : parsed.manifests.filter(({ object }) => isOurs(object)).length
   if (checked === 0 && report.valid) {
     for (const one of whole.findings) complain(describeFinding(one))
-    throw new Complaint(
+    throw new UserError(
       filename.length === 0
         ? `the cluster has no ${metallbGroup} resource in namespace ${home}: nothing was checked; -n names another`
         : `no ${metallbGroup} resource in ${filename.join(", ")}${kindsIn(parsed.manifests)}: nothing was checked`,

@@ -1,6 +1,6 @@
 import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, systemNamespace, whichCluster } from "../reach/options.ts"
+import { clusterOptions, systemNamespace, whichCluster } from "../connect-options.ts"
 
 /** `troupe dashboard`. */
 export function addDashboardCommand(program: TroupeCommand, exit: (code: number) => void): void {

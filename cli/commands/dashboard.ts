@@ -1,8 +1,8 @@
-import { runDashboard } from "../../dashboard/run.ts"
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { print } from "../output.ts"
-import type { ClusterOptions } from "../reach/cluster.ts"
+import { runDashboard } from "../../ui/web/run.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { print } from "../../common/output.ts"
+import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 
 export interface DashboardOptions extends ClusterOptions {
   readonly namespace: string
@@ -14,7 +14,7 @@ export interface DashboardOptions extends ClusterOptions {
 export async function dashboardCommand(options: DashboardOptions): Promise<number> {
   const port = Number(options.port)
   if (!Number.isInteger(port) || port < 0 || port > 65_535)
-    throw new Complaint(`--port ${options.port}: give 0 to 65535`)
+    throw new UserError(`--port ${options.port}: give 0 to 65535`)
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
   await runDashboard(

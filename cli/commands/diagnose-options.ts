@@ -1,6 +1,6 @@
 import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, output, waitOptions } from "../reach/options.ts"
+import { clusterOptions, output, waitOptions } from "../connect-options.ts"
 
 /** `troupe diagnose`, and `troupe diagnose service NAME`. */
 export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) => void): void {

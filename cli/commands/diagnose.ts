@@ -1,9 +1,9 @@
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
-import { type Asked, diagnoseServices } from "../diagnose/diagnose-services.ts"
-import { describeAll, describeDiagnosis } from "../diagnose/text.ts"
-import { exitCode } from "../exit-code.ts"
-import { print, printJson } from "../output.ts"
-import type { Output } from "../reach/options.ts"
+import { type Asked, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
+import { describeAll, describeDiagnosis } from "../../admin/diagnose/text.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { print, printJson } from "../../common/output.ts"
+import type { Output } from "../connect-options.ts"
 import { untilFine, type Waiting } from "../waiting.ts"
 
 export interface DiagnoseOptions extends Asked, Waiting {

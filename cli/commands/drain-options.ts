@@ -1,5 +1,5 @@
 import type { TroupeCommand } from "../command.ts"
-import { daemonOptions, output, systemNamespace } from "../reach/options.ts"
+import { daemonOptions, output, systemNamespace } from "../connect-options.ts"
 
 const codes =
   "Exit code: 0 done, or begun without --wait; 2 not done in time; 1 refused, or the speaker does not answer."

@@ -1,7 +1,7 @@
-import { drainTaint } from "../../actors/announcer/decision/node-eligibility.ts"
+import { drainTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { isObject, listOf, objectAt } from "../../kubernetes/client/json.ts"
-import { Complaint } from "../complaint.ts"
+import { UserError } from "../../common/user-error.ts"
 
 const tries = 5
 
@@ -10,7 +10,7 @@ export async function taintForDrain(cluster: Pick<Cluster, "request">, node: str
   const at = { path: `/api/v1/nodes/${node}`, resource: "nodes" }
   for (let left = tries; ; left--) {
     const read = await cluster.request({ verb: "get", ...at })
-    if (!read.ok) throw new Complaint(`cannot read Node ${node}: ${read.error.message}`)
+    if (!read.ok) throw new UserError(`cannot read Node ${node}: ${read.error.message}`)
     const others = listOf(objectAt(read.value, "spec")["taints"]).filter(
       (one) => isObject(one) && one["key"] !== drainTaint,
     )
@@ -28,6 +28,6 @@ export async function taintForDrain(cluster: Pick<Cluster, "request">, node: str
     if (written.ok) return
     const conflict = written.error.kind === "refused" && written.error.status === 409
     if (!conflict || left === 0)
-      throw new Complaint(`cannot change the taints of Node ${node}: ${written.error.message}`)
+      throw new UserError(`cannot change the taints of Node ${node}: ${written.error.message}`)
   }
 }

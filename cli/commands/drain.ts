@@ -1,13 +1,13 @@
 import { setTimeout } from "node:timers/promises"
 import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
-import { Complaint } from "../complaint.ts"
-import { askDrain } from "../debug-client.ts"
-import { exitCode } from "../exit-code.ts"
-import { complain, print, printJson } from "../output.ts"
-import { withCluster } from "../reach/cluster.ts"
-import { type Daemon, type DaemonOptions, withDaemons } from "../reach/daemons.ts"
-import type { Output } from "../reach/options.ts"
-import { describeDrain } from "../status/drain.ts"
+import { UserError } from "../../common/user-error.ts"
+import { askDrain } from "../../admin/connect/debug-client.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { complain, print, printJson } from "../../common/output.ts"
+import { withCluster } from "../../admin/connect/cluster.ts"
+import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import type { Output } from "../connect-options.ts"
+import { describeDrain } from "../../admin/status/drain.ts"
 import { timeoutMsOf, type Waiting } from "../waiting.ts"
 import { taintForDrain } from "./drain-taint.ts"
 
@@ -24,11 +24,11 @@ const pollMs = 100
 export async function drainCommand(named: string | undefined, options: DrainOptions): Promise<number> {
   const timeoutMs = timeoutMsOf(options)
   if (named !== undefined && options.node !== undefined && named !== options.node)
-    throw new Complaint(`${named} and --node ${options.node}: one node at a time`)
+    throw new UserError(`${named} and --node ${options.node}: one node at a time`)
   const node = named ?? options.node
   return withDaemons({ ...options, ...(node !== undefined && { node }) }, async ({ daemons, missing }) => {
     const [silent] = missing
-    if (silent !== undefined && node !== undefined) throw new Complaint(silent)
+    if (silent !== undefined && node !== undefined) throw new UserError(silent)
     if (options.status === true && node === undefined) return statusOfAll(daemons, missing, options.output)
     const speaker = onlySpeaker(daemons)
     const what = options.status === true ? "status" : options.undo === true ? "undo" : "drain"
@@ -65,8 +65,8 @@ async function statusOfAll(daemons: readonly Daemon[], missing: readonly string[
 function onlySpeaker(daemons: readonly Daemon[]): Daemon {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const [only] = speakers
-  if (only === undefined) throw new Complaint("there is no speaker")
-  if (speakers.length > 1) throw new Complaint(`which node? There is ${speakers.map(({ name }) => name).join(", ")}`)
+  if (only === undefined) throw new UserError("there is no speaker")
+  if (speakers.length > 1) throw new UserError(`which node? There is ${speakers.map(({ name }) => name).join(", ")}`)
   return only
 }
 
@@ -82,13 +82,13 @@ async function ask(
   const force = options.force === true
   if (what === "status" || typeof at === "string") return askDrain(at, what, force)
   if (!("connect" in at))
-    throw new Complaint("give --socket, the path that the speaker on this host has for --debug-socket, or a cluster")
+    throw new UserError("give --socket, the path that the speaker on this host has for --debug-socket, or a cluster")
   const before = await askDrain(at, "status", false)
   const alone = before.services.filter(({ alone, state }) => alone && state === "announced")
   if (what === "drain" && alone.length > 0 && !force) {
     const names = alone.slice(0, 5).map(({ service }) => service)
     const more = alone.length > names.length ? ` and ${alone.length - names.length} more` : ""
-    throw new Complaint(`nobody else would announce ${names.join(", ")}${more}; --force drains all the same`)
+    throw new UserError(`nobody else would announce ${names.join(", ")}${more}; --force drains all the same`)
   }
   await withCluster(options, (cluster) => taintForDrain(cluster, name, what === "drain"))
   return askDrain(at, "status", false)

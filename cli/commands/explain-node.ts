@@ -1,10 +1,10 @@
 import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
-import { Complaint } from "../complaint.ts"
-import { deadNodes } from "../debug-client.ts"
-import { exitCode } from "../exit-code.ts"
-import { print, printJson } from "../output.ts"
-import { type DaemonOptions, withDaemons } from "../reach/daemons.ts"
-import type { Output } from "../reach/options.ts"
+import { UserError } from "../../common/user-error.ts"
+import { deadNodes } from "../../admin/connect/debug-client.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { print, printJson } from "../../common/output.ts"
+import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import type { Output } from "../connect-options.ts"
 
 export interface ExplainNodeOptions extends DaemonOptions {
   readonly output: Output
@@ -14,15 +14,15 @@ export interface ExplainNodeOptions extends DaemonOptions {
 export async function explainNodeCommand(name: string, options: ExplainNodeOptions): Promise<number> {
   const status = await withDaemons(options, async ({ daemons }) => {
     const controllers = daemons.filter(({ component }) => component === "controller")
-    if (controllers.length === 0) throw new Complaint("no controller runs, and the controller is who decides")
+    if (controllers.length === 0) throw new UserError("no controller runs, and the controller is who decides")
     for (const { at } of controllers) {
       const answer = await deadNodes(at, name)
       if (answer !== null) return answer
     }
-    throw new Complaint("no controller answers in time")
+    throw new UserError("no controller answers in time")
   })
   const node = status.nodes.find((one) => one.node === name)
-  if (node === undefined) throw new Complaint(`there is no Node ${name}`)
+  if (node === undefined) throw new UserError(`there is no Node ${name}`)
   if (options.output === "json") printJson(node)
   else print(describeNode(node, status.fences))
   return node.dead ? exitCode.wrong : exitCode.fine

@@ -1,19 +1,19 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { diagnose } from "../../diagnosis/judge.ts"
-import { given } from "../../protocols/given.ts"
-import { Complaint } from "../complaint.ts"
-import { speakerStatus } from "../debug-client.ts"
-import { type Gathered, knowledgeOf } from "../diagnose/knowledge.ts"
-import { exitCode } from "../exit-code.ts"
-import { print, printJson } from "../output.ts"
-import { loadBalancerClassIn } from "../manifests/load-balancer-class.ts"
-import { saidCollections } from "../manifests/said.ts"
-import { explainService, type Explanation } from "../planning/explain.ts"
-import { toldBy } from "../planning/told.ts"
-import { placeOf } from "../reach/cluster.ts"
-import { serviceNamed } from "../reach/service-name.ts"
-import { type Daemon, withDaemons } from "../reach/daemons.ts"
-import type { Output } from "../reach/options.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { UserError } from "../../common/user-error.ts"
+import { speakerStatus } from "../../admin/connect/debug-client.ts"
+import { type Gathered, knowledgeOf } from "../../admin/diagnose/knowledge.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { print, printJson } from "../../common/output.ts"
+import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
+import { saidCollections } from "../../admin/manifests/said.ts"
+import { explainService, type Explanation } from "../../admin/planning/explain.ts"
+import { toldBy } from "../../admin/planning/told.ts"
+import { placeOf } from "../../admin/connect/cluster.ts"
+import { serviceNamed } from "../../admin/connect/service-name.ts"
+import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
+import type { Output } from "../connect-options.ts"
 import { presentObjects, type StateOptions } from "./plan.ts"
 
 export interface ExplainCommandOptions extends StateOptions {
@@ -46,11 +46,11 @@ export async function explainServiceCommand(service: string, options: ExplainCom
   const key = keyIn(namespace)
   const statuses = asked.flatMap((one) => ("status" in one ? [one.status] : []))
   const told = toldBy(statuses)
-  const explanation = explainService(objects, key, given({ home, loadBalancerClass, told }))
-  if (explanation === undefined) throw new Complaint(`there is no Service ${key}`)
+  const explanation = explainService(objects, key, omitUndefined({ home, loadBalancerClass, told }))
+  if (explanation === undefined) throw new UserError(`there is no Service ${key}`)
   const live = asked.map((one) => ("status" in one ? liveOf(one.status, key) : one))
   const problem = problemWith(key, { objects, home, loadBalancerClass, statuses })
-  const whole: Whole = given({
+  const whole: Whole = omitUndefined({
     problem,
     ...explanation,
     notes: [...warnings, ...explanation.notes],

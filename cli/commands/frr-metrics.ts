@@ -1,15 +1,15 @@
 import { accessCheck } from "../../kubernetes/client/access.ts"
 import { loadCluster } from "../../kubernetes/client/load.ts"
-import { given } from "../../protocols/given.ts"
-import { Complaint } from "../complaint.ts"
-import { scrape } from "../daemon/metrics.ts"
-import { metricsHandler, openMetrics } from "../daemon/metrics-port.ts"
-import { Ports } from "../daemon/ports.ts"
-import { exitCode } from "../exit-code.ts"
-import { tlsSettings } from "../flags/tls.ts"
-import { type AskFrr, frrLiveness, frrMetrics } from "../frr/metrics.ts"
-import { askFrr } from "../frr/vty.ts"
-import { jsonLog } from "../logging.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { UserError } from "../../common/user-error.ts"
+import { scrape } from "../../daemon/metrics/metrics.ts"
+import { metricsHandler, openMetrics } from "../../daemon/http/metrics-port.ts"
+import { Ports } from "../../daemon/http/ports.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { tlsSettings } from "../../daemon/flags/tls.ts"
+import { type AskFrr, frrLiveness, frrMetrics } from "../../daemon/frr/metrics.ts"
+import { askFrr } from "../../daemon/frr/vty.ts"
+import { jsonLog } from "../../daemon/logging.ts"
 
 interface FrrMetricsOptions {
   readonly metricsPort: string
@@ -25,11 +25,11 @@ interface FrrMetricsOptions {
 export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<number> {
   const port = Number(options.metricsPort)
   if (!(Number.isInteger(port) && port >= 0 && port < 65_536))
-    throw new Complaint(`--metrics-port ${options.metricsPort}: this is no port`)
+    throw new UserError(`--metrics-port ${options.metricsPort}: this is no port`)
   const settings = tlsSettings(options.tlsCipherSuites, options.tlsCurvePreferences, options.tlsMinVersion)
-  if (!settings.ok) throw new Complaint(`failed to parse TLS configuration: ${settings.error}`)
-  const cluster = await loadCluster(given({ kubeconfig: options.kubeconfig }))
-  if (!cluster.ok) throw new Complaint(`failed to create k8s client: ${cluster.error}`)
+  if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
+  const cluster = await loadCluster(omitUndefined({ kubeconfig: options.kubeconfig }))
+  if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   const log = jsonLog("info")
   const ask: AskFrr = (daemon, command) => askFrr(options.frrDirectory, daemon, command)
   const ports = new Ports(log)

@@ -1,5 +1,5 @@
 import type { TroupeCommand } from "../command.ts"
-import { daemonOptions, output, systemNamespace, whichDaemons } from "../reach/options.ts"
+import { daemonOptions, output, systemNamespace, whichDaemons } from "../connect-options.ts"
 
 /** `troupe history [ADDRESS | SERVICE | NODE | PEER]` and `troupe history replay [FILE…]`. */
 export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {

@@ -1,14 +1,14 @@
 import { type Difference, type Replay, replay } from "../../actors/history/replay.ts"
 import { describeEntry } from "../../actors/history/words.ts"
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { askAll } from "../history/ask.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { askAll } from "../../admin/history.ts"
 import { type Recording, readRecording, recorded } from "../history/recordings.ts"
 import { timeText } from "../history/time.ts"
-import { complain, print, printJson, reasonOf } from "../output.ts"
-import { type DaemonOptions, withDaemons } from "../reach/daemons.ts"
-import type { Output } from "../reach/options.ts"
-import { table } from "../status/table.ts"
+import { complain, print, printJson, reasonOf } from "../../common/output.ts"
+import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import type { Output } from "../connect-options.ts"
+import { table } from "../../admin/status/table.ts"
 
 interface ReplayOptions extends DaemonOptions {
   readonly output: Output
@@ -49,7 +49,7 @@ function replayed({ name, entries }: Recording): Replay {
   } catch (thrown) {
     // A much older or newer version wrote the facts, or somebody has changed the file.
     const { version } = entries.findLast((entry) => entry.what === "started") ?? { version: "unknown" }
-    throw new Complaint(
+    throw new UserError(
       `${name}: this program cannot read the facts in it (written by version ${version}): ${reasonOf(thrown)}`,
     )
   }

@@ -1,15 +1,15 @@
 import { merge, type Told } from "../../actors/history/merge.ts"
 import { momentAt } from "../../actors/history/moment.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { addressesToo, askAll, type Histories, ofService } from "../history/ask.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { addressesToo, askAll, type Histories, ofService } from "../../admin/history.ts"
 import { follow } from "../history/follow.ts"
 import { describeMoment, describeTold } from "../history/text.ts"
 import { momentMs, sinceMs, timeText } from "../history/time.ts"
-import { complain, print, printJson } from "../output.ts"
-import { type Daemon, type DaemonOptions, withDaemons } from "../reach/daemons.ts"
-import type { Output } from "../reach/options.ts"
+import { complain, print, printJson } from "../../common/output.ts"
+import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import type { Output } from "../connect-options.ts"
 
 export interface HistoryOptions extends DaemonOptions {
   readonly since: string
@@ -20,11 +20,11 @@ export interface HistoryOptions extends DaemonOptions {
 
 /** Gives the exit code. */
 export function historyCommand(name: string | undefined, options: HistoryOptions): Promise<number> {
-  if (options.at !== undefined && options.follow === true) throw new Complaint("--at beside --follow: give one of them")
+  if (options.at !== undefined && options.follow === true) throw new UserError("--at beside --follow: give one of them")
   const atMs = options.at === undefined ? undefined : momentMs("--at", options.at)
   const fromMs = sinceMs(options.since, Date.now())
   return withDaemons(options, async ({ daemons, missing }) => {
-    if (daemons.length + missing.length === 0) throw new Complaint("there is no controller and no speaker")
+    if (daemons.length + missing.length === 0) throw new UserError("there is no controller and no speaker")
     // To know who announced what at a moment takes everything that began before.
     const { told, heard, silent, about } = await askAbout(name, daemons, atMs === undefined ? { sinceMs: fromMs } : {})
     if (atMs !== undefined) showMoment(told, atMs, heard, options.output)

@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { TroupeCommand } from "../command.ts"
 
 /** `troupe lab`. */
@@ -12,6 +12,6 @@ export function addLabCommand(program: TroupeCommand, exit: (code: number) => vo
     .option("--script <name>", "run a story unattended and exit 0 only if every step held; there is: demo")
     .action(async ({ name, nodes, bgp, script }: { name: string; nodes: string; bgp: string; script?: string }) => {
       const { labCommand } = await import("../../lab/command.ts")
-      exit(await labCommand(given({ name, nodes: Number(nodes), bgp, script })))
+      exit(await labCommand(omitUndefined({ name, nodes: Number(nodes), bgp, script })))
     })
 }

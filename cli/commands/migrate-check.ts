@@ -2,16 +2,16 @@ import pkg from "../../package.json" with { type: "json" }
 import { type Collection, configMaps } from "../../kubernetes/client/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { wantedObjects } from "../collect/what.ts"
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { list } from "../manifests/cluster.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { list } from "../../admin/manifests/cluster.ts"
 import { type MigrationCheck, migrationCheck } from "../migrate/check.ts"
 import { type Fate, fates } from "../migrate/finding.ts"
 import { installedIn } from "../migrate/installed.ts"
-import { print, printJson } from "../output.ts"
-import { type ClusterOptions, withCluster } from "../reach/cluster.ts"
-import type { Output } from "../reach/options.ts"
-import { filled } from "../status/table.ts"
+import { print, printJson } from "../../common/output.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import type { Output } from "../connect-options.ts"
+import { filled } from "../../admin/status/table.ts"
 
 export interface MigrateCheckOptions extends ClusterOptions {
   readonly namespace: string
@@ -31,7 +31,7 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
     const objects: JsonObject[] = []
     const read = async (collections: readonly Collection[]) => {
       for (const found of await Promise.all(collections.map((one) => list(cluster, one))))
-        if ("failure" in found) throw new Complaint(`cannot list ${found.resource}: ${found.failure}`)
+        if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
         else objects.push(...found.objects)
     }
     // It may be in another namespace than people think.

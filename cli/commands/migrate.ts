@@ -1,8 +1,8 @@
 import { stringify } from "yaml"
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { readSources } from "../manifests/sources.ts"
-import { complain, save } from "../output.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { readSources } from "../../admin/manifests/sources.ts"
+import { complain, save } from "../../common/output.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { migrateConfigMap } from "../migrate/configmap.ts"
 
@@ -16,7 +16,7 @@ export interface MigrateOptions {
 export async function migrateConfigMapCommand(options: MigrateOptions): Promise<number> {
   const [source] = await readSources([options.filename], false)
   const migrated = migrateConfigMap(source?.text ?? "", options.onlyData ?? false)
-  if (!migrated.ok) throw new Complaint(`failed to generate resources: ${migrated.error}`)
+  if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)
   for (const change of migrated.value.changes) complain(change)
   for (const key of migrated.value.unknown) complain(`warning: ${key} means nothing there, and is left out`)
   const text = resourcesYaml(migrated.value.resources)

@@ -1,15 +1,15 @@
 import type { Collection } from "../../kubernetes/client/collections.ts"
-import { Complaint } from "../complaint.ts"
-import { exitCode } from "../exit-code.ts"
-import { loadBalancerClassIn } from "../manifests/load-balancer-class.ts"
-import { objectSet, type ObjectSet } from "../manifests/objects.ts"
-import { parseManifests, type Manifest } from "../manifests/parse.ts"
-import { readSources } from "../manifests/sources.ts"
-import { print, printJson } from "../output.ts"
-import type { RouteAt } from "../planning/announcement-change.ts"
-import { plan, type Plan, type ServiceChange } from "../planning/plan.ts"
-import type { ClusterOptions } from "../reach/cluster.ts"
-import type { Output } from "../reach/options.ts"
+import { UserError } from "../../common/user-error.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
+import { objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
+import { readSources } from "../../admin/manifests/sources.ts"
+import { print, printJson } from "../../common/output.ts"
+import type { RouteAt } from "../../admin/planning/announcement-change.ts"
+import { plan, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
+import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import type { Output } from "../connect-options.ts"
 
 export interface StateOptions extends ClusterOptions {
   readonly state?: readonly string[]
@@ -29,7 +29,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
   const { namespace: home, output } = options
   const manifests = await readManifests(options.filename, options.recursive ?? false)
   if (manifests.length === 0)
-    throw new Complaint(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
+    throw new UserError(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
   const { objects, warnings } = await presentObjects(options, home)
   const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), home)
   const made = plan(objects, manifests, { home, loadBalancerClass })
@@ -44,7 +44,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
 async function readManifests(files: readonly string[], recursive: boolean): Promise<readonly Manifest[]> {
   const { manifests, faults } = parseManifests(await readSources(files, recursive))
   const [fault] = faults
-  if (fault) throw new Complaint(`${fault.file}:${fault.line}: ${fault.text}`)
+  if (fault) throw new UserError(`${fault.file}:${fault.line}: ${fault.text}`)
   return manifests
 }
 
@@ -61,7 +61,7 @@ export async function presentObjects(
     return { objects: objectSet(objects, home), namespace: "default", warnings: [] }
   }
   // Loaded late: files need no client, and it is what takes longest to load.
-  const { readCluster } = await import("../manifests/cluster.ts")
+  const { readCluster } = await import("../../admin/manifests/cluster.ts")
   const { objects, namespace, warnings } = await readCluster(options, home, "everything", more)
   return { objects: objectSet(objects, home), namespace, warnings }
 }

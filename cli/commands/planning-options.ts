@@ -1,7 +1,7 @@
 import { Option } from "commander"
 import { modes } from "../../config/modes.ts"
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, output, systemNamespace, whichCluster } from "../reach/options.ts"
+import { clusterOptions, output, systemNamespace, whichCluster } from "../connect-options.ts"
 
 const files = (what: string) => new Option("-f, --filename <path...>", what)
 const recursive = () => new Option("-R, --recursive", "files in directories below too")

@@ -1,5 +1,5 @@
 import type { TroupeCommand } from "../command.ts"
-import { daemonOptions, output, systemNamespace, whichDaemons } from "../reach/options.ts"
+import { daemonOptions, output, systemNamespace, whichDaemons } from "../connect-options.ts"
 
 /** `troupe version` and `troupe completion`. */
 export function addProgramCommands(program: TroupeCommand, exit: (code: number) => void): void {

@@ -1,5 +1,5 @@
 import type { TroupeCommand } from "../command.ts"
-import { daemonOptions, output, systemNamespace, waitOptions, whichDaemons } from "../reach/options.ts"
+import { daemonOptions, output, systemNamespace, waitOptions, whichDaemons } from "../connect-options.ts"
 
 const codes = `
 Exit code: 0 all is as it should be; 2 something is wrong, as a BGP session that is down; 1 a speaker did not answer.`

@@ -1,18 +1,18 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { sessionStateCollection } from "../../kubernetes/client/collections.ts"
-import { Complaint } from "../complaint.ts"
-import { bgpRoutes, speakerStatus } from "../debug-client.ts"
-import { exitCode } from "../exit-code.ts"
-import { list } from "../manifests/cluster.ts"
-import { complain, print, printJson } from "../output.ts"
-import { withCluster } from "../reach/cluster.ts"
-import { type Daemon, type DaemonOptions, type Found, withDaemons } from "../reach/daemons.ts"
-import type { Output } from "../reach/options.ts"
-import { describeSession, describeSessions, sessionsIn, type SessionView } from "../status/bgp.ts"
-import { describeLayer2, describeSpeaker, orderIn } from "../status/layer2.ts"
-import { describeSpeakers } from "../status/speakers.ts"
-import { describeSessionStates, isUp, sessionStateIn } from "../status/session-states.ts"
-import { wrongWith } from "../status/wrong.ts"
+import { UserError } from "../../common/user-error.ts"
+import { bgpRoutes, speakerStatus } from "../../admin/connect/debug-client.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { list } from "../../admin/manifests/cluster.ts"
+import { complain, print, printJson } from "../../common/output.ts"
+import { withCluster } from "../../admin/connect/cluster.ts"
+import { type Daemon, type DaemonOptions, type Found, withDaemons } from "../../admin/connect/daemons.ts"
+import type { Output } from "../connect-options.ts"
+import { describeSession, describeSessions, sessionsIn, type SessionView } from "../../admin/status/bgp.ts"
+import { describeLayer2, describeSpeaker, orderIn } from "../../admin/status/layer2.ts"
+import { describeSpeakers } from "../../admin/status/speakers.ts"
+import { describeSessionStates, isUp, sessionStateIn } from "../../admin/status/session-states.ts"
+import { wrongWith } from "../../admin/status/wrong.ts"
 import { untilFine, type Waiting } from "../waiting.ts"
 
 export interface StatusOptions extends DaemonOptions, Waiting {
@@ -46,7 +46,7 @@ async function ask(options: StatusOptions, show: (answers: Answers) => Promise<b
 
 async function answersOf({ daemons, missing }: Found): Promise<Answers> {
   const speakers = daemons.filter(({ component }) => component !== "controller")
-  if (speakers.length + missing.length === 0) throw new Complaint("there is no speaker")
+  if (speakers.length + missing.length === 0) throw new UserError("there is no speaker")
   const answers = { asked: [] as Asked[], silent: [...missing] }
   for (let from = 0; from < speakers.length; from += askedAtOnce)
     for (const answer of await Promise.all(speakers.slice(from, from + askedAtOnce).map(askOne)))
@@ -61,7 +61,7 @@ async function isQuiet(options: StatusOptions): Promise<boolean> {
     const { asked, silent } = await withDaemons(options, answersOf)
     return silent.length === 0 && isFine(asked.map(({ status }) => status))
   } catch (thrown) {
-    if (thrown instanceof Complaint) return false
+    if (thrown instanceof UserError) return false
     throw thrown
   }
 }
@@ -71,7 +71,7 @@ async function askOne(daemon: Daemon): Promise<Asked | string> {
     const status = await speakerStatus(daemon.at)
     return status === null ? `${daemon.name || "the speaker"} does not answer in time` : { daemon, status }
   } catch (thrown) {
-    if (!(thrown instanceof Complaint)) throw thrown
+    if (!(thrown instanceof UserError)) throw thrown
     return thrown.message
   }
 }
@@ -119,7 +119,7 @@ export interface StatusBgpOptions extends StatusOptions {
 export async function statusBgpCommand(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
   if (options.objects === true) return statusBgpByObjects(peer, options)
   if (options.routes === true && peer === undefined)
-    throw new Complaint("--routes: of which peer? troupe status bgp PEER --routes")
+    throw new UserError("--routes: of which peer? troupe status bgp PEER --routes")
   return ask(options, async ({ asked }) => {
     const views: SessionView[] = []
     for (const { daemon, status } of asked) {
@@ -131,7 +131,7 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
     }
     if (peer !== undefined && views.length === 0) {
       const nodes = asked.map(({ status }) => status.node).join(", ")
-      throw new Complaint(`there is no BGP session with a peer ${peer} on ${nodes}`)
+      throw new UserError(`there is no BGP session with a peer ${peer} on ${nodes}`)
     }
     const nowMs = Date.now()
     const problems = asked.flatMap(({ status: { node, problem } }) =>
@@ -152,15 +152,15 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
 /** What speakers have written down. */
 function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
   const { namespace, node } = options
-  if (options.routes === true) throw new Complaint("--routes: only a speaker knows them; ask it, without --objects")
+  if (options.routes === true) throw new UserError("--routes: only a speaker knows them; ask it, without --objects")
   return withCluster(options, async (cluster) => {
     const listed = await list(cluster, sessionStateCollection(namespace))
-    if ("failure" in listed) throw new Complaint(`cannot list ${listed.resource}: ${listed.failure}`)
+    if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
     const states = listed.objects
       .map(sessionStateIn)
       .filter((state) => (peer ?? state.peerName) === state.peerName && (node ?? state.node) === state.node)
     if (peer !== undefined && states.length === 0)
-      throw new Complaint(`there is no BGPSessionState of a peer ${peer} in ${namespace}`)
+      throw new UserError(`there is no BGPSessionState of a peer ${peer} in ${namespace}`)
     if (options.output === "json") printJson(states)
     else print(states.length === 0 ? "no BGP sessions" : describeSessionStates(states, Date.now()))
     return states.every(({ bgpStatus }) => isUp(bgpStatus)) ? exitCode.fine : exitCode.wrong

@@ -1,12 +1,12 @@
 import pkg from "../../package.json" with { type: "json" }
-import { Complaint } from "../complaint.ts"
-import { actorTree } from "../debug-client.ts"
-import { exitCode } from "../exit-code.ts"
-import { complain, print, printJson } from "../output.ts"
-import { placeOf } from "../reach/cluster.ts"
-import { type Daemon, type DaemonOptions, withDaemons } from "../reach/daemons.ts"
-import type { Output } from "../reach/options.ts"
-import { table } from "../status/table.ts"
+import { UserError } from "../../common/user-error.ts"
+import { actorTree } from "../../admin/connect/debug-client.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { complain, print, printJson } from "../../common/output.ts"
+import { placeOf } from "../../admin/connect/cluster.ts"
+import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import type { Output } from "../connect-options.ts"
+import { table } from "../../admin/status/table.ts"
 import { usualConfig } from "../../kubernetes/client/usual-config.ts"
 
 export interface VersionOptions extends DaemonOptions {
@@ -58,7 +58,7 @@ async function running(options: VersionOptions, silent: string[]): Promise<reado
       })
     })
   } catch (thrown) {
-    if (!(thrown instanceof Complaint)) throw thrown
+    if (!(thrown instanceof UserError)) throw thrown
     silent.push(thrown.message)
     return []
   }
@@ -71,7 +71,7 @@ async function versionOf({ name, component, at }: Daemon, silent: string[]): Pro
     const kind = component ?? own?.kind ?? "daemon"
     return [{ component: kind, version, where: name === "" ? [] : [name] }]
   } catch (thrown) {
-    if (!(thrown instanceof Complaint)) throw thrown
+    if (!(thrown instanceof UserError)) throw thrown
     silent.push(thrown.message)
     return []
   }

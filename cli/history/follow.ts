@@ -1,7 +1,7 @@
 import { merge } from "../../actors/history/merge.ts"
-import { complain, print } from "../output.ts"
-import type { Output } from "../reach/options.ts"
-import { askOne, type HeardHistory } from "./ask.ts"
+import { complain, print } from "../../common/output.ts"
+import type { Output } from "../connect-options.ts"
+import { askOne, type HeardHistory } from "../../admin/history.ts"
 import { describeTold } from "./text.ts"
 
 const waitSeconds = 20

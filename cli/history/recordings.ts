@@ -2,8 +2,8 @@ import fs from "node:fs"
 import { type Entry, entryFrom } from "../../actors/history/entry.ts"
 import { type Fact, isFact } from "../../actors/history/facts.ts"
 import type { History } from "../../actors/history/messages.ts"
-import { Complaint } from "../complaint.ts"
-import { reasonOf } from "../output.ts"
+import { UserError } from "../../common/user-error.ts"
+import { reasonOf } from "../../common/output.ts"
 
 /** The history of one process. */
 export interface Recording {
@@ -17,13 +17,13 @@ export function readRecording(file: string): Recording {
   try {
     text = fs.readFileSync(file, "utf8")
   } catch (thrown) {
-    throw new Complaint(`${file} cannot be read: ${reasonOf(thrown)}`)
+    throw new UserError(`${file} cannot be read: ${reasonOf(thrown)}`)
   }
   // Each new file repeats the entries that still hold. In two files that somebody has joined, they are there twice.
   const values = [...new Set(text.split("\n"))].map(parsed)
   const [whole] = values as readonly (Partial<History> | undefined)[]
   const entries = recorded(Array.isArray(whole?.entries) ? whole.entries : values)
-  if (entries.length === 0) throw new Complaint(`${file} is no history: no line of it is an entry`)
+  if (entries.length === 0) throw new UserError(`${file} is no history: no line of it is an entry`)
   return { name: whole?.name ?? file, entries }
 }
 

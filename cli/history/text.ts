@@ -1,7 +1,7 @@
 import type { Told } from "../../actors/history/merge.ts"
 import type { Moment } from "../../actors/history/moment.ts"
 import { describeEntry, tellerOf } from "../../actors/history/words.ts"
-import { table } from "../status/table.ts"
+import { table } from "../../admin/status/table.ts"
 import { timeText } from "./time.ts"
 
 export const describeTold = (told: readonly Told[]): string =>

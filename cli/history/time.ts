@@ -1,4 +1,4 @@
-import { Complaint } from "../complaint.ts"
+import { UserError } from "../../common/user-error.ts"
 
 const unitMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
@@ -13,7 +13,7 @@ export function momentMs(option: string, text: string): number {
   const looksRight = /^\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:\d\d(\.\d{1,3})?)?(Z|[+-]\d\d:\d\d)?)?$/.test(text)
   // A date alone would be UTC.
   const ms = looksRight ? Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(" ", "T")) : Number.NaN
-  if (Number.isNaN(ms)) throw new Complaint(`${option} ${text}: give a time as "2026-12-17 03:12"`)
+  if (Number.isNaN(ms)) throw new UserError(`${option} ${text}: give a time as "2026-12-17 03:12"`)
   return ms
 }
 

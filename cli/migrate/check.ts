@@ -1,9 +1,9 @@
 import type { Mode } from "../../config/modes.ts"
 import { type JsonObject, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
-import { given } from "../../protocols/given.ts"
-import { type Checked, checkManifests } from "../manifests/check.ts"
-import { idOf, idText, isOurs, objectSet } from "../manifests/objects.ts"
-import { plan } from "../planning/plan.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { type Checked, checkManifests } from "../../admin/manifests/check.ts"
+import { idOf, idText, isOurs, objectSet } from "../../admin/manifests/objects.ts"
+import { plan } from "../../admin/planning/plan.ts"
 import { fates, finding, type MigrationFinding } from "./finding.ts"
 import { type Installed, installedIn } from "./installed.ts"
 import { releaseIn } from "./release.ts"
@@ -37,7 +37,7 @@ export function migrationCheck(objects: readonly JsonObject[], namespace: string
   ]
   const findings = found.toSorted((a, b) => fates.indexOf(a.fate) - fates.indexOf(b.fate))
   const ready = findings.every(({ fate }) => fate !== "first" && fate !== "lost")
-  return given({ installed, findings, ready, next: nextStep(installed, home, version) })
+  return omitUndefined({ installed, findings, ready, next: nextStep(installed, home, version) })
 }
 
 function* ofProgram(

@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
  * What becomes of one thing when Troupe takes over. `first`: something is lost or fails unless somebody acts before.
@@ -18,4 +18,4 @@ export interface MigrationFinding {
 }
 
 export const finding = (fate: Fate, what: string, text: string, command?: string): MigrationFinding =>
-  given({ fate, what, text, command })
+  omitUndefined({ fate, what, text, command })

@@ -1,5 +1,5 @@
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
-import { loadBalancerClassIn } from "../manifests/load-balancer-class.ts"
+import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 
 /** The load balancer of the kind that Troupe replaces, as its workloads show it. */
 export interface Installed {

@@ -1,4 +1,4 @@
-import { durationText, parseDurationMs } from "../../config/duration.ts"
+import { durationText, parseDurationMs } from "../../common/duration.ts"
 import { quote } from "../../config/go-text.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import type { Names } from "./names.ts"

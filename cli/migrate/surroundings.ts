@@ -1,6 +1,6 @@
 import { parse } from "yaml"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
-import { idText, idOf } from "../manifests/objects.ts"
+import { idText, idOf } from "../../admin/manifests/objects.ts"
 import { finding, type MigrationFinding } from "./finding.ts"
 
 /** What else is in the cluster and has to do with addresses of Services: it troubles any load balancer for bare metal. */

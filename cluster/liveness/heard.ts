@@ -138,7 +138,7 @@ function contradict(turn: Turn, address: Address, by: string, mac: string): void
   const split = role === "own" && draft.members.get(by)?.state === "dead" && !splitReported
   if (split) {
     count(turn, "splits")
-    happened(turn, { what: "brain-split", ip, node: by, mac })
+    happened(turn, { what: "split-brain", ip, node: by, mac })
     setAddress(turn, ip, { splitReported: true })
   }
   const defended = nowMs - defendedMs >= defendEveryMs

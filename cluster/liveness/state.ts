@@ -299,7 +299,7 @@ export type Happening =
       readonly defended: boolean
     }
   /** Gossip says that the member is dead, but the member answers for the address. */
-  | { readonly what: "brain-split"; readonly ip: Ip; readonly node: string; readonly mac: string }
+  | { readonly what: "split-brain"; readonly ip: Ip; readonly node: string; readonly mac: string }
   | {
       readonly what: "conflict"
       readonly ip: Ip

@@ -144,7 +144,7 @@ function reportSplit(turn: Turn, { ip, yieldedMs, splitReported, holder }: Addre
   if (turn.nowMs - yieldedMs < settings.splitAfterMs) return
   setAddress(turn, ip, { splitReported: true })
   count(turn, "splits")
-  happened(turn, { what: "brain-split", ip, node: holder, mac: peerOf(turn, holder).mac ?? "" })
+  happened(turn, { what: "split-brain", ip, node: holder, mac: peerOf(turn, holder).mac ?? "" })
 }
 
 function endAskingBack(turn: Turn, { ip, role, takenFrom, takenMs }: Address): void {

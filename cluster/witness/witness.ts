@@ -173,8 +173,8 @@ function answered(state: WitnessState, answers: readonly WitnessAnswer[], contex
   if (state.up === false) context.log.info("the witness answers again", { op: "witness", witness: config.store.where })
   const fresh = conflicts.filter(({ ip, ownEpoch }) => ownEpoch !== undefined && !isKnown(state.conflicts, ip))
   for (const { ip, node, macs, epoch, ownEpoch } of fresh) {
-    context.log.error("brain split: another node announces an address of this node, by the witness", {
-      event: "brainSplit",
+    context.log.error("split brain: another node announces an address of this node, by the witness", {
+      event: "splitBrain",
       ip,
       node,
       macs,
@@ -198,7 +198,7 @@ function failed(state: WitnessState, why: string, context: Self): WitnessState {
   const { settings, config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
   const pauseMs = Math.min(settings.mostPauseMs, settings.everyMs * 2 ** (failuresInARow - 1))
-  const jitter = 0.75 + context.world.random.u32() / 2 ** 32 / 2
+  const jitter = 0.75 + context.environment.random.u32() / 2 ** 32 / 2
   context.timers.set("due", pauseMs * jitter, { kind: "due" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.where, error: why }

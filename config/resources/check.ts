@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import type { Schema } from "./schema.ts"
 
 export interface SchemaProblem {

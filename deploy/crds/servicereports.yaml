@@ -27,7 +27,7 @@ spec:
           required:
             - spec
           description: What the speaker of one node has found wrong with Services. The controller reads it and writes the
-            conditions troupe.dev/BrainSplit and troupe.dev/Reachable into these Services.
+            conditions troupe.dev/SplitBrain and troupe.dev/Reachable into these Services.
           properties:
             apiVersion:
               type: string

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { builtinModules } from "node:module"
 import path from "node:path"
 import { build, type BuildOptions, type Plugin } from "esbuild"
-import { pageFilesFromSources } from "../../dashboard/page-files.ts"
+import { pageFilesFromSources } from "../../ui/web/page-files.ts"
 import type { LayerFile } from "./layer.ts"
 import { npmFiles } from "./npm-package.ts"
 import type { Platform } from "./oci.ts"
@@ -30,14 +30,14 @@ export const entrypoint: readonly string[] = ["/start"]
  */
 const entries = [
   "cli/main.ts",
-  "cli/daemon/programs/controller.ts",
-  "cli/daemon/programs/speaker.ts",
-  "cli/threads/layer2.ts",
-  "cli/threads/bgp.ts",
-  "cli/threads/bfd.ts",
-  "cli/threads/probe.ts",
-  "cli/threads/capture.ts",
-  "cli/threads/gossip.ts",
+  "daemon/programs/controller.ts",
+  "daemon/programs/speaker.ts",
+  "daemon/threads/layer2.ts",
+  "daemon/threads/bgp.ts",
+  "daemon/threads/bfd.ts",
+  "daemon/threads/probe.ts",
+  "daemon/threads/capture.ts",
+  "daemon/threads/gossip.ts",
   "kubernetes/certificates/issue-process.ts",
 ]
 

@@ -1,5 +1,5 @@
-import { type AllocationReason, describe, type Refusal } from "../../actors/allocator/reasons.ts"
-import { poolAnnotation, requestedPool } from "../../actors/allocator/request.ts"
+import { type AllocationReason, describe, type Refusal } from "../../decisions/allocation/reasons.ts"
+import { poolAnnotation, requestedPool } from "../../decisions/allocation/request.ts"
 import type { Advice, Cause, Finding, Seen } from "../diagnosis.ts"
 import type { Known } from "../known.ts"
 import { addressesOf, list } from "../words.ts"

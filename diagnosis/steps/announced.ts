@@ -1,4 +1,4 @@
-import { reachable } from "../../actors/service-conditions/condition.ts"
+import { reachable } from "../../decisions/service-conditions.ts"
 import type { Seen } from "../diagnosis.ts"
 import type { Known, KnownSession } from "../known.ts"
 import { answersTo } from "../seen.ts"

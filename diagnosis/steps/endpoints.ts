@@ -1,4 +1,4 @@
-import { servable } from "../../actors/announcer/decision/endpoints.ts"
+import { servable } from "../../decisions/announcement/endpoints.ts"
 import type { Finding, Seen } from "../diagnosis.ts"
 import type { Known } from "../known.ts"
 import type { EndpointSeen } from "../observations.ts"

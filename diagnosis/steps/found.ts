@@ -1,4 +1,4 @@
-import { reachable } from "../../actors/service-conditions/condition.ts"
+import { reachable } from "../../decisions/service-conditions.ts"
 import type { ServiceCondition } from "../../config/facts.ts"
 import type { Advice, Finding, Seen } from "../diagnosis.ts"
 import { notAnswering, protocolOf, repliesLost, requestsLost } from "../first-line.ts"

@@ -1,4 +1,4 @@
-import { elapsed } from "../../protocols/elapsed.ts"
+import { elapsed } from "../../common/elapsed.ts"
 import type { Finding } from "../diagnosis.ts"
 import type { Known, KnownSession } from "../known.ts"
 import type { Attempt, Looked } from "../observations.ts"

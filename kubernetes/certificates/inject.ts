@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { ok, type Result } from "../../protocols/result.ts"
+import { ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
 import type { Collection } from "../client/collections.ts"
 import type { ApiFailure } from "../client/failure.ts"

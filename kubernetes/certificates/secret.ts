@@ -1,5 +1,5 @@
 import { SecretText } from "../../config/secret-text.ts"
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
 import type { ApiFailure } from "../client/failure.ts"
 import { isObject, type JsonObject, objectAt, textOf } from "../client/json.ts"

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, objectAt, textOf, textsOf } from "./json.ts"
@@ -122,7 +122,7 @@ export function accessCheck({ cluster, nonResourceURL, time = realTime }: Access
       body: {
         apiVersion: "authorization.k8s.io/v1",
         kind: "SubjectAccessReview",
-        spec: given<JsonObject>({
+        spec: omitUndefined<JsonObject>({
           user: name,
           groups: textsOf(user["groups"]),
           uid: textOf(user["uid"]) || undefined,

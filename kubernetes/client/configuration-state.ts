@@ -1,6 +1,6 @@
 import type { ConfigurationCondition, ConfigurationReport } from "../../config/cluster-api.ts"
-import { given } from "../../protocols/given.ts"
-import { ok, type Result } from "../../protocols/result.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, custom } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
@@ -77,7 +77,7 @@ export function configurationStates({ cluster, namespace, ownPod, follow, log, t
     if (got.ok || got.error.kind !== "refused" || got.error.status !== 404) return got
     const owner = await ownPod(signal)
     if (!owner.ok) return owner
-    const metadata: JsonObject = given({
+    const metadata: JsonObject = omitUndefined({
       name,
       namespace,
       labels: wish.labels,
@@ -179,7 +179,7 @@ function metadataPatch(
   const labelled = Object.entries(labels).every(([name, value]) => present[name] === value)
   const ownerReferences = ownedBy(metadata["ownerReferences"], owner)
   if (labelled && ownerReferences === undefined) return undefined
-  return given({ labels, ownerReferences })
+  return omitUndefined({ labels, ownerReferences })
 }
 
 /** Only what is wrong with the configuration makes it invalid; a failure of ours does not. */

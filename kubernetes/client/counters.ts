@@ -1,4 +1,4 @@
-import { type Histogram, histogram } from "../../config/work-meter.ts"
+import { type Histogram, histogram } from "../../common/work-meter.ts"
 import type { Verb } from "./verbs.ts"
 
 /** Kubernetes' own bounds for `rest_client_request_duration_seconds`. */

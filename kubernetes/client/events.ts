@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto"
 import type { NodeEvent, ServiceEvent } from "../../config/cluster-api.ts"
-import { plainText } from "../../config/plain-text.ts"
-import { given } from "../../protocols/given.ts"
+import { plainText } from "../../common/plain-text.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Cluster } from "./cluster.ts"
 import type { JsonObject } from "./json.ts"
 import { gathering } from "./gathering.ts"
@@ -221,7 +221,7 @@ function eventObject(event: About, known: Known, count: number, last: string): J
     apiVersion: "v1",
     kind: "Event",
     metadata: { name: known.name, namespace: known.namespace },
-    involvedObject: given<JsonObject>({ apiVersion: "v1", kind, namespace, name, uid }),
+    involvedObject: omitUndefined<JsonObject>({ apiVersion: "v1", kind, namespace, name, uid }),
     type: event.type,
     reason: event.reason,
     message: plainText(event.message).slice(0, messageLimit),

@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isObject, objectAt, parseJson, textOf } from "./json.ts"
 
 /** Why a call to the API server brought no result. `message` is a sentence for people and holds no secret. */
@@ -63,7 +63,7 @@ function rootCause(thrown: unknown): { code: string; message: string } {
 export function refusal(status: number, body: string, retryAfter: string | undefined): ApiFailure {
   const answer = parseJson(body)
   const seconds = Number(retryAfter ?? objectAt(answer, "details")["retryAfterSeconds"])
-  return given({
+  return omitUndefined({
     kind: "refused",
     status,
     reason: isObject(answer) ? textOf(answer["reason"]) : "",

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { type FrrHost, type FrrSeen, type FrrSession, frrSession } from "../../config/frr-host.ts"
 import { neighbourId } from "../../protocols/frr/configuration.ts"
 import { frrConfigurationSpec, type FrrConfigurationSpec } from "../../protocols/frr/object.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Cluster } from "./cluster.ts"
 import { type Collection, frrK8s } from "./collections.ts"
@@ -206,7 +206,7 @@ function nodeStateIn(object: JsonObject): NodeState {
         ? `FRR has refused its configuration: ${reload}`
         : undefined
   const networks = textOf(runningConfig).matchAll(/^ +network (\S+)$/gm)
-  return given({
+  return omitUndefined({
     announced: new Set(Array.from(networks, ([, prefix = ""]) => prefix)),
     problem,
   })

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs"
 import type { RequestOptions } from "node:https"
 import path from "node:path"
 import { LineCounter, parseDocument } from "yaml"
-import { given } from "../../protocols/given.ts"
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { authenticationFailure } from "./authentication.ts"
 import type { Credentials } from "./http.ts"
 import { nameOf } from "./kubeconfig-name.ts"
@@ -48,7 +48,7 @@ async function credentialsOf(config: KubeConfig): Promise<Credentials> {
     ([, value]) => value !== undefined && value !== null,
   )
   const proxied = config.getCurrentCluster()?.proxyUrl !== undefined && typeof agent === "object"
-  return given({ headers, tls: Object.fromEntries(set), proxy: proxied ? agent : undefined })
+  return omitUndefined({ headers, tls: Object.fromEntries(set), proxy: proxied ? agent : undefined })
 }
 
 /** The first file that says something wins, as with kubectl. */

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 
 /** Whether we may get, create and update this Lease; `reason` quotes the refusal. */

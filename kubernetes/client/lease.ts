@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
 import { type JsonObject, objectAt } from "./json.ts"

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { type Cluster, connectCluster } from "./cluster.ts"
 import { nameOf } from "./kubeconfig-name.ts"
 import type { Login } from "./login.ts"

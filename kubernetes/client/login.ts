@@ -1,5 +1,5 @@
 import type { Duplex } from "node:stream"
-import type { Result } from "../../protocols/result.ts"
+import type { Result } from "../../common/result.ts"
 import type { ApiFailure } from "./failure.ts"
 import type { Credentials } from "./http.ts"
 import type { Time } from "./time.ts"

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto"
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { secrets } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"

@@ -1,4 +1,4 @@
-import { ok, type Result } from "../../protocols/result.ts"
+import { ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
 import { objectAt } from "./json.ts"

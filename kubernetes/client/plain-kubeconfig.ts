@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import path from "node:path"
 import { parse } from "yaml"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Credentials } from "./http.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "./json.ts"
 import type { Login } from "./login.ts"
@@ -42,7 +42,7 @@ export function plainLogin(file: string, wanted: string | undefined): Login | un
     const token = textOf(user["token"])
     return {
       headers: token === "" ? {} : { Authorization: `Bearer ${token}` },
-      tls: given({
+      tls: omitUndefined({
         ca: content(cluster, "certificate-authority"),
         cert: content(user, "client-certificate"),
         key: content(user, "client-key"),

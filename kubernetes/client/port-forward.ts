@@ -1,6 +1,6 @@
 import { type KubeConfig, PortForward } from "@kubernetes/client-node"
 import { Duplex, PassThrough } from "node:stream"
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { type ApiFailure, unreachable } from "./failure.ts"
 import type { PodPort } from "./login.ts"
 import type { Time } from "./time.ts"

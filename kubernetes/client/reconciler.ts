@@ -1,5 +1,5 @@
-import { type WorkCounts, workMeter, type WorkResult } from "../../config/work-meter.ts"
-import { given } from "../../protocols/given.ts"
+import { type WorkCounts, workMeter, type WorkResult } from "../../common/work-meter.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiFailure } from "./failure.ts"
 import type { Log } from "./log.ts"
 import { backOffMs, type Time } from "./time.ts"
@@ -241,5 +241,5 @@ export function failedBy(error: ApiFailure): Reconciled {
   if (error.status === 409 || error.status === 404) return { kind: "conflict" }
   const { status, message, retryAfterMs } = error
   const lasting = status < 500 && status !== 408 && status !== 429
-  return given({ kind: "failed", reason: message, lasting, retryAfterMs })
+  return omitUndefined({ kind: "failed", reason: message, lasting, retryAfterMs })
 }

@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
 import { emptyCopy, keyOf } from "./copy.ts"
@@ -142,7 +142,7 @@ export function startReflector<T>({ cluster, collection, keep, on, time }: Refle
   }
 
   function failed(reason: string, retryAfterMs?: number): Outcome {
-    return given({ kind: "failed", reason: `${resource}: ${reason}`, retryAfterMs })
+    return omitUndefined({ kind: "failed", reason: `${resource}: ${reason}`, retryAfterMs })
   }
 
   function refused(error: ApiFailure): Outcome {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { DesiredServiceConditions, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../config/facts.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isObject, listOf, objectAt } from "./json.ts"
 import type { Log } from "./log.ts"
 import { uidOf } from "./metadata.ts"
@@ -54,5 +54,5 @@ function reconciledBy(outcome: WriteOutcome): Reconciled {
   if (outcome.kind === "conflict") return outcome
   if (outcome.kind !== "failed") return { kind: "done", wrote: outcome.kind === "written" }
   const { message, retryAfterMs } = outcome
-  return given({ kind: "failed", reason: message, lasting: false, retryAfterMs })
+  return omitUndefined({ kind: "failed", reason: message, lasting: false, retryAfterMs })
 }

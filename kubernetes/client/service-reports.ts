@@ -1,6 +1,6 @@
 import type { FindingReason, HeardServiceReport, ServiceReport } from "../../config/cluster-api.ts"
 import { valid } from "../../config/resources/check.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { serviceReportSpec } from "../resources/service-report.ts"
 import { serviceReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
@@ -16,7 +16,7 @@ export const serviceReports = (options: SpeakerReportsOptions) =>
 function specOf({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
   const named = findings.map(({ service, uid, reason, message, nodes }) => {
     const [namespace, name] = service.split("/")
-    return given({ namespace, name, uid, reason, message: message.slice(0, longestMessage), nodes })
+    return omitUndefined({ namespace, name, uid, reason, message: message.slice(0, longestMessage), nodes })
   })
   return { node: nodeName, renewTime: microTimestamp(wallMs), findings: named }
 }
@@ -30,7 +30,7 @@ export function heardServiceReport(object: JsonObject): HeardServiceReport | und
     nodeName: node,
     renewed: renewTime,
     findings: findings.map(({ namespace, name, uid, reason, message, nodes }) =>
-      given({ service: `${namespace}/${name}`, uid, reason: reason as FindingReason, message, nodes }),
+      omitUndefined({ service: `${namespace}/${name}`, uid, reason: reason as FindingReason, message, nodes }),
     ),
   }
 }

@@ -1,7 +1,7 @@
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { given } from "../../protocols/given.ts"
-import { ok, type Result } from "../../protocols/result.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, custom } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
@@ -112,7 +112,7 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
     }
     let object = plan.keep
     if (plan.create) {
-      const metadata: JsonObject = given({
+      const metadata: JsonObject = omitUndefined({
         generateName: names.generateName,
         namespace,
         labels: labelsFor(wanted),

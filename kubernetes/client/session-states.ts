@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
 import type { DesiredSessionStates, SessionState } from "../../config/cluster-api.ts"
-import { given } from "../../protocols/given.ts"
-import { ok, type Result } from "../../protocols/result.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, sessionStateCollection } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
@@ -76,7 +76,7 @@ export function sessionStates({ cluster, namespace, ownPod, feed, log, time }: S
   async function existing({ name, wanted, owner, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
     const got = await send({ verb: "get", path: `${path}/${name}`, resource })
     if (got.ok || !isMissing(got.error)) return got
-    const metadata: JsonObject = given({
+    const metadata: JsonObject = omitUndefined({
       name,
       namespace,
       labels: wanted.labels,
@@ -94,7 +94,7 @@ export function sessionStates({ cluster, namespace, ownPod, feed, log, time }: S
     const ownerReferences = ownedBy(metadata["ownerReferences"], owner)
     const right = Object.entries(labels).every(([label, value]) => present[label] === value)
     if (right && ownerReferences === undefined) return ok(object)
-    const patch: JsonObject = given({ resourceVersion: versionOf(object), labels, ownerReferences })
+    const patch: JsonObject = omitUndefined({ resourceVersion: versionOf(object), labels, ownerReferences })
     const body = { metadata: patch }
     return send({ verb: "patch", path: `${path}/${name}`, resource, contentType: mergePatch, body })
   }
@@ -190,7 +190,7 @@ const longestError = 1024
 
 function statusFor(node: string, peerName: string, session: SessionState): JsonObject {
   const { peer, vrf, bgpStatus, bfdStatus, establishedSinceMs, lastError } = session
-  return given({
+  return omitUndefined({
     bgpStatus,
     bfdStatus,
     node,

@@ -1,4 +1,4 @@
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { failedBy, type Reconciled, startReconciler } from "./reconciler.ts"
 import type { Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
@@ -38,7 +38,7 @@ export function speakerReports<Report extends { readonly nodeName: string }>(
       body: {
         apiVersion,
         kind,
-        metadata: given<JsonObject>({ name, namespace, ownerReferences: owner.value && [owner.value] }),
+        metadata: omitUndefined<JsonObject>({ name, namespace, ownerReferences: owner.value && [owner.value] }),
         spec: specOf(report, time.wallMs()),
       },
       signal,

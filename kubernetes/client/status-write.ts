@@ -1,6 +1,6 @@
 import type { ServiceStatusWrite, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceKey } from "../../config/facts.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
@@ -103,7 +103,7 @@ export function withStatus(service: JsonObject, wanted: ServiceStatusWrite, wall
   }
   return changedStatus(
     { ...service, metadata },
-    given({
+    omitUndefined({
       loadBalancer: next.length > 0 ? { ingress: next } : {},
       conditions: conditions && withConditions(service, conditions, wallMs),
     }),
@@ -143,5 +143,5 @@ function outcomeOf(error: ApiFailure): WriteOutcome {
   if (error.status === 409) return { kind: "conflict" }
   if (error.status === 404) return { kind: "gone" }
   const { message, retryAfterMs } = error
-  return given({ kind: "failed", message, retryAfterMs })
+  return omitUndefined({ kind: "failed", message, retryAfterMs })
 }

@@ -1,5 +1,5 @@
 import { object, type Schema, text } from "../../config/resources/schema.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** One custom resource kind, as this room describes it. */
 export interface ResourceKind {
@@ -110,7 +110,7 @@ export function customResourceDefinition(resource: ResourceKind): CustomResource
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
     metadata: { annotations, labels: { "app.kubernetes.io/part-of": "metallb" }, name: `${plural}.${own}` },
-    spec: given({
+    spec: omitUndefined({
       group: own,
       names: { kind, listKind: `${kind}List`, plural, singular },
       scope: "Namespaced",
@@ -124,9 +124,9 @@ function definitionVersion(version: ResourceVersion): DefinitionVersion {
   const { deprecationWarning } = version
   const columns = version.columns.map(
     ({ name, path, type, wide }): Column =>
-      given({ jsonPath: path, name, priority: wide === true ? 10 : undefined, type }),
+      omitUndefined({ jsonPath: path, name, priority: wide === true ? 10 : undefined, type }),
   )
-  return given({
+  return omitUndefined({
     additionalPrinterColumns: columns.length > 0 ? columns : undefined,
     deprecated: deprecationWarning === undefined ? undefined : true,
     deprecationWarning,

@@ -46,7 +46,7 @@ export const serviceReport: ResourceKind = {
     {
       name: "v1beta1",
       description:
-        "What the speaker of one node has found wrong with Services. The controller reads it and writes the conditions troupe.dev/BrainSplit and troupe.dev/Reachable into these Services.",
+        "What the speaker of one node has found wrong with Services. The controller reads it and writes the conditions troupe.dev/SplitBrain and troupe.dev/Reachable into these Services.",
       storage: true,
       properties: { spec: serviceReportSpec },
       required: ["spec"],

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { resourceFacts } from "../client/facts/resource.ts"
 import { isObject, type JsonObject, objectAt, textOf } from "../client/json.ts"
 import type { Review, ReviewRequest } from "./review.ts"

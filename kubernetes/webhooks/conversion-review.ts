@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { isObject, type JsonObject, objectAt, textOf } from "../client/json.ts"
 import { convertBGPPeer } from "../resources/convert.ts"
 

@@ -1,6 +1,6 @@
 import type { ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/fault.ts"
-import { err, ok, type Result } from "../../protocols/result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
 import { type Collection, nodes } from "../client/collections.ts"
 import { nodeFacts } from "../client/facts/cluster.ts"

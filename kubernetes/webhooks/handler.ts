@@ -1,5 +1,5 @@
 import type { Cluster } from "../client/cluster.ts"
-import { exactJsonText, parseExactJson } from "../client/exact-json.ts"
+import { exactJsonText, parseExactJson } from "../../common/exact-json.ts"
 import type { Log } from "../client/log.ts"
 import {
   type AdmissionQuestion,

@@ -1,7 +1,7 @@
 import { compile } from "../../config/compile.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/fault.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Operation } from "./rules.ts"
 
 /** One object that somebody wants to write or delete; its spec has the shape of its kind. */
@@ -101,7 +101,7 @@ function withoutForwardReferences(facts: ConfigurationFacts): ConfigurationFacts
     }),
     bgpAdvertisements: facts.bgpAdvertisements.map((advertisement): ResourceFacts<BGPAdvertisementSpec> => {
       const communities = advertisement.spec.communities?.filter((text) => text.includes(":"))
-      return { ...advertisement, spec: given({ ...advertisement.spec, communities }) }
+      return { ...advertisement, spec: omitUndefined({ ...advertisement.spec, communities }) }
     }),
   }
 }

@@ -2,7 +2,7 @@ import { decodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
 import { broadcastMac, isGroupMac } from "../ethernet/mac.ts"
 import type { Claim } from "../ethernet/claim.ts"
 import type { Ip } from "../ip.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { type ArpError, arpFrame, decodeArp, operations } from "./packet.ts"
 
 export type ArpClaimError =

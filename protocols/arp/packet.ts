@@ -1,6 +1,6 @@
 import { encodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
 import type { Ip } from "../ip.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 
 /** ARP operation codes, https://www.iana.org/assignments/arp-parameters; others exist and are kept as numbers. */
 export const operations = { request: 1, reply: 2 } as const

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { asTrans } from "./iana.ts"
 import { viewOf } from "./writer.ts"
 

@@ -1,5 +1,5 @@
 import { type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { type AsPath, decodeAsPath, encodeAsPath } from "./as-path.ts"
 import { ascending, type Communities, decodeExtended, decodeLarge, encodeExtended, encodeLarge } from "./communities.ts"
 import {

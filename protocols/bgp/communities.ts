@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { concat, u16, u32, viewOf } from "./writer.ts"
 
 /** RFC 8092 §3: three numbers of 32 bits. */

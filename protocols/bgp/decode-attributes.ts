@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { mergeAs4Path } from "./as-path.ts"
 import {
   type AttributeContext,

@@ -1,5 +1,5 @@
 import { bitsOf, type Prefix, parsePrefix, prefixContains } from "../prefix.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 
 /** The prefixes inside `within` whose length is in the range. */
 export interface PrefixRange {

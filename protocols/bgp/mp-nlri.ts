@@ -1,6 +1,6 @@
 import { type Family, familyOf, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { afiSafiOf, familyFrom } from "./family.ts"
 import { decodeNlri, nlriBytes } from "./nlri.ts"
 import { concat, u16, viewOf } from "./writer.ts"

@@ -1,5 +1,5 @@
 import type { Family, Ip } from "../ip.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { familyFrom } from "./family.ts"
 import { afi, errorCode, openSubcode } from "./iana.ts"
 import { type Fault, fault } from "./notification.ts"

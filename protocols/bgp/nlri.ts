@@ -1,6 +1,6 @@
 import { type Family, type Ip, ipFromBytes } from "../ip.ts"
 import { bitsOf, type Prefix } from "../prefix.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
 import { type Fault, fault } from "./notification.ts"
 

@@ -1,5 +1,5 @@
 import { type Family, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { type Capability, capabilityBytes, capabilityFrom } from "./capability.ts"
 import { afiSafiOf, families as allFamilies } from "./family.ts"
 import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"

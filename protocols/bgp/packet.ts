@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { type AttributeContext } from "./attributes.ts"
 import { errorCode, headerSubcode, messageType } from "./iana.ts"
 import { type Fault, fault, type Notification } from "./notification.ts"

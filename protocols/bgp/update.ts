@@ -1,6 +1,6 @@
 import type { Family } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
 import { type AttributeFault, decodeAttributes } from "./decode-attributes.ts"
 import { errorCode, updateSubcode } from "./iana.ts"

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 
 /** IEEE 802 EtherTypes, https://www.iana.org/assignments/ieee-802-numbers */
 export const etherTypes = { ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd } as const

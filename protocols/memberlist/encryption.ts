@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, createHash } from "node:crypto"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 
 /** AES-GCM with a key of 16, 24 or 32 bytes. */
 const NONCE_BYTES = 12

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 
 /**
  * Lempel-Ziv-Welch as Go's compress/lzw has it with least significant bits first and literals of 8 bits: the GIF

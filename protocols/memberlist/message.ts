@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { type MsgpackError, Reader } from "./msgpack.ts"
 import { Writer } from "./msgpack-writer.ts"
 import { largestRing, messageType, type StreamLimits, streamLimits } from "./numbers.ts"

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { decrypt, type EncryptionError, encrypt, type Sealing } from "./encryption.ts"
 import { decodeMessage, type MessageError, type PacketMessage } from "./message.ts"
 import { limits, messageType } from "./numbers.ts"

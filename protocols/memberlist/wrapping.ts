@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { type LzwError, lzwCompress, lzwDecompress } from "./lzw.ts"
 import { type MsgpackError, Reader } from "./msgpack.ts"
 import { Writer } from "./msgpack-writer.ts"

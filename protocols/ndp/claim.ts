@@ -1,7 +1,7 @@
 import type { Claim } from "../ethernet/claim.ts"
 import { decodeFrame, encodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
 import { familyOf, type Ip, ipToBytes } from "../ip.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { icmpv6Checksum } from "./checksum.ts"
 import { groupMac, solicitedNodeGroup } from "./groups.ts"
 import { headerLengthIpv6, messageTypes, nextHeaderIcmpv6, options } from "./iana.ts"

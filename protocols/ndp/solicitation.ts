@@ -1,6 +1,6 @@
 import { headerLength, type Truncated } from "../ethernet/frame.ts"
 import { familyOf, type Ip, ipFromBytes } from "../ip.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { icmpv6Checksum } from "./checksum.ts"
 import { solicitedNodeGroup } from "./groups.ts"
 import { headerLengthIpv6, messageTypes, nextHeaderIcmpv6, options } from "./iana.ts"

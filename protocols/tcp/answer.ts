@@ -1,6 +1,6 @@
 import { decodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
 import { type Ip, ipFromBytes } from "../ip.ts"
-import { err, ok, type Result } from "../result.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { flagBits, protocolNumbers, type Segment, tcpHeaderLength } from "./packet.ts"
 
 /** Between whom a packet went. */

@@ -1,7 +1,7 @@
 import fc from "fast-check"
 import type { ServiceFacts } from "../../config/facts.ts"
 import { compile } from "../../config/compile.ts"
-import { given } from "../../protocols/given.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { nothing } from "./configuration.ts"
 import { type PoolSpecs, poolFactsOf } from "./pools.ts"
 import { dualStack, service } from "./service.ts"
@@ -22,7 +22,10 @@ export const arbitraryPools: fc.Arbitrary<PoolSpecs> = fc
   )
   .map((pools) =>
     Object.fromEntries(
-      Object.entries(pools).map(([name, { pinned, ...spec }]) => [name, given({ ...spec, serviceAllocation: pinned })]),
+      Object.entries(pools).map(([name, { pinned, ...spec }]) => [
+        name,
+        omitUndefined({ ...spec, serviceAllocation: pinned }),
+      ]),
     ),
   )
   .filter((specs) => compile({ ...nothing, pools: poolFactsOf(specs) }).ok)

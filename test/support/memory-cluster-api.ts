@@ -51,7 +51,7 @@ export class MemoryClusterApi implements ClusterApi {
   readonly sessionStateSets: DesiredSessionStates[] = []
   /** Every set of conditions that was told, oldest first; what is in one is there at once. */
   readonly conditionSets: DesiredServiceConditions[] = []
-  /** Every report of brain splits, oldest first. */
+  /** Every report of split brains, oldest first. */
   readonly serviceReports: ServiceReport[] = []
   readonly #heardServiceReports = new Map<string, HeardServiceReport>()
   /** Every report of silent nodes, oldest first. */

@@ -1,5 +1,5 @@
-import type { AddressBook, BookRequest, PoolAnswer } from "../../actors/allocator/address-book.ts"
-import type { SharingTerms } from "../../actors/allocator/pool-book.ts"
+import type { AllocationTable, BookRequest, PoolAnswer } from "../../decisions/allocation/allocation-table.ts"
+import type { SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { boundsOf } from "../../protocols/ip-range.ts"
 import { type Family, familyOf, type Ip, ipFromNumber } from "../../protocols/ip.ts"
@@ -11,7 +11,7 @@ interface Entry {
 }
 
 /** The address book written the slow, obvious way: a list of who holds what, and a walk over every address. */
-export class NaiveBook implements Pick<AddressBook, "pools" | "ask"> {
+export class NaiveBook implements Pick<AllocationTable, "pools" | "ask"> {
   pools: ReadonlyMap<string, Pool>
   entries: readonly Entry[] = []
   constructor(pools: ReadonlyMap<string, Pool>) {

@@ -1,5 +1,5 @@
-import { wantFrom, withIntent } from "../../actors/allocator/intent.ts"
-import type { ServiceOutcome } from "../../actors/allocator/outcome.ts"
+import { wantFrom, withIntent } from "../../decisions/allocation/intent.ts"
+import type { ServiceOutcome } from "../../decisions/allocation/outcome.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 
 /** A LoadBalancer Service as Kubernetes hands it over, single-stack IPv4 unless told otherwise. */

@@ -1,8 +1,8 @@
 import type { AnswerersSeen, Asked, Looked, ReplySeen } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
-import { given } from "../../../protocols/given.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { familyOf, type Ip, parseIp } from "../../../protocols/ip.ts"
-import type { World } from "../../../supervision/world.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import { hindered, type Link, type Looking, pause, refused, seen, tenths, together } from "../looking.ts"
 import type { Leader } from "../messages.ts"
 import { type Neighbourhood, openNeighbourhood, type Sent } from "../neighbourhood.ts"
@@ -27,7 +27,7 @@ export async function lookForAnswerers(looking: Looking): Promise<Looked<readonl
   if (asked.length === 0) return hindered("not-known", "this node has no interface on which it could ask")
   const looked = await Promise.all(
     asked.map(async ({ address, link }): Promise<Looked<AnswerersSeen>> => {
-      const opened = openNeighbourhood(link, familyOf(address), looking.world)
+      const opened = openNeighbourhood(link, familyOf(address), looking.environment)
       if (!opened.ok) return refused(opened.error)
       try {
         return seen(await askOn(link, address, opened.value, looking))
@@ -43,23 +43,24 @@ async function askOn(
   link: Link,
   address: Ip,
   neighbourhood: Neighbourhood,
-  { subject: { leader, otherMacs }, world }: Looking,
+  { subject: { leader, otherMacs }, environment }: Looking,
 ): Promise<AnswerersSeen> {
   const leaderAddress = leaderOn(link, familyOf(address), leader)
   const [anonymously, ownAnswer] = await Promise.all([
-    ask(neighbourhood, world, address, undefined),
-    leaderAddress === undefined ? undefined : ask(neighbourhood, world, leaderAddress, undefined),
+    ask(neighbourhood, environment, address, undefined),
+    leaderAddress === undefined ? undefined : ask(neighbourhood, environment, leaderAddress, undefined),
   ])
   const mac = leaderMac(leader, ownAnswer, anonymously)
   const introduced = familyOf(address) === "ipv4" ? neighbourhood.ask(address, undefined, true) : undefined
   // A kernel with proxy_arp waits up to a second before it answers a question to everybody.
   if (introduced !== undefined) for (const other of otherMacs) neighbourhood.ask(address, other, true)
-  const toLeaderAlone = mac === undefined ? await nothing(world) : await ask(neighbourhood, world, address, mac)
+  const toLeaderAlone =
+    mac === undefined ? await nothing(environment) : await ask(neighbourhood, environment, address, mac)
   const byBroadcast = {
     ...anonymously,
     replies: [...anonymously.replies, ...proxies(neighbourhood, address, introduced)],
   }
-  return given({
+  return omitUndefined({
     address,
     interface: link.name,
     ownMac: formatMac(link.mac),
@@ -71,7 +72,7 @@ async function askOn(
 }
 
 /** Gives those who answer late the time that a question to the leader would take. */
-const nothing = (world: World): Promise<undefined> => pause(world, roundMs * 4).then(() => undefined)
+const nothing = (environment: Environment): Promise<undefined> => pause(environment, roundMs * 4).then(() => undefined)
 
 /** A kernel with proxy_arp answers only a question that says who asks. Everybody else has answered before. */
 function proxies({ replies }: Neighbourhood, address: Ip, introduced: Sent | undefined): readonly ReplySeen[] {
@@ -94,7 +95,12 @@ function leaderMac(leader: Leader | undefined, ...answers: readonly (Asked | und
   return leader.macs.find((mac) => heard.includes(mac)) ?? (leader.macs.length === 1 ? leader.macs[0] : undefined)
 }
 
-async function ask(neighbourhood: Neighbourhood, world: World, target: Ip, to: string | undefined): Promise<Asked> {
+async function ask(
+  neighbourhood: Neighbourhood,
+  environment: Environment,
+  target: Ip,
+  to: string | undefined,
+): Promise<Asked> {
   const from = neighbourhood.replies.length
   const sent: Sent[] = []
   // The kernel and the watch for silent leaders ask as well: their answers are not for us.
@@ -103,11 +109,12 @@ async function ask(neighbourhood: Neighbourhood, world: World, target: Ip, to: s
   for (let i = 0; i < requests; i++) {
     const one = neighbourhood.ask(target, to)
     if (one !== undefined) sent.push(one)
-    await pause(world, betweenMs)
+    await pause(environment, betweenMs)
   }
   // One MAC has one answer; of everybody a second one may still come. On a busy machine a short silence means little.
   const enough = () => to !== undefined && heard().length >= requests
-  for (let i = 0; i < rounds && !enough() && (i < rounds / 2 || heard().length === 0); i++) await pause(world, roundMs)
+  for (let i = 0; i < rounds && !enough() && (i < rounds / 2 || heard().length === 0); i++)
+    await pause(environment, roundMs)
   return {
     requestsSent: sent.length,
     replies: heard().map(({ mac, atMs }) => {

@@ -1,5 +1,5 @@
 import type { Attempt, EndpointSeen, EndpointsSeen, Looked } from "../../../diagnosis/observations.ts"
-import type { NetworkError, World } from "../../../supervision/world.ts"
+import type { NetworkError, Environment } from "../../../supervision/environment.ts"
 import { hindered, type Looking, seen, tenths } from "../looking.ts"
 import type { AskedEndpoint } from "../messages.ts"
 
@@ -7,13 +7,13 @@ import type { AskedEndpoint } from "../messages.ts"
 const patienceMs = 500
 
 /** Connects to each endpoint, and closes the connection at once. */
-export async function lookAtEndpoints({ world, subject }: Looking): Promise<Looked<EndpointsSeen>> {
+export async function lookAtEndpoints({ environment, subject }: Looking): Promise<Looked<EndpointsSeen>> {
   const { endpoints, endpointsLeftOut: leftOut } = subject
   if (subject.tcpPorts.length === 0) return hindered("not-applicable", "the Service has no TCP port")
   const asked = endpoints.map(async (endpoint): Promise<EndpointSeen> => {
-    const first = await connect(world, endpoint)
+    const first = await connect(environment, endpoint)
     if (first.outcome !== "silent") return { ...endpoint, ...first }
-    const second = await connect(world, endpoint)
+    const second = await connect(environment, endpoint)
     return {
       ...endpoint,
       ...second,
@@ -23,7 +23,7 @@ export async function lookAtEndpoints({ world, subject }: Looking): Promise<Look
   return seen({ endpoints: await Promise.all(asked), leftOut })
 }
 
-function connect({ network, clock, timers }: World, { address, port }: AskedEndpoint): Promise<Attempt> {
+function connect({ network, clock, timers }: Environment, { address, port }: AskedEndpoint): Promise<Attempt> {
   const fromMs = clock.monotonicMs()
   return new Promise((resolve) => {
     const end = (outcome: Pick<Attempt, "outcome" | "unreachable">) => {

@@ -37,7 +37,7 @@ async function ask(looking: Looking, session: SessionReport, port: number): Prom
       const source = sourceOn(link, family, gateway ?? peer)
       if (source === undefined)
         return hindered("not-known", `${link.name} has no address of the same family as ${address}`)
-      const handshakes = openHandshakes(link, family, looking.world)
+      const handshakes = openHandshakes(link, family, looking.environment)
       if (!handshakes.ok) return refused(handshakes.error)
       const knocked = await handshakes.value.begin({ source, destination: address, port, mac })
       handshakes.value.close()

@@ -1,7 +1,7 @@
 import type { Attempt, Looked, SessionAttempts, SessionSeen, SessionsSeen } from "../../../diagnosis/observations.ts"
-import { given } from "../../../protocols/given.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { familyOf } from "../../../protocols/ip.ts"
-import type { World } from "../../../supervision/world.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import type { SessionReport } from "../../session/messages.ts"
 import { openHandshakes, type Target } from "../handshakes.ts"
 import { hindered, type Link, type Looking, refused, seen } from "../looking.ts"
@@ -28,8 +28,8 @@ async function lookAt(session: SessionReport, looking: Looking): Promise<Session
     session
   const path = pathTo(session, looking)
   const way: SessionSeen["path"] =
-    "seen" in path ? given({ interface: path.seen.link.name, gateway: path.seen.gateway }) : undefined
-  return given({
+    "seen" in path ? omitUndefined({ interface: path.seen.link.name, gateway: path.seen.gateway }) : undefined
+  return omitUndefined({
     peer: name,
     address,
     port,
@@ -54,7 +54,7 @@ async function attempts(path: Looked<RouterPath>, port: number, looking: Looking
   const source = sourceOn(link, familyOf(peer), gateway ?? peer)
   if (source === undefined)
     return none(hindered("not-known", `${link.name} has no address from which the peer could be asked`))
-  const begin = (from: Pair, at: number) => attempt(link, { ...from, port: at, mac: mac.seen }, looking.world)
+  const begin = (from: Pair, at: number) => attempt(link, { ...from, port: at, mac: mac.seen }, looking.environment)
   const [unsigned, toClosedPort, stranger] = await Promise.all([
     begin({ source, destination: peer }, port),
     begin({ source, destination: peer }, closedPort),
@@ -72,8 +72,8 @@ async function attempts(path: Looked<RouterPath>, port: number, looking: Looking
   }
 }
 
-async function attempt(link: Link, target: Target, world: World): Promise<Looked<Attempt>> {
-  const handshakes = openHandshakes(link, familyOf(target.destination), world)
+async function attempt(link: Link, target: Target, environment: Environment): Promise<Looked<Attempt>> {
+  const handshakes = openHandshakes(link, familyOf(target.destination), environment)
   if (!handshakes.ok) return refused(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.begin(target)
   handshakes.value.close()

@@ -1,7 +1,7 @@
 import type { ArrivingSeen, Looked, SourceSeen, WayBackSeen } from "../../../diagnosis/observations.ts"
-import { given } from "../../../protocols/given.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
-import type { HostWay } from "../../../supervision/world.ts"
+import type { HostWay } from "../../../supervision/environment.ts"
 import { hindered, type Link, type Looking, pause, refused, seen } from "../looking.ts"
 import { condensed, exampleOf } from "../sources.ts"
 
@@ -13,8 +13,8 @@ const mostSources = 100
 const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
-/** Asks the kernel what it would do with packets from each part of the world, where the Service's traffic arrives. */
-export async function lookAtWayBack({ world, host, links, subject }: Looking): Promise<Looked<WayBackSeen>> {
+/** Asks the kernel what it would do with packets from each part of the environment, where the Service's traffic arrives. */
+export async function lookAtWayBack({ environment, host, links, subject }: Looking): Promise<Looked<WayBackSeen>> {
   if (subject.addresses.every((address) => address.includes(":")))
     return hindered("not-applicable", "rp_filter is about IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
@@ -38,7 +38,7 @@ export async function lookAtWayBack({ world, host, links, subject }: Looking): P
     })
   }
   if (arriving.length === 0) return hindered("not-known", "no interface where traffic arrives has an IPv4 address")
-  await pause(world, watchedMs)
+  await pause(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
   return seen({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
 }
@@ -64,7 +64,7 @@ function sourcesOf(
     const way = known.get(prefix.text)
     const backBy = way && names.get(way.interfaceIndex)
     return [
-      given({
+      omitUndefined({
         prefix: prefix.text,
         accepted: accepted.value,
         backBy,

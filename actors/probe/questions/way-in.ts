@@ -25,7 +25,7 @@ export async function lookForWayIn(looking: Looking): Promise<Looked<readonly Wa
 }
 
 async function knock(
-  { world, subject }: Looking,
+  { environment, subject }: Looking,
   leader: Leader,
   address: Ip,
   link: Link,
@@ -40,14 +40,14 @@ async function knock(
     )
   }
   // The leader has to know our MAC before it can answer: else its kernel asks for it in the name of the service address.
-  const neighbourhood = openNeighbourhood(link, family, world)
+  const neighbourhood = openNeighbourhood(link, family, environment)
   if (!neighbourhood.ok) return refused(neighbourhood.error)
   const found = await neighbourhood.value.find(leaderAddress, findWithinMs)
   neighbourhood.value.close()
   const mac = parseMac(found ?? (leader.macs.length === 1 ? (leader.macs[0] ?? "") : ""))
   if (mac === undefined)
     return hindered("not-known", `the MAC of ${leader.node} is not known: it does not answer for ${leaderAddress}`)
-  const handshakes = openHandshakes(link, family, world)
+  const handshakes = openHandshakes(link, family, environment)
   if (!handshakes.ok) return refused(handshakes.error)
   try {
     const knocked = subject.tcpPorts.map(async (port): Promise<WayInSeen> => {

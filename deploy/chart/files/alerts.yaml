@@ -22,7 +22,7 @@ groups:
           description: >-
             {{ $value }} nodes answer ARP or NDP for {{ $labels.ip }}, so clients may reach either. The nodes probably do not
             reach each other on the gossip port (7946). `troupe status layer2` shows which nodes answer.
-      - alert: TroupeStrangerClaimsAddress
+      - alert: TroupeAddressConflict
         expr: increase(troupe_layer2_conflicts_total[5m]) > 0
         labels: {severity: critical}
         annotations:
@@ -30,14 +30,14 @@ groups:
           description: >-
             A host that is no node of this cluster answers ARP or NDP for a service address. `kubectl get events -A
             --field-selector reason=addressConflict` names the address and the MAC address of that host.
-      - alert: TroupeBrainSplit
-        expr: increase(troupe_layer2_brain_splits_total[5m]) > 0 or troupe_witness_conflicts > 0
+      - alert: TroupeSplitBrain
+        expr: increase(troupe_layer2_split_brains_total[5m]) > 0 or troupe_witness_conflicts > 0
         labels: {severity: critical}
         annotations:
           summary: Two nodes claimed the same address, seen by {{ $labels.instance }}
           description: >-
             Two nodes of this cluster claimed the same service address, because they do not reach each other.
-            `kubectl get events -A --field-selector reason=brainSplit` names both nodes and the address.
+            `kubectl get events -A --field-selector reason=splitBrain` names both nodes and the address.
       - alert: TroupeControllerLeaders
         expr: sum by () (troupe_leader) != 1
         for: 2m

@@ -1,5 +1,5 @@
-import { describeLayer2, type Layer2Reason } from "../../../actors/announcer/decision/layer2-reasons.ts"
-import type { ServiceVerdict } from "../../../actors/announcer/decision/service.ts"
+import { describeLayer2, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
+import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
 import type { Known } from "../../known.ts"
 import { list } from "../../words.ts"

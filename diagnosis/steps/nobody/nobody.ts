@@ -1,5 +1,5 @@
-import { servable } from "../../../actors/announcer/decision/endpoints.ts"
-import { describeService, type ServiceVerdict } from "../../../actors/announcer/decision/service.ts"
+import { servable } from "../../../decisions/announcement/endpoints.ts"
+import { describeService, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
 import type { Known } from "../../known.ts"
 import { list, plural, unique } from "../../words.ts"

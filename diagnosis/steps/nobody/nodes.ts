@@ -1,4 +1,4 @@
-import { describeDropped, type Dropped } from "../../../actors/announcer/decision/candidates.ts"
+import { describeDropped, type Dropped } from "../../../decisions/announcement/candidates.ts"
 import type { Cause, Finding } from "../../diagnosis.ts"
 import type { Known } from "../../known.ts"
 import { list, plural, unique, verb } from "../../words.ts"

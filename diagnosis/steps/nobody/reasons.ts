@@ -1,6 +1,6 @@
-import type { BgpReason } from "../../../actors/announcer/decision/bgp.ts"
-import type { Layer2Reason } from "../../../actors/announcer/decision/layer2-reasons.ts"
-import type { ServiceVerdict } from "../../../actors/announcer/decision/service.ts"
+import type { BgpReason } from "../../../decisions/announcement/bgp.ts"
+import type { Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
+import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 
 export const layer2Because = (verdict: ServiceVerdict | undefined): readonly Layer2Reason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.layer2.because : []

@@ -6,7 +6,7 @@ import type {
   SecretFacts,
 } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/fault.ts"
-import { given } from "../../../protocols/given.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Collection, custom } from "../collections.ts"
 import type { Feed } from "../feed.ts"
 import type { JsonObject } from "../json.ts"
@@ -49,7 +49,7 @@ export function configurationFacts(
   namespaces: Feed<NamespaceFacts>,
   secrets: Feed<SecretFacts> | undefined,
 ): ConfigurationFacts {
-  return given({
+  return omitUndefined({
     pools: all(resources.pools),
     l2Advertisements: all(resources.l2Advertisements),
     bgpAdvertisements: all(resources.bgpAdvertisements),

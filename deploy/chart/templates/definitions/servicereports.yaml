@@ -30,7 +30,7 @@ spec:
           type: object
           required:
             - spec
-          description: What the speaker of one node has found wrong with Services. The controller reads it and writes the conditions troupe.dev/BrainSplit and troupe.dev/Reachable into these Services.
+          description: What the speaker of one node has found wrong with Services. The controller reads it and writes the conditions troupe.dev/SplitBrain and troupe.dev/Reachable into these Services.
           properties:
             apiVersion:
               type: string

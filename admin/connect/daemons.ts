@@ -1,0 +1,140 @@
+import fs from "node:fs"
+import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import { pods } from "../../kubernetes/client/collections.ts"
+import { usualConfig } from "../../kubernetes/client/usual-config.ts"
+import { debugSocket, labDirectory } from "./local-labs.ts"
+import { type OurPod, ourPods } from "./pods.ts"
+import { UserError } from "../../common/user-error.ts"
+import type { DebugAt } from "./debug-client.ts"
+import { list } from "../manifests/cluster.ts"
+import { type ClusterOptions, type Place, placeOf, withCluster } from "./cluster.ts"
+
+/** A daemon that can be asked about itself. */
+export interface Daemon {
+  /** A speaker's node, a controller's Pod. Empty: nobody said which it is. */
+  readonly name: string
+  readonly component?: "controller" | "speaker"
+  readonly at: DebugAt
+}
+
+/** How a person names daemons, for every command the same. */
+export interface DaemonOptions extends ClusterOptions {
+  /** Where Troupe runs. */
+  readonly namespace?: string
+  /** The speaker of this node alone. */
+  readonly node?: string
+  readonly socket?: string
+  readonly address?: string
+}
+
+export interface Found {
+  readonly daemons: readonly Daemon[]
+  /** Daemons that should be there and are not, each a sentence. */
+  readonly missing: readonly string[]
+  readonly lab?: string
+}
+
+/**
+ * Runs `use` with the daemons that the options name: the one with that socket or port; those of a lab, by their sockets;
+ * those of a cluster, by port forwarding to their Pods. Where there is neither cluster nor lab, and in a Pod: the speaker
+ * on this host.
+ */
+export async function withDaemons<T>(options: DaemonOptions, use: (found: Found) => Promise<T>): Promise<T> {
+  const { socket, address, kubeconfig, context, lab, node } = options
+  if (socket !== undefined || address !== undefined) {
+    if (node !== undefined) throw new UserError("--node beside --socket or --address: they name a speaker already")
+    return use({ daemons: [{ name: "", at: socket ?? hostPort(address ?? "") }], missing: [] })
+  }
+  const place = await placeOf(options)
+  if (place.lab !== undefined) {
+    const daemons = only(node, labDaemons(place.lab), `lab ${place.lab}`)
+    return use({ daemons, missing: [], lab: place.lab })
+  }
+  const usual = usualConfig()
+  const named = [kubeconfig, context, lab, place.kubeconfig].some((option) => option !== undefined)
+  if (!named && (usual === undefined || usual === "pod")) {
+    if (node !== undefined)
+      throw new UserError(`--node ${node}: of which cluster? Give --kubeconfig, --context or --lab`)
+    return use({ daemons: [{ name: "", at: { host: "127.0.0.1", port: 17472 } }], missing: [] })
+  }
+  return withCluster(options, async (cluster) => use(await clusterDaemons(cluster, options)))
+}
+
+/** Of a lab by their sockets, of a cluster by port forwarding to their Pods. */
+export const daemonsIn = async (cluster: Cluster, place: Place, options: DaemonOptions): Promise<Found> =>
+  place.lab === undefined
+    ? clusterDaemons(cluster, options)
+    : { daemons: labDaemons(place.lab), missing: [], lab: place.lab }
+
+async function clusterDaemons(cluster: Cluster, { namespace = "metallb-system", node }: DaemonOptions): Promise<Found> {
+  const where = `namespace ${namespace} of ${cluster.context || cluster.server}`
+  const listed = await list(cluster, pods(namespace, ""))
+  if ("failure" in listed) throw new UserError(`cannot list the Pods of ${where}: ${listed.failure}`)
+  const all = ourPods(listed.objects)
+  if (all.length === 0) throw new UserError(`no controller and no speaker in ${where}; -n names another`)
+  const daemonOf = (pod: OurPod): Daemon => ({
+    name: nameOf(pod),
+    component: pod.component,
+    at: {
+      name: `Pod ${pod.name}`,
+      async connect() {
+        const forwarded = await cluster.forward({ namespace, pod: pod.name, port: pod.healthPort })
+        if (!forwarded.ok) throw new UserError(`Pod ${pod.name} cannot be reached: ${forwarded.error.message}`)
+        return forwarded.value
+      },
+    },
+  })
+  const wanted = only(
+    node,
+    all.map((pod) => ({ ...pod, name: nameOf(pod), pod })),
+    where,
+  )
+  const missing = wanted.filter(({ running }) => !running)
+  return {
+    daemons: wanted
+      .filter(({ running }) => running)
+      .map(({ pod }) => daemonOf(pod))
+      .toSorted(byName),
+    missing: missing.map(({ name, component }) => `${name}: its ${component} does not run`),
+  }
+}
+
+const nameOf = ({ component, name, node }: OurPod): string => (component === "speaker" && node !== "" ? node : name)
+const byName = (a: Daemon, b: Daemon): number => (a.name < b.name ? -1 : 1)
+
+/** With a node: its speaker alone, or a UserError that says which there are. */
+function only<T extends Pick<Daemon, "name" | "component">>(
+  node: string | undefined,
+  all: readonly T[],
+  where: string,
+): readonly T[] {
+  if (node === undefined) return all
+  const speakers = all.filter(({ component }) => component === "speaker")
+  const found = speakers.filter(({ name }) => name === node)
+  if (found.length > 0) return found
+  const names = speakers.map(({ name }) => name).sort()
+  const some = names.length > 10 ? `${names.slice(0, 10).join(", ")} and ${names.length - 10} more` : names.join(", ")
+  throw new UserError(`there is no speaker on a node ${node} in ${where}; there is ${some || "none at all"}`)
+}
+
+const socketEnding = ".debug.sock"
+
+function labDaemons(lab: string): readonly Daemon[] {
+  return fs
+    .readdirSync(labDirectory(lab))
+    .filter((file) => file.endsWith(socketEnding))
+    .sort()
+    .map((file) => file.slice(0, -socketEnding.length))
+    .map((name) => ({
+      name,
+      component: name === "controller" ? "controller" : "speaker",
+      at: debugSocket({ directory: labDirectory(lab) }, name),
+    }))
+}
+
+function hostPort(text: string): DebugAt {
+  const [, host = "", digits = ""] = /^(.*):(\d{1,5})$/.exec(text) ?? []
+  const port = Number(digits)
+  if (port < 1 || port > 65_535) throw new UserError(`--address ${text}: give host:port`)
+  return { host: host.replace(/^\[(.*)\]$/, "$1") || "127.0.0.1", port }
+}

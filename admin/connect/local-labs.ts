@@ -1,0 +1,49 @@
+import fs from "node:fs"
+import os from "node:os"
+import path from "node:path"
+
+/** Names that are safe in paths and namespace names. */
+export const isLabName = (text: string): boolean => /^[a-z][a-z0-9-]{0,30}$/.test(text)
+
+/** `/run` where there is one, so that nothing survives a reboot. */
+export const labDirectory = (name: string): string =>
+  `${process.platform === "linux" ? "/run" : os.tmpdir()}/troupe-${name}`
+
+/** The lab whose kubeconfig this is. */
+export const labOfKubeconfig = (file: string): string | undefined => {
+  const name = path.basename(path.dirname(file)).replace(/^troupe-/, "")
+  return isLabName(name) && path.resolve(file) === `${labDirectory(name)}/kubeconfig` ? name : undefined
+}
+
+/** The Unix sockets that `troupe actors` and `troupe status` ask. */
+export const debugSocket = (lab: { readonly directory: string }, process: string): string =>
+  `${lab.directory}/${process}.debug.sock`
+export const apiSocket = (lab: { readonly directory: string }): string => `${lab.directory}/api.sock`
+
+/** The process that has the name, as long as it lives. */
+export function ownerOf(name: string): number | undefined {
+  try {
+    const [pid, start] = fs
+      .readFileSync(`${labDirectory(name)}/pid`, "utf8")
+      .trim()
+      .split(" ")
+      .map(Number)
+    return pid !== undefined && start !== undefined && startOf(pid) === start ? pid : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** When the process was started, in the kernel's ticks: tells it from a later one that was given the same number. */
+export function startOf(pid: number): number {
+  const afterName = fs.readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1) ?? ""
+  return Number(afterName.split(" ")[19])
+}
+
+/** Lists the names of the labs that run on this machine. */
+export function runningLabs(): string[] {
+  const parent = path.dirname(labDirectory(""))
+  return (fs.existsSync(parent) ? fs.readdirSync(parent) : [])
+    .flatMap((entry) => /^troupe-(.+)$/.exec(entry)?.[1] ?? [])
+    .filter((name) => ownerOf(name) !== undefined)
+}

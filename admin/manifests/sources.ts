@@ -1,0 +1,65 @@
+import fs from "node:fs"
+import path from "node:path"
+import { UserError } from "../../common/user-error.ts"
+import { reasonOf } from "../../common/output.ts"
+import type { Source } from "./parse.ts"
+
+const maxBytes = 64 * 1024 * 1024
+const maxFiles = 10_000
+
+/**
+ * Reads files, the manifests of directories as `kubectl -f` does, and `-` for standard input. A UserError names what
+ * cannot be read.
+ */
+export async function readSources(paths: readonly string[], recursive: boolean): Promise<Source[]> {
+  const sources: Source[] = []
+  let left = maxBytes
+  for (const file of paths.flatMap((given) => filesOf(given, recursive))) {
+    const name = file === "-" ? "standard input" : file
+    const text = file === "-" ? await readStandardInput(left) : said(name, () => fs.readFileSync(file, "utf8"))
+    left -= Buffer.byteLength(text)
+    if (left < 0) throw new UserError(`${name}: more than ${maxBytes / 1024 / 1024} MiB of manifests`)
+    sources.push({ name, text })
+    if (sources.length > maxFiles) throw new UserError(`more than ${maxFiles} files`)
+  }
+  return sources
+}
+
+/**
+ * Waits for whoever writes: standard input may be a pipe that has nothing yet, and then reading it at once is an error
+ * (EAGAIN). Stops soon after `limitBytes`.
+ */
+async function readStandardInput(limitBytes: number): Promise<string> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  try {
+    for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+      chunks.push(chunk)
+      bytes += chunk.length
+      if (bytes > limitBytes) break
+    }
+  } catch (thrown) {
+    throw new UserError(`standard input cannot be read: ${reasonOf(thrown)}`)
+  }
+  return Buffer.concat(chunks).toString("utf8")
+}
+
+function filesOf(given: string, recursive: boolean): readonly string[] {
+  if (given === "-") return [given]
+  if (!said(given, () => fs.statSync(given)).isDirectory()) return [given]
+  const inside = said(given, () => fs.readdirSync(given, { withFileTypes: true, recursive }))
+  const files = inside
+    .filter((entry) => entry.isFile() && /\.(?:ya?ml|json)$/i.test(entry.name))
+    .map((entry) => path.join(entry.parentPath, entry.name))
+    .sort()
+  if (files.length === 0) throw new UserError(`${given}: no .yaml, .yml or .json file in this directory`)
+  return files
+}
+
+function said<T>(name: string, read: () => T): T {
+  try {
+    return read()
+  } catch (thrown) {
+    throw new UserError(`${name} cannot be read: ${reasonOf(thrown)}`)
+  }
+}

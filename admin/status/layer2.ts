@@ -1,0 +1,108 @@
+import type { PoliciesStatus, ServiceStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
+import { describeNodeFault } from "../../decisions/announcement/node-eligibility.ts"
+import type { ServiceKey } from "../../config/facts.ts"
+import { table } from "./table.ts"
+import { wrongWith } from "./wrong.ts"
+
+/** One Service and what the speakers that were asked say of it, taken together. */
+interface Answering {
+  readonly service: ServiceKey
+  readonly ips: readonly string[]
+  /** Nodes that answer; where none of those asked does, the one that they take for the leader. */
+  readonly nodes: readonly string[]
+  readonly interfaces: string
+  readonly next: readonly string[]
+  /** Where nobody answers. */
+  readonly because: readonly string[]
+}
+
+/** A line for each address, then why some have nobody who answers. What BGP alone announces is not looked for here. */
+export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
+  const byBgp = new Set(
+    statuses.flatMap(({ services }) => services.flatMap(({ key, bgp }) => (bgp.announced ? key : []))),
+  )
+  const all = answering(statuses).filter(({ service, nodes }) => nodes.length > 0 || !byBgp.has(service))
+  if (all.length === 0) return "no address is announced by layer 2"
+  const head = ["SERVICE", "ADDRESS", "ANSWERS", "INTERFACES", "NEXT IN LINE"]
+  const rows = all.flatMap(({ service, ips, nodes, interfaces, next }) =>
+    ips.map((ip) => [service, ip, nodes.join(", ") || "nobody", interfaces, next.slice(0, 2).join(", ") || "-"]),
+  )
+  const silent = all.flatMap(({ service, because }) => because.map((why) => `${service}: ${why}`))
+  return [table([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")
+}
+
+function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
+  const said = statuses.flatMap(({ node, services }) => services.map((service) => ({ node, service })))
+  return [...Map.groupBy(said, ({ service }) => service.key)]
+    .map(([service, views]): Answering => {
+      const announcing = views.filter((view) => view.service.layer2.announced)
+      const leaders = views.flatMap((view) => view.service.layer2.leader ?? [])
+      const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
+      const { interfaces } = announcing[0]?.service.layer2 ?? {}
+      const order = views.map((view) => orderIn(view.service.verdict)).find((one) => one.length > 0) ?? []
+      return {
+        service,
+        ips: views[0]?.service.ips ?? [],
+        nodes: nodes.toSorted(),
+        interfaces: interfaces === undefined ? "-" : interfaces === "all" ? "all" : interfaces.join(", "),
+        next: order.filter((node) => !nodes.includes(node)),
+        because: nodes.length > 0 ? [] : [...new Set(views.flatMap((view) => view.service.layer2.reasons))],
+      }
+    })
+    .toSorted((a, b) => (a.service < b.service ? -1 : 1))
+}
+
+/** Who leads, who comes next when it dies, and so on. */
+export function orderIn({ decision }: ServiceStatus["verdict"]): readonly string[] {
+  if (decision.kind !== "considered") return []
+  const election = decision.layer2.because.find((reason) => reason.rule === "election")
+  return election?.candidates.map(({ node }) => node) ?? []
+}
+
+/** What a speaker is and does, in a few lines. */
+export function describeSpeaker(status: SpeakerStatus): string {
+  const { node, synced, connection, configuration, gossip, services, sessions, liveness, policies, witness } = status
+  const configured = configuration.loaded ? (configuration.stale ? "an older one is in force" : "in force") : "none yet"
+  const up = sessions.filter(({ state }) => state === "established").length
+  const by = (protocol: "layer2" | "bgp"): number => services.filter((one) => one[protocol].announced).length
+  const items = [
+    ["API server", connectionText(synced, connection)],
+    ...(status.fault === undefined ? [] : [["announces", `no: ${describeNodeFault(status.fault)}`]]),
+    ["configuration", [configured, ...configuration.faults].join("; ")],
+    ["gossip", gossipText(gossip)],
+    [
+      "liveness",
+      liveness === undefined ? "not looked at" : [liveness.state, liveness.reason].filter(Boolean).join(": "),
+    ],
+    ...(policies === undefined ? [] : [["elections", policiesText(policies)]]),
+    ...(witness === undefined ? [] : [["witness", witnessText(witness)]]),
+    ["layer 2", `${by("layer2")} Services answered for, interfaces ${status.interfaces.join(", ") || "none"}`],
+    ["BGP", `${by("bgp")} Services announced, ${up} of ${sessions.length} sessions established`],
+    ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} paths up`],
+  ]
+  const wrong = wrongWith(status).map((text) => `  ${node} ${text}`)
+  const told = `${node}\n${table(items.map(([what = "", text = ""]) => [`  ${what}`, text]))}`
+  return [told, ...(wrong.length === 0 ? [] : ["", "what is wrong", ...wrong])].join("\n")
+}
+
+function policiesText({ state, reason, claims }: PoliciesStatus): string {
+  if (state === "off") return `policies are off: ${reason}`
+  return `by policy, ${claims} addresses claimed`
+}
+
+function witnessText({ where, up, claims, conflicts, left }: WitnessStatus): string {
+  if (up !== true) return `${where} ${up === undefined ? "has not answered yet" : "does not answer"}`
+  const also = conflicts.map(({ ip, node }) => `${ip} announced by ${node} too`)
+  return [`${claims} addresses claimed at ${where}`, ...also, ...left.map((ip) => `${ip} left to it`)].join("; ")
+}
+
+function connectionText(synced: boolean, connection: SpeakerStatus["connection"]): string {
+  if (connection?.connected === false) return `away: ${connection.reason}`
+  return synced ? "connected" : "has not told everything yet"
+}
+
+function gossipText(gossip: SpeakerStatus["gossip"]): string {
+  if (typeof gossip === "string") return gossip
+  const others = gossip.members.map(({ name, state }) => (state === "alive" ? name : `${name} (${state})`))
+  return others.join(", ")
+}

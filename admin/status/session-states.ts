@@ -1,0 +1,44 @@
+import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { elapsed } from "../../common/elapsed.ts"
+import { table } from "./table.ts"
+
+/** The status of a BGPSessionState. */
+interface SeenState {
+  readonly node: string
+  readonly peerName: string
+  readonly peer: string
+  readonly bgpStatus: string
+  readonly bfdStatus: string
+  readonly establishedSince: string
+  readonly lastError: string
+}
+
+export function sessionStateIn(object: JsonObject): SeenState {
+  const status = objectAt(object, "status")
+  const text = (field: keyof SeenState): string => textOf(status[field])
+  return {
+    node: text("node"),
+    peerName: text("peerName"),
+    peer: text("peer"),
+    bgpStatus: text("bgpStatus"),
+    bfdStatus: text("bfdStatus"),
+    establishedSince: text("establishedSince"),
+    lastError: text("lastError"),
+  }
+}
+
+/** A line for each, by node and peer, then the last error of each that has one. */
+export function describeSessionStates(states: readonly SeenState[], nowMs: number): string {
+  const sorted = [...states].sort((a, b) => (`${a.node} ${a.peerName}` < `${b.node} ${b.peerName}` ? -1 : 1))
+  const rows = sorted.map(({ node, peerName, peer, bgpStatus, bfdStatus, establishedSince }) => {
+    const sinceMs = Date.parse(establishedSince)
+    return [node, peerName, peer, bgpStatus, Number.isNaN(sinceMs) ? "-" : elapsed(nowMs - sinceMs), bfdStatus]
+  })
+  const errors = sorted.flatMap(({ node, peerName, bgpStatus, lastError }) =>
+    lastError === "" ? [] : [`${peerName} on ${node}${isUp(bgpStatus) ? ", before" : ""}: ${lastError}`],
+  )
+  const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "BFD"]
+  return [table([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
+}
+
+export const isUp = (bgpStatus: string): boolean => bgpStatus === "Established"

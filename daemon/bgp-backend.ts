@@ -1,0 +1,96 @@
+import { hostname } from "node:os"
+import path from "node:path"
+import { frrActor } from "../actors/frr/frr.ts"
+import type { BgpCommand } from "../actors/session/messages.ts"
+import type { SpeakerConfig } from "../actors/speaker.ts"
+import type { FrrHost } from "../config/frr-host.ts"
+import type { Actor, ThreadEntry } from "../supervision/actor.ts"
+import { realTime } from "../kubernetes/client/time.ts"
+import type { Log } from "../supervision/actor.ts"
+import { UserError } from "../common/user-error.ts"
+import type { FlagValues } from "./flags/parse.ts"
+import { type FrrFilesHost, frrFilesHost } from "./frr/files-host.ts"
+import { reloaderFiles } from "./frr/reloader-files.ts"
+import { askFrr } from "./frr/vty.ts"
+import type { LogLevel } from "./logging.ts"
+
+/** Who speaks BGP for this speaker. */
+export type BgpBackend =
+  | { readonly kind: "native" }
+  | { readonly kind: "frr"; readonly secrets: "read-here" }
+  | {
+      readonly kind: "frr-k8s"
+      readonly namespace: string
+      readonly secrets: NonNullable<SpeakerConfig["frr"]>["secrets"]
+    }
+
+/** `METALLB_BGP_TYPE` and the flags that belong to it, with MetalLB's errors. */
+export function bgpBackend(type = "native", flags: FlagValues, ownNamespace: string): BgpBackend {
+  debounceMs(flags)
+  const named = flags.text("frrk8s-namespace")
+  const passthrough = flags.boolean("frrk8s-secret-passthrough")
+  if (passthrough && type !== "frr-k8s")
+    throw new UserError("--frrk8s-secret-passthrough requires METALLB_BGP_TYPE=frr-k8s")
+  if (passthrough && named === "")
+    throw new UserError("--frrk8s-secret-passthrough requires --frrk8s-namespace to be set")
+  switch (type) {
+    case "native":
+      return { kind: "native" }
+    case "frr-k8s": {
+      const namespace = named === "" ? ownNamespace : named
+      return {
+        kind: "frr-k8s",
+        namespace,
+        secrets: passthrough ? "only-there" : namespace === ownNamespace ? "read-there" : "read-here",
+      }
+    }
+    case "frr":
+      return { kind: "frr", secrets: "read-here" }
+    default:
+      throw new UserError(`unsupported BGP implementation type: ${type}`)
+  }
+}
+
+/** FRR is told from the main thread: this is no work that has to be punctual. */
+export const frrEntry = (host: FrrHost): ThreadEntry<BgpCommand> => ({
+  kind: "inline",
+  actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
+  config: { host },
+})
+
+/** Short, because FRR's reload takes a second or more, and a burst of changes is told within a few milliseconds. */
+const usualDebounceMs = 100
+
+function debounceMs(flags: FlagValues): number {
+  const text = flags.text("bgp-debounce-timeout")
+  if (text !== "" && !/^0*[1-9]\d{0,8}$/.test(text))
+    throw new UserError("invalid BGP debounce timeout value, must be a positive integer value")
+  return text === "" ? usualDebounceMs : Number(text)
+}
+
+/** What MetalLB's speaker calls its levels, in FRR's words. */
+const frrLevels: Readonly<Record<LogLevel, string>> = {
+  all: "debugging",
+  debug: "debugging",
+  info: "informational",
+  warn: "warnings",
+  error: "error",
+  none: "emergencies",
+}
+
+/** An FRR in the same Pod, with MetalLB's variables for where its files are. */
+export function frrBeside(flags: FlagValues, logLevel: LogLevel, log: Log): FrrFilesHost {
+  const { FRR_CONFIG_FILE, FRR_RELOADER_PID_FILE, FRR_LOGGING_LEVEL, FRR_VTY_DIRECTORY } = process.env
+  const configuration = FRR_CONFIG_FILE || "/etc/frr_reloader/frr.conf"
+  const files = reloaderFiles(path.dirname(configuration))
+  const sockets = FRR_VTY_DIRECTORY || "/var/run/frr"
+  return frrFilesHost({
+    files: { ...files, configuration, pid: FRR_RELOADER_PID_FILE || files.pid },
+    hostname: hostname(),
+    logLevel: FRR_LOGGING_LEVEL ?? frrLevels[logLevel],
+    debounceMs: debounceMs(flags),
+    ask: (command) => askFrr(sockets, "bgpd", command),
+    log,
+    time: realTime,
+  })
+}

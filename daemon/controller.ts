@@ -1,0 +1,165 @@
+import type { AllocatorMessage, AllocatorMetrics, WriterMessage, WriterMetrics } from "../actors/allocator/messages.ts"
+import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
+import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
+import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
+import { accessCheck } from "../kubernetes/client/access.ts"
+import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { loadCluster } from "../kubernetes/client/load.ts"
+import { realEnvironment } from "../supervision/real-environment.ts"
+import { refTo, startSystem } from "../supervision/system.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
+import { UserError } from "../common/user-error.ts"
+import type { Begun } from "./begin.ts"
+import {
+  type AtWork,
+  controllerClientMetrics,
+  controllerMetrics,
+  controllerWork,
+  leaderMetrics,
+} from "./metrics/controller.ts"
+import { startHistory } from "./history.ts"
+import { keepGossipKey } from "./gossip-key.ts"
+import { deadNodeMetrics, deadNodeOptions } from "./dead-nodes.ts"
+import { fenced, leadership } from "./leadership.ts"
+import { commonMetrics, eventMetrics, scrape } from "./metrics/metrics.ts"
+import { runUntilStopped } from "./run.ts"
+import { json } from "./http/serve.ts"
+import { startWebhooks, webhookMode } from "./webhooks.ts"
+import { workMetrics, workOf } from "./metrics/work.ts"
+
+const answerWithinMs = 2_000
+/** Longer than writes under way may take to end. */
+const standByWithinMs = 20_000
+
+/** `troupe controller`: gives the exit code. */
+export async function controllerMain(begun: Begun): Promise<number> {
+  const { flags, log, namespace } = begun
+  const mode = webhookMode(flags)
+  const deadNodes = deadNodeOptions(flags)
+  const kubeconfig = flags.text("kubeconfig")
+  const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
+  if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
+  const gossipKey = keepGossipKey(cluster.value, begun)
+  const api = kubernetesClusterApi(cluster.value, { namespace, podName: flags.text("pod-name"), log })
+  const system = startSystem({
+    name: "controller",
+    environment: realEnvironment(),
+    log,
+    crashed: (...crash) => history.crashed(...crash),
+  })
+  const history = startHistory(system, begun, { component: "controller", name: flags.text("pod-name") || "controller" })
+  const loadBalancerClass = flags.text("lb-class")
+  const assigning = mode !== "onlywebhook"
+  const lead = leadership(cluster.value, begun)
+  let synced = false
+  if (assigning) {
+    // A standby follows the cluster too, so that it can take over without reading everything first.
+    api.watch({ services: true, configuration: true }, { synced: () => (synced = true) })
+    const leading = () => lead.role() === "leader"
+    system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, leading } })
+    const config = { api: fenced(api, lead.leading), namespace, leading, ...(history.ref && { history: history.ref }) }
+    const controller = system.spawn({
+      id: "controller",
+      actor: controllerActor,
+      config: { ...config, ...(loadBalancerClass === "" ? {} : { loadBalancerClass }) },
+    })
+    const beginWork = async () => {
+      // The controller before may have given addresses of which this one has not heard yet.
+      if (synced) await api.readServicesAgain()
+      if (lead.role() === "leader") system.send<ControllerCommand>(controller, { kind: "lead" })
+    }
+    lead.start({
+      started: () => void beginWork(),
+      async stopped() {
+        await system.ask<ControllerCommand, unknown>(
+          controller,
+          (replyTo) => ({ kind: "stand-by", replyTo }),
+          standByWithinMs,
+        )
+      },
+    })
+  }
+  // Whoever assigns addresses reports what is valid; this one answers for the object.
+  if (!assigning) api.keepConfigurationState()
+  const webhooks = startWebhooks(mode, cluster.value, begun)
+  const allocator = refTo<AllocatorMessage>("/controller/allocator")
+  const writer = refTo<WriterMessage>("/controller/writer")
+  const allocatorMetrics = async () => {
+    if (!assigning) return undefined
+    const asked = await system.ask<AllocatorMessage, AllocatorMetrics>(
+      allocator,
+      (replyTo) => ({ kind: "metrics", replyTo }),
+      answerWithinMs,
+    )
+    return asked.ok ? asked.value : undefined
+  }
+  const askAtWork = async (): Promise<AtWork | undefined> => {
+    const own = await allocatorMetrics()
+    if (own === undefined) return undefined
+    const asked = await system.ask<WriterMessage, WriterMetrics>(
+      writer,
+      (replyTo) => ({ kind: "metrics", replyTo }),
+      answerWithinMs,
+    )
+    return asked.ok ? { allocator: own, writer: asked.value } : undefined
+  }
+  const askDeadNodes = async (node?: string): Promise<DeadNodesStatus | undefined> => {
+    if (!assigning) return undefined
+    const asked = await system.ask<DeadNodesCommand, DeadNodesStatus>(
+      refTo("/dead-nodes"),
+      (replyTo) => omitUndefined({ kind: "status", replyTo, node }),
+      answerWithinMs,
+    )
+    return asked.ok ? asked.value : undefined
+  }
+  let ready = false
+  try {
+    return await runUntilStopped({
+      begun,
+      system,
+      notReady: async () => {
+        // Once ready, always ready: who takes over from another controller goes on answering webhooks.
+        ready ||= !assigning || (lead.role() === "standby" ? synced : ((await allocatorMetrics())?.ready ?? false))
+        if (ready) return undefined
+        return synced ? "not every Service has been looked at yet" : "the API server has not told everything yet"
+      },
+      readyText: () => (assigning && lead.role() === "standby" ? "standby" : "ok"),
+      metrics: () =>
+        scrape(async (to) => {
+          commonMetrics(to, system, cluster.value)
+          begun.ports.metrics(to)
+          await history.metrics(to)
+          const atWork = await askAtWork()
+          controllerClientMetrics(to, atWork)
+          if (atWork) controllerMetrics(to, atWork.allocator)
+          const writes = api.writeCounts()
+          workMetrics(to, [
+            ...(atWork ? controllerWork(atWork) : []),
+            workOf("PoolStatusController", writes.ipaddresspools),
+            workOf("ConfigurationStateController", writes.configurationstates),
+            ...(webhooks?.work() ?? []),
+          ])
+          eventMetrics(to, api.eventCounts())
+          if (assigning) leaderMetrics(to, lead)
+          deadNodeMetrics(to, await askDeadNodes())
+          webhooks?.metrics(to)
+        }),
+      access: accessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
+      handlers: [
+        async ({ path, query }) =>
+          path === "/debug/dead-nodes" ? json((await askDeadNodes(query.get("node") ?? undefined)) ?? null) : undefined,
+        history.handler,
+      ],
+      async beforeStop() {
+        await lead.stop()
+        await history.stopping()
+      },
+    })
+  } finally {
+    gossipKey.stop()
+    await lead.stop()
+    await webhooks?.stop()
+    await api.stop()
+    await cluster.value.close()
+  }
+}

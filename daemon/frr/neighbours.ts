@@ -1,0 +1,58 @@
+import { type FrrMessageCounts, type FrrSession, frrSession } from "../../config/frr-host.ts"
+import { isObject, type JsonObject, numberOf, objectAt, parseJson, textOf } from "../../kubernetes/client/json.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+
+/** A session as FRR tells of it. */
+export interface FrrNeighbour {
+  /** Its address, or the interface of an unnumbered one. */
+  readonly at: string
+  readonly vrf?: string
+  /** Absent while there is no connection. */
+  readonly port?: number
+  readonly session: FrrSession
+}
+
+export const askNeighbours = "show bgp vrf all neighbors json"
+
+/** The answer to `askNeighbours`. What cannot be read is no neighbour. */
+export const neighboursIn = (text: string): readonly FrrNeighbour[] =>
+  Object.entries(objectAt(parseJson(text))).flatMap(([vrf, neighbours]) =>
+    Object.entries(objectAt(neighbours)).flatMap(([at, neighbour]) => {
+      if (!isObject(neighbour)) return []
+      const port = numberOf(neighbour["portForeign"])
+      return [
+        omitUndefined({
+          at,
+          vrf: vrf === "default" ? undefined : vrf,
+          port: port > 0 ? port : undefined,
+          session: sessionIn(neighbour),
+        }),
+      ]
+    }),
+  )
+
+function sessionIn(neighbour: JsonObject): FrrSession {
+  const stats = objectAt(neighbour, "messageStats")
+  const families = Object.values(objectAt(neighbour, "addressFamilyInfo"))
+  const bfd = textOf(objectAt(neighbour, "peerBfdInfo")["status"]).toLowerCase()
+  const { state, bfd: path } = frrSession(textOf(neighbour["bgpState"]), bfd)
+  return omitUndefined({
+    state,
+    bfd: path,
+    lastError: textOf(neighbour["lastNotificationReason"]) || textOf(neighbour["lastResetDueTo"]) || undefined,
+    prefixesSent: families.reduce<number>((sum, one) => sum + numberOf(objectAt(one)["sentPrefixCounter"]), 0),
+    messages: { sent: countsIn(stats, "Sent"), received: countsIn(stats, "Recv") },
+  })
+}
+
+const countsIn = (stats: JsonObject, way: "Sent" | "Recv"): FrrMessageCounts => {
+  const count = (name: string): number => numberOf(stats[`${name}${way}`])
+  return {
+    opens: count("opens"),
+    updates: count("updates"),
+    notifications: count("notifications"),
+    keepalives: count("keepalives"),
+    routeRefreshes: count("routeRefresh"),
+    total: count("total"),
+  }
+}

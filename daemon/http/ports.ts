@@ -1,0 +1,108 @@
+import { err, type Result } from "../../common/result.ts"
+import type { Log } from "../../supervision/actor.ts"
+import { reasonOf } from "./http-server.ts"
+import type { Exporter } from "../metrics/exporter.ts"
+import type { Server } from "./serve.ts"
+
+const retryMs = 10_000
+
+export interface Port {
+  /** Undefined while it is not open. */
+  readonly server: () => Server | undefined
+}
+
+/**
+ * The ports of a daemon. They are there for those who watch and ask; the daemon's own work waits for none of them. A port
+ * that cannot be opened is named in the log, counts as closed in the metrics, and is tried again.
+ */
+export class Ports {
+  readonly #log: Log
+  readonly #retryMs: number
+  readonly #ports = new Map<string, KeptPort>()
+
+  constructor(log: Log, retryAfterMs = retryMs) {
+    this.#log = log
+    this.#retryMs = retryAfterMs
+  }
+
+  /** `opened` is called each time the port has been opened. */
+  keepOpen(name: string, open: () => Promise<Result<Server, string>>, opened?: (server: Server) => void): Port {
+    const port = new KeptPort(name, { open, opened }, this.#log, this.#retryMs)
+    this.#ports.set(name, port)
+    return port
+  }
+
+  metrics(to: Exporter): void {
+    const ports = [...this.#ports]
+    to.gauge(
+      "troupe_port_open",
+      "1 if the port is open, 0 if it could not be opened yet",
+      ["port"],
+      ports.map(([name, port]) => [[name], Number(port.server() !== undefined)]),
+    )
+    to.counter(
+      "troupe_port_refused_total",
+      "What a port closed or refused to protect this process: idle connections beyond the limit of the port (connections) or of one address (connections-of-source), requests refused by their headers (headers), unfinished bodies beyond the memory for all (bodies) or the time for one (body-late)",
+      ["port", "reason"],
+      ports.flatMap(([name, port]) =>
+        [...(port.server()?.refused() ?? [])].map(([reason, count]) => [[name, reason], count] as const),
+      ),
+    )
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#ports.values()].map((port) => port.close()))
+  }
+}
+
+interface Opening {
+  readonly open: () => Promise<Result<Server, string>>
+  readonly opened: ((server: Server) => void) | undefined
+}
+
+class KeptPort implements Port {
+  readonly #name: string
+  readonly #opening: Opening
+  readonly #log: Log
+  readonly #retryMs: number
+  #server: Server | undefined
+  #retry: NodeJS.Timeout | undefined
+  #complaint = ""
+  #closed = false
+
+  constructor(name: string, opening: Opening, log: Log, retryAfterMs: number) {
+    this.#name = name
+    this.#opening = opening
+    this.#log = log
+    this.#retryMs = retryAfterMs
+    void this.#open()
+  }
+
+  server(): Server | undefined {
+    return this.#server
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true
+    clearTimeout(this.#retry)
+    await this.#server?.close()
+  }
+
+  async #open(): Promise<void> {
+    const opened = await this.#opening.open().catch((error: unknown) => err(reasonOf(error)))
+    // To open it may take a minute where a certificate is made for it; nobody waits for that to stop.
+    if (this.#closed) return opened.ok ? opened.value.close() : undefined
+    if (opened.ok) {
+      this.#server = opened.value
+      this.#opening.opened?.(opened.value)
+      return
+    }
+    if (opened.error !== this.#complaint)
+      this.#log.error(`the ${this.#name} port is closed: ${opened.error}; it is tried again`, {
+        op: "ports",
+        port: this.#name,
+      })
+    this.#complaint = opened.error
+    this.#retry = setTimeout(() => void this.#open(), this.#retryMs)
+  }
+}

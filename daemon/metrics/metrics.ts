@@ -1,0 +1,73 @@
+import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { EventCounts } from "../../kubernetes/client/events.ts"
+import type { System } from "../../supervision/system.ts"
+import type { Exporter, Samples } from "./exporter.ts"
+import { requestMetrics } from "./request.ts"
+
+/** One scrape: `fill` says the numbers, the text comes back in Prometheus' format. Its library is loaded by the first. */
+export async function scrape(fill: (to: Exporter) => Promise<void> | void): Promise<string> {
+  return (await import("./prometheus-text.ts")).metricsText(fill)
+}
+
+export function eventMetrics(to: Exporter, counts: EventCounts): void {
+  to.counter(
+    "troupe_events_total",
+    "Events by what became of them: written, suppressed (one object has too many), gathered (many Services in one), lost",
+    ["outcome"],
+    Object.entries(counts).map(([outcome, count]) => [[outcome], count]),
+  )
+}
+
+/** MetalLB's four about what the API server tells; there from the start, on both daemons. */
+export function clientMetrics(
+  to: Exporter,
+  client: {
+    readonly updates: number
+    readonly updateErrors: number
+    readonly loaded: boolean
+    readonly stale: boolean
+  },
+): void {
+  const plain = (value: number | boolean): Samples => [[[], Number(value)]]
+  to.counter(
+    "metallb_k8s_client_updates_total",
+    "Number of k8s object updates that have been processed",
+    [],
+    plain(client.updates),
+  )
+  to.counter(
+    "metallb_k8s_client_update_errors_total",
+    "Number of k8s object updates that failed for some reason",
+    [],
+    plain(client.updateErrors),
+  )
+  to.gauge(
+    "metallb_k8s_client_config_loaded_bool",
+    "1 if the MetalLB configuration was successfully loaded at least once",
+    [],
+    plain(client.loaded),
+  )
+  to.gauge(
+    "metallb_k8s_client_config_stale_bool",
+    "1 if running on a stale configuration, because the latest config failed to load",
+    [],
+    plain(client.stale),
+  )
+}
+
+/** The process and its actors; the daemons add their own. */
+export function commonMetrics(to: Exporter, system: System, cluster: Pick<Cluster, "server" | "counters">): void {
+  const { actors, messages, restarts } = system.counters()
+  const plain = (value: number): Samples => [[[], value]]
+  to.gauge("troupe_actors", "Actors that live in this process, across its threads", [], plain(actors))
+  to.counter("troupe_messages_total", "Messages that actors have handled", [], plain(messages))
+  to.counter("troupe_actor_restarts_total", "Actors that were restarted after a crash", [], plain(restarts))
+  const letters = Object.entries(system.deadLetters())
+  to.counter(
+    "troupe_dead_letters_total",
+    "Messages that could not be delivered, by reason",
+    ["reason"],
+    letters.map(([reason, count]) => [[reason], count]),
+  )
+  requestMetrics(to, new URL(cluster.server).host, cluster.counters())
+}

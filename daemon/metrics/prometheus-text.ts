@@ -1,0 +1,61 @@
+import prom from "prom-client"
+import type { Histogram } from "../../common/work-meter.ts"
+import type { Exporter } from "./exporter.ts"
+import { kernelMetrics, processMetrics } from "./process.ts"
+
+/** The numbers that `fill` says and those of the process, in Prometheus' format. */
+export async function metricsText(fill: (to: Exporter) => Promise<void> | void): Promise<string> {
+  const registry = new prom.Registry()
+  const labelled = (names: readonly string[], values: readonly string[]) =>
+    Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
+  const to: Exporter = {
+    gauge(name, help, labels, samples) {
+      const gauge = new prom.Gauge({ name, help, labelNames: [...labels], registers: [registry] })
+      for (const [values, value] of samples) gauge.set(labelled(labels, values), value)
+    },
+    counter(name, help, labels, samples) {
+      const counter = new prom.Counter({ name, help, labelNames: [...labels], registers: [registry] })
+      for (const [values, value] of samples) counter.inc(labelled(labels, values), value)
+    },
+    histogram(name, help, labels, samples) {
+      const all = [...samples].map(([values, value]) => [labelled(labels, values), value] as const)
+      registry.registerMetric(new Counted({ name, help, labelNames: [...labels], registers: [] }, all))
+    },
+  }
+  await fill(to)
+  kernelMetrics(to)
+  return `${await registry.metrics()}${await processMetrics()}`
+}
+
+/** prom-client's histograms observe one value at a time; this one was counted elsewhere. */
+class Counted extends prom.Histogram {
+  readonly #options: prom.HistogramConfiguration<string>
+  readonly #samples: readonly (readonly [Labels, Histogram])[]
+
+  constructor(options: prom.HistogramConfiguration<string>, samples: readonly (readonly [Labels, Histogram])[]) {
+    super(options)
+    this.#options = options
+    this.#samples = samples
+  }
+
+  async getForPromString() {
+    const { name, help } = this.#options
+    const values = this.#samples.flatMap(([labels, value]) => linesOf(name, labels, value))
+    return { name, help, type: "histogram", values }
+  }
+}
+type Labels = Readonly<Record<string, string>>
+
+/** Buckets add up in Prometheus' format. */
+function linesOf(name: string, labels: Labels, { bounds, counts, sum }: Histogram) {
+  let below = 0
+  const buckets = counts.map((count, i) => {
+    below += count
+    return { metricName: `${name}_bucket`, labels: { ...labels, le: String(bounds[i] ?? "+Inf") }, value: below }
+  })
+  return [
+    ...buckets,
+    { metricName: `${name}_sum`, labels, value: sum },
+    { metricName: `${name}_count`, labels, value: below },
+  ]
+}

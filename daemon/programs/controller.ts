@@ -1,0 +1,15 @@
+import { controllerFlags } from "../flags/daemon.ts"
+import { startDaemon } from "../start.ts"
+
+/** `troupe controller`, and `/controller` of the image. */
+export const start = (args: readonly string[]): Promise<never> =>
+  startDaemon(
+    {
+      role: "controller",
+      about: "assigns addresses to Services of type LoadBalancer",
+      flags: controllerFlags,
+      healthHost: "0.0.0.0",
+      run: async (begun) => (await import("../controller.ts")).controllerMain(begun),
+    },
+    args,
+  )

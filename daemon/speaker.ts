@@ -1,0 +1,297 @@
+import { compilePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
+import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
+import type { SpeakerMetrics, SpeakerStatus } from "../actors/announcer/messages.ts"
+import type { Probed } from "../actors/probe/messages.ts"
+import type { RoutesReport } from "../actors/session/messages.ts"
+import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors/speaker.ts"
+import type { GossipCounters } from "../cluster/messages.ts"
+import { resolveConfig } from "../cluster/gossip-config.ts"
+import { markVersion } from "../cluster/speaker-mark.ts"
+import { descriptorTable } from "../io/descriptors.ts"
+import { collectWithoutHelpers } from "../io/priority.ts"
+import { accessCheck } from "../kubernetes/client/access.ts"
+import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { loadCluster } from "../kubernetes/client/load.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
+import { realEnvironment } from "../supervision/real-environment.ts"
+import type { ActorRef } from "../supervision/reference.ts"
+import { refTo, startSystem, type System } from "../supervision/system.ts"
+import type { FrrHost } from "../config/frr-host.ts"
+import { realTime } from "../kubernetes/client/time.ts"
+import { UserError } from "../common/user-error.ts"
+import type { FlagValues } from "./flags/parse.ts"
+import type { ProbeThreadConfig } from "./threads/probe.ts"
+import type { BfdThreadConfig } from "./threads/bfd.ts"
+import type { BgpThreadConfig } from "./threads/bgp.ts"
+import type { GossipThreadConfig } from "./threads/gossip.ts"
+import type { Layer2ThreadConfig } from "./threads/layer2.ts"
+import { awaitFrrSessions } from "./frr/readiness.ts"
+import { stepDownCounter, stepDownsOf } from "./threads/real-time.ts"
+import { threadModule } from "./threads/thread.ts"
+import type { LogLevel } from "./logging.ts"
+import type { Begun } from "./begin.ts"
+import { type BgpBackend, bgpBackend, frrBeside, frrEntry } from "./bgp-backend.ts"
+import { tooLittleMemory } from "./memory-limit.ts"
+import { commonMetrics, eventMetrics, scrape } from "./metrics/metrics.ts"
+import { drainHandler, drainStatusHandler } from "./drain.ts"
+import { ProbeDoor } from "./probe.ts"
+import { openWitness } from "./witness/open.ts"
+import { runUntilStopped } from "./run.ts"
+import { json } from "./http/serve.ts"
+import { captureHandler } from "./capture.ts"
+import { startHistory } from "./history.ts"
+import { gossipMetrics } from "./metrics/gossip.ts"
+import { gossipSecret } from "./gossip-secret.ts"
+import { excludedInterfaces, memberlistFromFile } from "./speaker-files.ts"
+import { speakerMetrics, speakerWork } from "./metrics/speaker.ts"
+import { workMetrics, workOf } from "./metrics/work.ts"
+
+const answerWithinMs = 2_000
+/** Longer than any question takes, so that the speaker can still say what it has not seen. */
+const probedWithinMs = 6_000
+
+/** Threads that must be punctual, and how often each has lost its real-time priority. */
+const stepDowns = { layer2: stepDownCounter(), bfd: stepDownCounter() }
+
+/** `troupe speaker`: gives the exit code. */
+export async function speakerMain(begun: Begun): Promise<number> {
+  const { flags, log, namespace } = begun
+  const nodeName = flags.text("node-name")
+  if (nodeName === "") throw new UserError("must specify --node-name or METALLB_NODE_NAME")
+  const narrow = tooLittleMemory(process.constrainedMemory())
+  if (narrow !== undefined) log.error(narrow, { op: "startup" })
+  const backend = bgpBackend(process.env["METALLB_BGP_TYPE"], flags, namespace)
+  collectWithoutHelpers()
+  const threads = threadsOf(flags, begun.logLevel)
+  const gossip = gossipConfig(flags, nodeName, begun.logLevel)
+  if (!gossip) {
+    log.info("not starting fast dead node detection (memberlist), need ml-bindaddr / ml-labels config")
+    log.info("when memberlist is disabled, the speaker pods must run on all nodes")
+  }
+  const kubeconfig = flags.text("kubeconfig")
+  const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
+  if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
+  const witness = openWitness(flags, process.env)
+  // The other threads do not wait for the key. The ring of this cluster is never joined without it.
+  const secret = gossip && gossipSecret(cluster.value, begun)
+  const keyed = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
+  const beside = backend.kind === "frr" ? frrBeside(flags, begun.logLevel, log) : undefined
+  const api = kubernetesClusterApi(cluster.value, {
+    namespace,
+    podName: flags.text("pod-name"),
+    ...(beside && { readExtras: (text) => beside.extras(text) }),
+    log,
+  })
+  const frr = backend.kind === "frr-k8s" ? api.frrK8s({ namespace: backend.namespace, nodeName }) : beside
+  // What this node has told frr-k8s before would stay in force, and FRR and this speaker would take the session from each other.
+  const toldBefore = flags.text("frrk8s-namespace")
+  if (backend.kind !== "frr-k8s" && toldBefore !== "") api.frrK8s({ namespace: toldBefore, nodeName }).desire(undefined)
+  const system = startSystem({
+    name: "speaker",
+    environment: realEnvironment(),
+    log,
+    crashed: (...crash) => history.crashed(...crash),
+  })
+  const history = startHistory(system, begun, { component: "speaker", name: nodeName })
+  const capturing = captureHandler(system, {
+    isAllowed: flags.boolean("capture"),
+    gossipPort: gossip?.bindPort ?? 7946,
+    logLevel: begun.logLevel,
+  })
+  const config: SpeakerConfig = omitUndefined({
+    nodeName,
+    api,
+    threads: omitUndefined({
+      ...threads,
+      ...bgpThreads(backend, frr, begun.logLevel),
+      gossip: gossip && thread("gossip", keyed),
+    }),
+    frr: backend.kind === "native" ? undefined : { mode: backend.kind, secrets: backend.secrets },
+    loadBalancerClass: flags.text("lb-class") || undefined,
+    ignoreExcludeLoadBalancer: flags.boolean("ignore-exclude-lb"),
+    wire: { liveness: flags.boolean("layer2-liveness"), strangers: strangersOf(flags.text("layer2-conflicts")) },
+    witness,
+    memberlistLabels: gossip ? flags.text("ml-labels") : undefined,
+    history: history.ref,
+    nodeWatch: gossip && portsOf(flags, gossip.bindPort),
+  })
+  system.spawn({ id: "speaker", actor: speakerActor, config })
+  const speaker = refTo<SpeakerMessage>("/speaker")
+  let synced = false
+  let configured = false
+  const status = async () => {
+    const answer = await askSpeaker<SpeakerStatus>(system, speaker, (replyTo) => ({ kind: "status", replyTo }))
+    synced ||= answer?.synced ?? false
+    configured ||= answer?.configuration.loaded ?? false
+    return answer
+  }
+  const frrSessions = frr && awaitFrrSessions(realTime)
+  const drainStatus = () => askSpeaker<DrainStatus>(system, speaker, (replyTo) => ({ kind: "drain-status", replyTo }))
+  const probing = new ProbeDoor((service, questions) =>
+    askSpeaker<Probed>(system, speaker, (replyTo) => ({ kind: "ask", service, questions, replyTo }), probedWithinMs),
+  )
+  try {
+    return await runUntilStopped({
+      begun,
+      system,
+      notReady: async () => {
+        const sessionsDue = frrSessions?.isReady() === false
+        const seen = synced && configured && !sessionsDue ? undefined : await status()
+        if (!synced) return "the API server has not told everything yet"
+        // The speakers that run have the last valid one. A rolling update that went on would end them all.
+        if (!configured) return "the configuration is invalid, and this node has no valid one from before"
+        if (sessionsDue && seen === undefined) return "the speaker has not said how its BGP sessions stand"
+        return secret?.missing() ?? (seen && frrSessions?.missing(seen.sessions))
+      },
+      metrics: () =>
+        scrape(async (to) => {
+          commonMetrics(to, system, cluster.value)
+          begun.ports.metrics(to)
+          probing.metrics(to)
+          await history.metrics(to)
+          const own = await askSpeaker<SpeakerMetrics>(system, speaker, (replyTo) => ({ kind: "metrics", replyTo }))
+          if (own) speakerMetrics(to, own)
+          if (config.threads.gossip !== undefined) {
+            const make = (replyTo: ActorRef<GossipCounters>) => ({ kind: "gossip-counters", replyTo }) as const
+            gossipMetrics(to, await askSpeaker<GossipCounters>(system, speaker, make))
+          }
+          to.counter(
+            "troupe_realtime_stepdowns_total",
+            "Times a thread used so much of a processor that it lost its real-time priority for a while",
+            ["thread"],
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], stepDownsOf(counter)]),
+          )
+          const writes = api.writeCounts()
+          workMetrics(to, [
+            ...(own ? speakerWork(own) : []),
+            workOf("servicel2status", writes.servicel2statuses),
+            workOf("servicebgpstatus", writes.servicebgpstatuses),
+            workOf("ConfigurationStateController", writes.configurationstates),
+          ])
+          eventMetrics(to, api.eventCounts())
+        }),
+      access: accessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
+      handlers: [
+        async ({ path }) => (path === "/debug/status" ? json((await status()) ?? null) : undefined),
+        async ({ path, query }) => {
+          if (path !== "/debug/bgp/routes") return undefined
+          const name = query.get("peer") ?? ""
+          const routes = await askSpeaker<RoutesReport>(system, speaker, (replyTo) => ({
+            kind: "routes",
+            name,
+            replyTo,
+          }))
+          return json(routes ?? null)
+        },
+        drainStatusHandler(drainStatus),
+        probing.handler,
+        history.handler,
+        capturing,
+      ],
+      socketHandlers: [
+        drainHandler({
+          status: drainStatus,
+          drain: (drained) => system.send(speaker, { kind: "drain", drained }),
+        }),
+      ],
+      async beforeStop() {
+        await system.ask<SpeakerMessage, { readonly kind: "shut-down" }>(
+          speaker,
+          (replyTo) => ({ kind: "shutdown", replyTo }),
+          answerWithinMs,
+        )
+        await history.stopping()
+      },
+    })
+  } finally {
+    secret?.stop()
+    witness?.store.close()
+    beside?.stop()
+    await api.stop()
+    await cluster.value.close()
+  }
+}
+
+const kubeletPort = 10_250
+
+/** Speakers open the port for health probes to their own node alone. So other nodes' kernels refuse it, and nobody is disturbed. */
+const portsOf = (flags: FlagValues, gossipPort = 7946) => ({
+  quiet: flags.number("health-probe-port") || 17_472,
+  others: [gossipPort, kubeletPort],
+})
+
+async function askSpeaker<R>(
+  system: System,
+  speaker: ActorRef<SpeakerMessage>,
+  make: (replyTo: ActorRef<R>) => SpeakerMessage,
+  withinMs = answerWithinMs,
+): Promise<R | undefined> {
+  const asked = await system.ask(speaker, make, withinMs)
+  return asked.ok ? asked.value : undefined
+}
+
+function strangersOf(text: string): "defend" | "cease" {
+  if (text === "defend" || text === "cease") return text
+  throw new UserError(`layer2-conflicts: ${JSON.stringify(text)} is neither defend nor cease`)
+}
+
+const thread = (name: Parameters<typeof threadModule>[0], config: unknown) =>
+  ({ kind: "module", url: threadModule(name), config }) as const
+
+/** FRR watches the paths of its sessions itself. */
+function bgpThreads(
+  backend: BgpBackend,
+  frr: FrrHost | undefined,
+  logLevel: LogLevel,
+): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
+  if (backend.kind !== "native" && frr !== undefined) return { bgp: frrEntry(frr) }
+  const bgp: BgpThreadConfig = { logLevel }
+  const bfd: BfdThreadConfig = { logLevel, descriptors: descriptorTable(), stepDowns: stepDowns.bfd }
+  return { bgp: thread("bgp", bgp), bfd: thread("bfd", bfd) }
+}
+
+function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["threads"], "gossip" | "bgp" | "bfd"> {
+  const excludeInterfaces = excludedInterfaces()
+  const repeatSeconds = flags.number("layer2-repeat-seconds")
+  const layer2: Layer2ThreadConfig = omitUndefined({
+    logLevel,
+    descriptors: descriptorTable(),
+    stepDowns: stepDowns.layer2,
+    excludeInterfaces,
+    ...(repeatSeconds === 0 ? {} : { repeatSeconds }),
+    promiscuousInterfaces: interfacesOf(flags, "layer2-promiscuous", "promiscuousInterfaces"),
+    allMulticastInterfaces: interfacesOf(flags, "layer2-allmulti", "allMulticastInterfaces"),
+  })
+  const observer: ProbeThreadConfig = omitUndefined({ logLevel, descriptors: descriptorTable(), excludeInterfaces })
+  return { layer2: thread("layer2", layer2), observer: thread("probe", observer) }
+}
+
+/** An empty text finds no interface. */
+function interfacesOf(flags: FlagValues, flag: string, field: InterfacePattern): string {
+  const pattern = flags.text(flag)
+  const compiled = compilePattern(field, pattern)
+  if (!compiled.ok) throw new UserError(`${flag}: ${compiled.error.message}`)
+  return pattern
+}
+
+/** Undefined: no gossip. */
+function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
+  const bindAddress = flags.text("ml-bindaddr")
+  if (bindAddress === "" || flags.text("ml-labels") === "") return undefined
+  const port = flags.text("ml-bindport")
+  if (port !== "" && !(/^\d{1,5}$/.test(port) && Number(port) < 65_536)) {
+    throw new UserError(`unable to parse ml-bindport: ${JSON.stringify(port)} is no port`)
+  }
+  const config: GossipThreadConfig = {
+    logLevel,
+    name: nodeName,
+    bindAddress,
+    bindPort: port === "" ? 7946 : Number(port),
+    profile: memberlistFromFile() ?? (flags.boolean("ml-wan-config") ? "wan" : "lan"),
+    silentUntilPeers: true,
+    mark: { version: markVersion, macs: [], ...(flags.boolean("layer2-liveness") ? {} : { deaf: true }) },
+  }
+  const resolved = resolveConfig(config)
+  if (!resolved.ok) throw new UserError(resolved.error)
+  return config
+}

@@ -1,0 +1,76 @@
+import { readFileSync } from "node:fs"
+import { type OnSplit, onSplitChoices } from "../../actors/announcer/yield-to-witness.ts"
+import type { WitnessStore } from "../../cluster/witness/messages.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { UserError } from "../../common/user-error.ts"
+import type { FlagValues } from "../flags/parse.ts"
+import { parseWitness } from "./address.ts"
+
+export const passwordVariable = "TROUPE_WITNESS_PASSWORD"
+
+/** The witness that the flags ask for. Undefined: none. Whether it answers plays no part in starting. */
+export function openWitness(
+  flags: Pick<FlagValues, "text">,
+  env: Readonly<Record<string, string | undefined>>,
+): { readonly store: WitnessStore; readonly onSplit: OnSplit } | undefined {
+  const text = flags.text("witness")
+  const chosen = flags.text("witness-split")
+  const onSplit = onSplitChoices.find((choice) => choice === chosen)
+  if (onSplit === undefined) {
+    throw new UserError(`witness-split: ${JSON.stringify(chosen)} is none of ${onSplitChoices.join(", ")}`)
+  }
+  if (text === "") return undefined
+  const prefix = flags.text("witness-prefix")
+  const address = parseWitness(text, { prefix })
+  if (!address.ok) throw new UserError(address.error)
+  const open = async () => {
+    // As a Secret is mounted, or as an editor leaves it: with the end of a line or without.
+    const password =
+      contentOf(flags, "witness-password-file")?.replace(/\r?\n$/, "") ?? (env[passwordVariable] || undefined)
+    const ca = contentOf(flags, "witness-ca-file")
+    const whole = parseWitness(text, omitUndefined({ prefix, password, ca }))
+    if (!whole.ok) throw new Error(whole.error)
+    const { redisStore } = await import("./redis-store.ts")
+    return redisStore(whole.value)
+  }
+  return { store: openedWhenAsked(address.value.where, open), onSplit }
+}
+
+/**
+ * Password and certificates may come from a Secret that is not there yet. The speaker announces all the same; the witness
+ * counts as one that does not answer, until the files are there. They may also change: so after a failure they are read again.
+ */
+function openedWhenAsked(where: string, open: () => Promise<WitnessStore>): WitnessStore {
+  let opened: Promise<WitnessStore> | undefined
+  const close = () => {
+    opened?.then(
+      (store) => store.close(),
+      () => undefined,
+    )
+    opened = undefined
+  }
+  return {
+    where,
+    async exchange(by, questions) {
+      const present = (opened ??= open())
+      try {
+        return await (await present).exchange(by, questions)
+      } catch (error) {
+        if (opened === present) close()
+        throw error
+      }
+    },
+    close,
+  }
+}
+
+/** Of the file that a flag names. */
+function contentOf(flags: Pick<FlagValues, "text">, flag: string): string | undefined {
+  const file = flags.text(flag)
+  if (file === "") return undefined
+  try {
+    return readFileSync(file, "utf8")
+  } catch (error) {
+    throw new Error(`${flag}: cannot read ${file}: ${(error as NodeJS.ErrnoException).code}`, { cause: error })
+  }
+}

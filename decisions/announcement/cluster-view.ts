@@ -1,0 +1,36 @@
+import type { NodeFacts } from "../../config/facts.ts"
+import type { Snapshot } from "../../config/snapshot.ts"
+import type { ElectionFacts } from "./policies.ts"
+
+/** All facts that this node's decisions use, besides the Service itself. A change makes a new view: no view is ever edited. */
+export interface ClusterView {
+  /** This node. */
+  readonly nodeName: string
+  readonly snapshot: Snapshot
+  readonly nodes: ReadonlyMap<string, NodeFacts>
+  /**
+   * Nodes whose speaker is alive or suspect. `off`: no gossip here, every node of the cluster counts. `unknown`: gossip
+   * has not said yet, so nobody may be elected.
+   */
+  readonly speakers: ReadonlySet<string> | "off" | "unknown"
+  /** Interfaces of this node; absent while the layer 2 thread has not named them. */
+  readonly interfaces?: ReadonlySet<string>
+  readonly loadBalancerClass?: string
+  readonly ignoreExcludeLoadBalancer: boolean
+  /**
+   * Nodes on which `troupe drain` was run: they hand over their addresses and take none. Gossip tells of the others.
+   * Absent: none.
+   */
+  readonly drained?: ReadonlySet<string>
+  /** Living speakers that ignore drains, as MetalLB's do. Absent: there is none, or no node is drained. */
+  readonly unaware?: ReadonlySet<string>
+  /** This node's speaker is about to end. */
+  readonly leaving?: boolean
+  /**
+   * Speakers take addresses over by what they hear on the wire. So each decision also says which nodes are ahead of
+   * this one.
+   */
+  readonly standings?: boolean
+  /** Absent: no advertisement asks for an election policy, or nothing is known of what they need. */
+  readonly election?: ElectionFacts
+}

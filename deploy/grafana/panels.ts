@@ -1,0 +1,253 @@
+/** What the dashboard shows, row by row. `deploy/grafana/dashboard.ts` makes Grafana's JSON of it. */
+
+export interface Query {
+  readonly expr: string
+  /** How a line is named; `{{label}}` is the value of that label. */
+  readonly legend: string
+}
+
+export interface PanelFacts {
+  readonly title: string
+  /** Shown behind the panel's information mark: what a healthy cluster looks like, or what to do. */
+  readonly about: string
+  /** `now`: one number for each series. `table`: one line for each series. `graph`: over time. */
+  readonly shows: "now" | "table" | "graph"
+  readonly queries: readonly Query[]
+  /** Grafana's name of the unit. */
+  readonly unit?: string
+  /** Compares Pods with each other, so that choosing one Pod must not change it. */
+  readonly ofCluster?: boolean
+  /** From this value on the number is red. */
+  readonly redFrom?: number
+  /** Below this value the number is red. */
+  readonly redBelow?: number
+}
+
+export interface Row {
+  readonly title: string
+  readonly panels: readonly PanelFacts[]
+}
+
+const one = (expr: string, legend: string): readonly Query[] => [{ expr, legend }]
+
+export const rows: readonly Row[] = [
+  {
+    title: "Now",
+    panels: [
+      {
+        title: "Services",
+        about: "assigned: has its addresses. waiting: gets none; `troupe explain service NAMESPACE/NAME` says why.",
+        shows: "now",
+        queries: one("sum by (state) (troupe_services)", "{{state}}"),
+      },
+      {
+        title: "Addresses that no node announces",
+        about: "Clients do not reach these addresses. Healthy: 0. `troupe explain service NAMESPACE/NAME` says why.",
+        shows: "now",
+        queries: one(
+          "count by () (troupe_assigned_address unless on (ip) metallb_speaker_announced) or vector(0)",
+          "addresses",
+        ),
+        ofCluster: true,
+        redFrom: 1,
+      },
+      {
+        title: "Pools, used",
+        about: "At 100 % new Services wait for an address.",
+        shows: "now",
+        queries: one("100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total", "{{pool}}"),
+        unit: "percent",
+        redFrom: 95,
+      },
+      {
+        title: "BGP sessions",
+        about: "1: established. `troupe status bgp PEER` shows the last error of a session that is down.",
+        shows: "now",
+        queries: one("min by (instance, peer, vrf) (metallb_bgp_session_up)", "{{instance}} → {{peer}}"),
+        redBelow: 1,
+      },
+      {
+        title: "BFD sessions",
+        about: "1: the path to the router works. Empty: no BGPPeer has a BFD profile.",
+        shows: "now",
+        queries: one("min by (instance, peer) (metallb_bfd_session_up)", "{{instance}} → {{peer}}"),
+        redBelow: 1,
+      },
+      {
+        title: "Nodes that are drained",
+        about: "These nodes hand over their addresses and take no new ones. Empty: none.",
+        shows: "now",
+        queries: one("sum by (instance, cause) (troupe_draining) > 0", "{{instance}}: {{cause}}"),
+      },
+      {
+        title: "Which node announces which address",
+        about: "Layer 2: one node for each address. BGP: several nodes are normal.",
+        shows: "table",
+        queries: one("max by (service, ip, protocol, node) (metallb_speaker_announced)", ""),
+      },
+    ],
+  },
+  {
+    title: "Layer 2",
+    panels: [
+      {
+        title: "Take-overs",
+        about: "Addresses that a node took over because the node before it did not answer any more.",
+        shows: "graph",
+        queries: one("sum by (reason) (increase(troupe_layer2_takeovers_total[5m]))", "{{reason}}"),
+      },
+      {
+        title: "Other hosts that claim our addresses, and split brains",
+        about: "Healthy: 0. The Events addressConflict and splitBrain name the hosts.",
+        shows: "graph",
+        queries: [
+          { expr: "sum by () (increase(troupe_layer2_conflicts_total[5m]))", legend: "claims by foreign hosts" },
+          { expr: "sum by () (increase(troupe_layer2_split_brains_total[5m]))", legend: "split brains" },
+        ],
+      },
+      {
+        title: "Questions to announcing nodes without an answer",
+        about:
+          "The next node in line asks the announcing node for the address all the time. A few per cent are normal.",
+        shows: "graph",
+        queries: one(
+          "100 * sum by (instance) (rate(troupe_layer2_probes_missed_total[5m])) / sum by (instance) (rate(troupe_layer2_probes_sent_total[5m]))",
+          "{{instance}}",
+        ),
+        unit: "percent",
+      },
+      {
+        title: "ARP and NDP requests",
+        about: "How often hosts ask for an address. The questions of the next node in line are counted, too.",
+        shows: "graph",
+        queries: one("sum by (ip) (rate(metallb_layer2_requests_received[5m]))", "{{ip}}"),
+        unit: "reqps",
+      },
+      {
+        title: "ARP and NDP frames dropped",
+        about: "Frames that no honest host sends: malformed, or in the name of this node.",
+        shows: "graph",
+        queries: one("sum by (reason) (rate(troupe_layer2_frames_dropped_total[5m]))", "{{reason}}"),
+        unit: "pps",
+      },
+    ],
+  },
+  {
+    title: "BGP",
+    panels: [
+      {
+        title: "Prefixes that a router lacks",
+        about: "Healthy: 0. `troupe status bgp PEER --routes` names each prefix that was not sent, with the reason.",
+        shows: "graph",
+        queries: one(
+          "sum by (instance, peer) (metallb_bgp_pending_prefixes_total - metallb_bgp_announced_prefixes_total)",
+          "{{instance}} → {{peer}}",
+        ),
+      },
+      {
+        title: "UPDATE messages sent",
+        about: "Many at rest: a Service or its endpoints change all the time.",
+        shows: "graph",
+        queries: one("rate(metallb_bgp_updates_total[5m])", "{{instance}} → {{peer}}"),
+        unit: "mps",
+      },
+      {
+        title: "Sessions lost, per hour",
+        about: "`troupe status bgp PEER` shows the last error in words.",
+        shows: "graph",
+        queries: one("increase(troupe_bgp_session_downs_total[1h])", "{{instance}} → {{peer}}"),
+      },
+      {
+        title: "Routes taken from routers",
+        about: "Only with the annotation troupe.dev/import-prefixes on a BGPPeer.",
+        shows: "graph",
+        queries: one("sum by (instance) (troupe_kernel_routes)", "{{instance}}"),
+      },
+    ],
+  },
+  {
+    title: "Controller",
+    panels: [
+      {
+        title: "From a change to the decision, 99 % within",
+        about: "How long a changed Service waits until the controller looks at it.",
+        shows: "graph",
+        queries: one(
+          "histogram_quantile(0.99, sum by (le, name) (rate(workqueue_queue_duration_seconds_bucket[5m])))",
+          "{{name}}",
+        ),
+        unit: "s",
+      },
+      {
+        title: "Decisions",
+        about: "How many objects the controller looked at, by result.",
+        shows: "graph",
+        queries: one(
+          "sum by (controller, result) (rate(controller_runtime_reconcile_total[5m]))",
+          "{{controller}}: {{result}}",
+        ),
+        unit: "ops",
+      },
+      {
+        title: "Answers of the API server",
+        about: "By HTTP status. 409 is normal now and then; 403 means that a role lacks a right.",
+        shows: "graph",
+        queries: one("sum by (code) (rate(rest_client_requests_total[5m]))", "{{code}}"),
+        unit: "reqps",
+      },
+      {
+        title: "Which controller assigns addresses",
+        about: "Exactly one has the value 1.",
+        shows: "graph",
+        queries: one("troupe_leader", "{{instance}}"),
+      },
+    ],
+  },
+  {
+    title: "Processes",
+    panels: [
+      {
+        title: "Memory",
+        about: "Resident memory of each Pod.",
+        shows: "graph",
+        queries: one(
+          "process_resident_memory_bytes * on (instance) group by (instance) (troupe_actors)",
+          "{{instance}}",
+        ),
+        unit: "bytes",
+      },
+      {
+        title: "CPU",
+        about: "Cores used by each Pod.",
+        shows: "graph",
+        queries: one(
+          "rate(process_cpu_seconds_total[5m]) * on (instance) group by (instance) (troupe_actors)",
+          "{{instance}}",
+        ),
+        unit: "percentunit",
+      },
+      {
+        title: "Delay of the event loop, 99 %",
+        about: "How late the main thread is. Packets have threads of their own and do not wait for it.",
+        shows: "graph",
+        queries: one(
+          "nodejs_eventloop_lag_p99_seconds * on (instance) group by (instance) (troupe_actors)",
+          "{{instance}}",
+        ),
+        unit: "s",
+      },
+      {
+        title: "Crashed parts, per hour",
+        about: "Actors that crashed and were restarted. Healthy: 0. The log of the Pod has the error.",
+        shows: "graph",
+        queries: one("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
+      },
+      {
+        title: "Speakers without CPU, per 10 minutes",
+        about: "How often a speaker stood still because its node was overloaded.",
+        shows: "graph",
+        queries: one("increase(troupe_layer2_pauses_total[10m])", "{{instance}}"),
+      },
+    ],
+  },
+]

@@ -1,0 +1,179 @@
+import path from "node:path"
+import { Command } from "commander"
+import { UserError } from "../common/user-error.ts"
+import { arpAnswerer } from "../lab/actions.ts"
+import { unattended } from "../lab/command.ts"
+import { isLabName } from "../admin/connect/local-labs.ts"
+import { systemNamespace } from "../lab/objects.ts"
+import { unlessStopped } from "../lab/wait.ts"
+import { keysIn } from "../ui/terminal/terminal.ts"
+import { program } from "./programs/build.ts"
+import { type Cluster, startCluster } from "./cluster.ts"
+import { demo } from "./demo.ts"
+import { clusterMissing } from "./needs.ts"
+import { addService, application, configure, installTroupe, speakers } from "./troupe.ts"
+
+interface Options {
+  readonly name: string
+  readonly nodes: string
+  readonly script?: string
+  /** False: a Kubernetes alone, for whoever wants to install Troupe by hand. */
+  readonly troupe: boolean
+}
+
+/** `npm run cluster`. Gives the exit code. Whatever happens, nothing is left behind. */
+async function clusterCommand({ name, nodes, script, troupe }: Options): Promise<number> {
+  if (!isLabName(name)) throw new UserError(`--name ${name}: use small letters, digits and dashes`)
+  if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes takes a number from 1 to 9")
+  if (script !== undefined && script !== "demo") {
+    throw new UserError(`there is no script named ${script}: the one there is, is demo`)
+  }
+  if (script !== undefined && !troupe) throw new UserError("the script needs Troupe: leave out --no-troupe")
+  const missing = await clusterMissing()
+  if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
+
+  const stopped = new AbortController()
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
+  const began = performance.now()
+  const say = (line: string) => console.log(`${((performance.now() - began) / 1000).toFixed(2).padStart(7)} s  ${line}`)
+  try {
+    const cluster = await startCluster({ name, nodes: Number(nodes), said: say, stopped: stopped.signal })
+    try {
+      if (script === undefined) return await stay(cluster, troupe, say, stopped)
+      const story = async () => {
+        await furnish(cluster, say)
+        await demo(cluster, console.log)
+      }
+      return await unattended(story, console.log, cluster.layout.directory, stopped.signal)
+    } finally {
+      say("taking the cluster down …")
+      await cluster.stop()
+    }
+  } catch (error) {
+    // Somebody who ends it while it starts gets what was asked for.
+    if (script === undefined && stopped.signal.aborted && error instanceof UserError) return 0
+    throw error
+  }
+}
+
+async function furnish(cluster: Cluster, say: (line: string) => void): Promise<void> {
+  await installTroupe(cluster)
+  say("Troupe is installed: a controller, and a speaker on each node")
+  await cluster.apply([application(cluster.layout.nodes.length)])
+  await configure(cluster)
+  await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 60_000 })
+  say("pools, the BGP peer, and a web server on each node are there")
+}
+
+/** Until somebody has had enough. */
+async function stay(
+  cluster: Cluster,
+  troupe: boolean,
+  say: (line: string) => void,
+  stopped: AbortController,
+): Promise<number> {
+  const boots = { b: () => boot(cluster) }
+  if (troupe) {
+    const web = await unlessStopped(
+      stopped.signal,
+      furnish(cluster, say).then(() => addService(cluster, "web")),
+    )
+    console.log(hints(cluster, web))
+    if (process.stdin.isTTY) {
+      listenToKeys({ o: () => powerOff(cluster, web.ipv4), ...boots }, say, () => stopped.abort())
+    }
+  } else {
+    await cluster.apply([application(cluster.layout.nodes.length)])
+    console.log(await hintsToInstall(cluster))
+    if (process.stdin.isTTY) listenToKeys(boots, say, () => stopped.abort())
+  }
+  await new Promise<void>((resolve) => stopped.signal.addEventListener("abort", () => resolve()))
+  if (process.stdin.isTTY) process.stdin.setRawMode(false).pause()
+  return 0
+}
+
+/** What a key does gives a line to say, or nothing. */
+type Keys = Readonly<Record<string, () => Promise<string | undefined>>>
+
+/** Each key does one thing, after what was typed before it, and says what came of it; q and Ctrl-C quit. */
+function listenToKeys(keys: Keys, say: (line: string) => void, quit: () => void): void {
+  let last: Promise<unknown> = Promise.resolve()
+  const told = (doing: Promise<string | undefined>): Promise<void> =>
+    doing
+      .catch((error: unknown) => (error instanceof UserError ? error.message : Promise.reject(error)))
+      .then(
+        (line) => (line === undefined ? undefined : say(line)),
+        () => say("that did not work"),
+      )
+  process.stdin.setRawMode(true).resume()
+  process.stdin.on("data", (data) => {
+    for (const key of keysIn(String(data))) {
+      if (key === "q" || key === "interrupt") return quit()
+      const action = keys[key]
+      if (action) last = last.then(() => told(action()))
+    }
+  })
+}
+
+async function powerOff(cluster: Cluster, ip: string): Promise<string> {
+  const leader = await arpAnswerer(cluster, ip)
+  await cluster.powerOff(leader)
+  const next = await arpAnswerer(cluster, ip, { not: leader })
+  return `${leader} has no power any more; ${next} announces ${ip} now`
+}
+
+async function boot(cluster: Cluster): Promise<string> {
+  const dark = cluster.layout.nodes.map(({ name }) => name).filter((name) => !cluster.processes.isRunning(name))
+  await Promise.all(dark.map((name) => cluster.powerOn(name)))
+  return dark.length === 0 ? "all nodes are running" : `${dark.join(", ")} is Ready again`
+}
+
+function hints({ layout, kubeconfig }: Cluster, { ipv4, ipv6 }: { ipv4: string; ipv6: string }): string {
+  const client = `ip netns exec ${layout.client.namespace}`
+  return `
+export KUBECONFIG=${kubeconfig}
+
+look around     kubectl get nodes,pods,services -A -o wide
+ask a speaker   kubectl -n ${systemNamespace} exec ${speakers} -- /troupe status
+be the client   ${client} curl http://${ipv4}/
+                ${client} curl -g http://[${ipv6}]/
+ask the router  birdc -s ${layout.directory}/bird.ctl show route
+pull a cable    ip -n ${layout.switch.namespace} link set node-1 down
+read logs       ${layout.directory}/*.log
+
+keys  o  power off the node that announces ${ipv4}
+      b  boot it again     q  end the cluster
+`
+}
+
+async function hintsToInstall({ layout, kubeconfig }: Cluster): Promise<string> {
+  return `
+export KUBECONFIG=${kubeconfig}
+export PATH=$PATH:${path.dirname(await program("helm"))}
+
+install Troupe  helm install metallb deploy/chart --namespace ${systemNamespace} --create-namespace --wait
+for your pool   ${layout.subnets.layer2} and ${layout.subnets.layer2v6} are free
+add a Service   kubectl expose deployment hello --type=LoadBalancer --port=80
+be the client   ip netns exec ${layout.client.namespace} curl http://ADDRESS/
+
+keys  b  boot nodes that have no power     q  end the cluster
+`
+}
+
+const commandLine = new Command("npm run cluster --")
+  .description("a real Kubernetes on this machine, with Troupe on it, a client and a router; needs Linux and root")
+  .option("--name <name>", "for more than one at a time", "cluster")
+  .option("--nodes <n>", "how many nodes, 1 to 9", "3")
+  .option("--no-troupe", "a Kubernetes alone, to install Troupe by hand")
+  .option("--script <name>", "run a story unattended and exit 0 only if every step held; there is: demo")
+  .showHelpAfterError()
+
+let code = 1
+try {
+  code = await clusterCommand(commandLine.parse().opts<Options>())
+} catch (error) {
+  if (!(error instanceof UserError)) throw error
+  process.stderr.write(`cluster: ${error.message}\n`)
+}
+// Whoever interrupts the start does not wait for what was still being built.
+process.exit(code)

@@ -1,0 +1,58 @@
+import { execFileSync } from "node:child_process"
+import fs from "node:fs"
+import { layerTar } from "../deploy/image/layer.ts"
+import { type PlatformImage, writeArchive } from "../deploy/image/oci.ts"
+
+/** As the chart names it. */
+export const frrImage = "quay.io/frrouting/frr:10.5.3"
+
+/** What FRR's start script, its watchfrr, our reloader and that of frr-k8s call. */
+const tools =
+  "sh awk bash basename cat chmod chown cp date dirname flock grep head hostname id ip ls mkdir ps python3 readlink rm sed sleep tail touch tr vtysh"
+const daemons = ["watchfrr", "zebra", "staticd", "bgpd", "bfdd"].map((daemon) => `/usr/lib/frr/${daemon}`)
+const scripts = ["frrcommon.sh", "watchfrr.sh", "frr-reload.py"].map((script) => `/usr/lib/frr/${script}`)
+
+/**
+ * Stands for FRR's own image, which only a registry has: the same programs at the same places, from the Debian packages of
+ * this machine.
+ */
+export async function writeFrrImage(file: string, platform: PlatformImage["platform"]): Promise<void> {
+  const programs = tools.split(" ").map((tool) => `/usr/bin/${tool}`)
+  const libraries = new Set(
+    execFileSync("ldd", [...programs, ...daemons], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).match(
+      /(?<=\s)\/\S+(?= \()/g,
+    ),
+  )
+  // Debian's vtysh asks PAM who may use it. FRR's own image has no PAM.
+  const pam = fs.globSync("/lib/*/security/pam_permit.so")
+  const python = fs.realpathSync("/usr/bin/python3").replace("/bin/", "/lib/")
+  const files = [...programs, ...daemons, ...scripts, ...libraries, ...pam, python, "/etc/passwd", "/etc/group"]
+  const options = ["--dereference", "--mtime=@0", "--exclude=__pycache__", "--exclude=config-*", "--directory=/"]
+  const tar = execFileSync("tar", ["--create", ...options, ...files.map((one) => one.slice(1))], {
+    maxBuffer: 512 * 1024 * 1024,
+  })
+  const script = (path: string, text: string) => ({ path, executable: true, content: Buffer.from(text) })
+  const shell = (path: string) => ({ path, executable: true, content: fs.readFileSync(`/${path}`) })
+  const start = await layerTar([
+    shell("bin/sh"),
+    shell("bin/bash"),
+    script("sbin/tini", '#!/bin/sh\nshift\nexec "$@"\n'),
+    script(
+      "usr/lib/frr/docker-start",
+      "#!/bin/bash\n. /usr/lib/frr/frrcommon.sh\nexec /usr/lib/frr/watchfrr $(daemon_list)\n",
+    ),
+    {
+      path: "etc/pam.d/frr",
+      content: Buffer.from("auth sufficient pam_permit.so\naccount sufficient pam_permit.so\n"),
+    },
+    { path: "var/tmp/frr", directoryMode: 0o755 },
+    { path: "var/lib/frr", directoryMode: 0o755 },
+  ])
+  const layers = [
+    { what: "FRR and what it needs", tar },
+    { what: "how it starts", tar: start },
+  ]
+  await writeArchive(file, frrImage, [
+    { platform, layers, entrypoint: ["/sbin/tini", "--"], environment: ["PATH=/usr/bin"] },
+  ])
+}

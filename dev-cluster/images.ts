@@ -1,0 +1,20 @@
+import fs from "node:fs"
+import { buildImage, platforms } from "../deploy/image/image.ts"
+import { layerTar } from "../deploy/image/layer.ts"
+import { writeArchive } from "../deploy/image/oci.ts"
+import { program } from "./programs/build.ts"
+import { writeFrrImage } from "./frr-image.ts"
+
+/** The images that a node needs, as archives: there is no registry. Pods of tests run `node` of our own image. */
+export async function writeImages(directory: string, { frr }: { readonly frr: boolean }): Promise<void> {
+  fs.mkdirSync(directory, { recursive: true })
+  const architecture = process.arch === "arm64" ? "arm64" : "amd64"
+  const platform = platforms.find((known) => known.architecture === architecture)
+  if (platform === undefined) throw new Error(`there is no image for ${architecture}`)
+  await buildImage(`${directory}/troupe.tar`, [platform])
+  if (frr) await writeFrrImage(`${directory}/frr.tar`, platform)
+  const pause = { path: "pause", content: fs.readFileSync(await program("pause")), executable: true }
+  await writeArchive(`${directory}/pause.tar`, "troupe.dev/pause:1", [
+    { platform, layers: [{ what: "pause", tar: await layerTar([pause]) }], entrypoint: ["/pause"], environment: [] },
+  ])
+}

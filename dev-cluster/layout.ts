@@ -1,0 +1,33 @@
+import { type Host, hostsOf, type Layout, layout } from "../lab/layout.ts"
+
+/**
+ * The lab's hosts, addresses and files, and one host more for the control plane. A node's Pods have addresses of the
+ * node's own range.
+ */
+export interface ClusterLayout extends Layout {
+  readonly controlPlane: Host
+  readonly nodes: readonly NodeHost[]
+}
+
+export interface NodeHost extends Host {
+  readonly podCidrs: { readonly ipv4: string; readonly ipv6: string }
+}
+
+export function clusterLayout(name: string, nodes: number): ClusterLayout {
+  const lab = layout(name, nodes)
+  return {
+    ...lab,
+    controlPlane: {
+      name: "control-plane",
+      namespace: `troupe-${name}-control-plane`,
+      address: "192.0.2.10",
+      address6: "2001:db8:1::10",
+    },
+    nodes: lab.nodes.map((host, i) => ({
+      ...host,
+      podCidrs: { ipv4: `10.244.${i + 1}.0/24`, ipv6: `fd00:10:244:${i + 1}::/64` },
+    })),
+  }
+}
+
+export const clusterHosts = (cluster: ClusterLayout): readonly Host[] => [...hostsOf(cluster), cluster.controlPlane]

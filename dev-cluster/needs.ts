@@ -1,0 +1,30 @@
+import fs from "node:fs"
+import { installed } from "../lab/run.ts"
+import { programsMissing } from "./programs/build.ts"
+
+/** Program or file → the Debian package that has it. */
+const packages = {
+  ip: "iproute2",
+  curl: "curl",
+  nsenter: "util-linux",
+  kubectl: "kubernetes-client",
+  etcd: "etcd-server",
+  containerd: "containerd",
+  runc: "runc",
+  nft: "nftables",
+  bird: "bird2",
+  "/usr/lib/cni/bridge": "containernetworking-plugins",
+}
+
+/** What this machine does not have for a cluster, as a sentence; undefined: it has everything. Tests may need `more`. */
+export async function clusterMissing(more: Readonly<Record<string, string>> = {}): Promise<string | undefined> {
+  if (process.platform !== "linux") return "needs Linux"
+  if (process.getuid?.() !== 0) return "needs root"
+  const missing: string[] = []
+  for (const [what, inPackage] of Object.entries({ ...packages, ...more })) {
+    const there = what.startsWith("/") ? fs.existsSync(what) : await installed(what)
+    if (!there) missing.push(inPackage)
+  }
+  if (missing.length > 0) return `needs the Debian packages ${missing.join(" ")}`
+  return programsMissing()
+}

@@ -1,0 +1,72 @@
+import fs from "node:fs"
+import path from "node:path"
+import { fileURLToPath } from "node:url"
+import type { Program } from "../lab/processes.ts"
+import type { ClusterLayout, NodeHost } from "./layout.ts"
+import { endsWithUs } from "./process.ts"
+
+const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
+
+/** Names of the cgroups that belong to the cluster. */
+export const cgroup = (cluster: ClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
+
+/** A node as one program: what is in it ends with it. */
+export function node(cluster: ClusterLayout, host: NodeHost, programs: string, images: string): Program {
+  const directory = `${cluster.directory}/${host.name}`
+  fs.mkdirSync(`${directory}/cni`, { recursive: true })
+  fs.writeFileSync(`${directory}/cni/bridge.conflist`, JSON.stringify(podNetwork(host), null, 2))
+  const told = {
+    NAME: host.name,
+    ADDRESSES: `${host.address},${host.address6}`,
+    NAMESPACE: host.namespace,
+    CGROUP: cgroup(cluster, host.name),
+    DIRECTORY: cluster.directory,
+    PROGRAMS: programs,
+    IMAGES: images,
+  }
+  const variables = Object.entries(told).map(([name, value]) => `${name}=${value}`)
+  return { name: host.name, ...endsWithUs("env", [...variables, script]) }
+}
+
+/** Pods hang on a bridge; the routes to those of other nodes are made with the network. */
+const podNetwork = ({ podCidrs }: NodeHost) => ({
+  cniVersion: "0.4.0",
+  name: "pods",
+  plugins: [
+    {
+      type: "bridge",
+      bridge: "cni0",
+      isGateway: true,
+      // A Pod may be sent to itself by its own Service.
+      hairpinMode: true,
+      ipam: {
+        type: "host-local",
+        ranges: [[{ subnet: podCidrs.ipv4 }], [{ subnet: podCidrs.ipv6 }]],
+        routes: [{ dst: "0.0.0.0/0" }, { dst: "::/0" }],
+      },
+    },
+    { type: "portmap", capabilities: { portMappings: true } },
+  ],
+})
+
+/** The first process of the node, which has all its namespaces; undefined while the node is down. */
+export function firstProcess(pid: number | undefined): number | undefined {
+  try {
+    const children = fs.readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim()
+    return children === "" ? undefined : Number(children.split(" ")[0])
+  } catch {
+    return undefined
+  }
+}
+
+/** Removes the cgroups of all nodes, also of a cluster that was killed. They must be empty of processes. */
+export function removeCgroups(cluster: ClusterLayout): void {
+  const ours = cgroup(cluster, "node-")
+  const search = (directory: string, inside: boolean): void => {
+    for (const entry of fs.readdirSync(directory, { withFileTypes: true })) {
+      if (entry.isDirectory()) search(path.join(directory, entry.name), inside || entry.name.startsWith(ours))
+    }
+    if (inside) fs.rmdirSync(directory)
+  }
+  if (fs.existsSync("/sys/fs/cgroup")) search("/sys/fs/cgroup", false)
+}

@@ -1,0 +1,49 @@
+import { readFileSync, symlinkSync } from "node:fs"
+import path from "node:path"
+import { buildIfMain, cheapFlags, goPrograms } from "./go-build.ts"
+
+/**
+ * The programs of Kubernetes and Helm, built from their Go modules once a machine and kept in a cache:
+ * `node bin/with-node.mjs dev-cluster/programs/build.ts` builds them and prints the directory they are in.
+ */
+
+const kubernetes = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet"] as const
+export type ProgramName = (typeof kubernetes)[number] | "helm" | "pause"
+
+const modules = readFileSync(path.join(import.meta.dirname, "go.mod"), "utf8")
+const version = (module: string): string => new RegExp(`^\\s*${module} (v\\S+)`, "m").exec(modules)?.[1] ?? ""
+/** Of Kubernetes: `v1.34.4`. */
+export const kubernetesVersion = version("k8s.io/kubernetes")
+const minor = kubernetesVersion.split(".")[1] ?? ""
+
+// As the builds of both projects do it. Clients ask the API server for its version; Helm renders for this one when it has
+// no cluster to ask.
+const stamped = {
+  "k8s.io/component-base/version.gitVersion": kubernetesVersion,
+  "k8s.io/component-base/version.gitMajor": "1",
+  "k8s.io/component-base/version.gitMinor": minor,
+  "helm.sh/helm/v3/internal/version.version": version("helm.sh/helm/v3"),
+  "helm.sh/helm/v3/pkg/chartutil.k8sVersionMajor": "1",
+  "helm.sh/helm/v3/pkg/chartutil.k8sVersionMinor": minor,
+  "helm.sh/helm/v3/pkg/lint/rules.k8sVersionMajor": "1",
+  "helm.sh/helm/v3/pkg/lint/rules.k8sVersionMinor": minor,
+}
+
+const programs = goPrograms({
+  directory: import.meta.dirname,
+  name: `kubernetes-${kubernetesVersion}`,
+  sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
+  flags: cheapFlags(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
+  // `cluster`, `pause` and `helm`.
+  packages: [".", "./pause", "helm.sh/helm/v3/cmd/helm"],
+  finish(directory) {
+    for (const name of kubernetes) symlinkSync("cluster", path.join(directory, name))
+  },
+})
+
+export const programsMissing = programs.missing
+export const programsBuilt = programs.built
+/** The path of a program. */
+export const program = async (name: ProgramName): Promise<string> => path.join(await programs.directory(), name)
+
+await buildIfMain(import.meta.url, "Kubernetes", programs)

@@ -1,0 +1,64 @@
+import { readFileSync } from "node:fs"
+import { parseAllDocuments } from "yaml"
+import { type JsonObject, listOf, objectAt, textOf, textsOf } from "../kubernetes/client/json.ts"
+
+/** A rule of `deploy/rbac.yaml`, and for whom and where it counts. */
+export interface Granted {
+  /** Name of the Role or ClusterRole. */
+  readonly role: string
+  readonly accounts: readonly string[]
+  /** Undefined: in all namespaces, and for objects without one. */
+  readonly namespace: string | undefined
+  readonly rule: JsonObject
+}
+
+/** One thing that a program asks of the API server. */
+export interface Call {
+  readonly account: string
+  readonly verb: string
+  readonly group: string
+  /** With its subresource: `services/status`. */
+  readonly resource: string
+  /** Undefined: all namespaces, or an object without one. */
+  readonly namespace?: string
+  readonly name?: string
+}
+
+const file = new URL("../deploy/rbac.yaml", import.meta.url)
+
+/** What the service accounts may do after `kubectl apply -f deploy/rbac.yaml`. */
+export function grantedRules(): readonly Granted[] {
+  const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => objectAt(document.toJS()))
+  const key = (kind: unknown, name: unknown, namespace: string) => `${textOf(kind)} ${textOf(name)} ${namespace}`
+  const roles = new Map(objects.map((object) => [key(object["kind"], nameOf(object), namespaceOf(object)), object]))
+  return objects
+    .filter(({ kind }) => kind === "ClusterRoleBinding" || kind === "RoleBinding")
+    .flatMap((binding) => {
+      const { kind, name } = objectAt(binding, "roleRef")
+      const role = roles.get(key(kind, name, kind === "Role" ? namespaceOf(binding) : ""))
+      if (role === undefined) throw new Error(`${nameOf(binding)} binds a role that is not in the file`)
+      return listOf(role["rules"]).map((rule) => ({
+        role: nameOf(role),
+        accounts: listOf(binding["subjects"]).map((subject) => textOf(objectAt(subject)["name"])),
+        namespace: namespaceOf(binding) || undefined,
+        rule: objectAt(rule),
+      }))
+    })
+}
+
+const nameOf = (object: JsonObject): string => textOf(objectAt(object, "metadata")["name"])
+const namespaceOf = (object: JsonObject): string => textOf(objectAt(object, "metadata")["namespace"])
+
+/** As the API server's RBAC decides it. */
+export function allows({ accounts, namespace, rule }: Granted, call: Call): boolean {
+  const names = textsOf(rule["resourceNames"])
+  const has = (field: string, wanted: string) => textsOf(rule[field]).some((one) => one === "*" || one === wanted)
+  return (
+    accounts.includes(call.account) &&
+    (namespace === undefined || namespace === call.namespace) &&
+    has("apiGroups", call.group) &&
+    has("resources", call.resource) &&
+    has("verbs", call.verb) &&
+    (names.length === 0 || (call.name !== undefined && names.includes(call.name)))
+  )
+}

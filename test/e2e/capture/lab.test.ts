@@ -1,0 +1,69 @@
+import { spawnSync } from "node:child_process"
+import fs from "node:fs"
+import { addService, applyConfiguration, arpAnswerer, speakersAgree } from "../../../lab/actions.ts"
+import { startLab } from "../../../lab/lab.ts"
+import { layout } from "../../../lab/layout.ts"
+import { until } from "../../../lab/wait.ts"
+import { labTest, troupe } from "../../support/lab/support.ts"
+
+const live = await labTest("tcpdump", "tshark")
+
+live("request and reply of an exchange by ARP, from the node that answers; BGP with a peer", async (t) => {
+  t.timeout(180_000)
+  const lab = await startLab(layout(`capture-${process.pid}`, 2), { said: () => undefined })
+  t.teardown(() => lab.stop())
+  await applyConfiguration(lab)
+  const ip = await addService(lab, "web")
+  await speakersAgree(lab)
+  const leader = await arpAnswerer(lab, ip)
+  const read = (file: string, filter: string): string =>
+    spawnSync("tcpdump", ["-n", "-r", file, ...filter.split(" ")], { encoding: "utf8" }).stdout
+
+  /** Captures until tcpdump finds what there should be, then ends it as Ctrl-C does. */
+  const capture = async (name: string, isThere: (file: string) => boolean, act: () => Promise<unknown>) => {
+    const file = `${lab.layout.directory}/${name}.pcapng`
+    const running = troupe(["capture", name, "--lab", lab.layout.name, "-w", file])
+    // Gossip never rests: the first packets come behind the head of the file.
+    await until("the capture to begin", 60_000, async () => fs.existsSync(file) && fs.statSync(file).size > 28)
+    await act()
+    await until(`what concerns ${name}`, 30_000, async () => isThere(file))
+    running.child.kill("SIGINT")
+    const { code, out } = await running.ended
+    t.is(code, 0, out)
+    t.regex(out, /^\d+ packets from 2 nodes/m)
+    return file
+  }
+
+  const request = new RegExp(`Request who-has ${ip} `)
+  const reply = new RegExp(`Reply ${ip} is-at `)
+  const both = (file: string) => request.test(read(file, "arp")) && reply.test(read(file, "arp"))
+  const file = await capture(ip, both, () => arpAnswerer(lab, ip))
+  const packets = readByTshark(file)
+  const nodes = lab.layout.nodes.map(({ name }) => `${name} eth0`)
+  t.deepEqual([...new Set(packets.map(({ from }) => from))].sort(), nodes, "an interface for each node")
+  const exchange = packets.filter(({ arp, from }) => arp !== "" && from === `${leader} eth0`).map(({ arp }) => arp)
+  t.true(exchange.includes(`1 ${ip}`) && exchange.includes(`2 ${ip}`), `request and reply: ${exchange.join(", ")}`)
+  t.is(read(file, "tcp port 80"), "", "what clients say is nobody's business")
+
+  if (lab.hasRouter)
+    await capture(
+      "router",
+      (bgp) => read(bgp, "tcp port 179").includes("BGP"),
+      () => addService(lab, "shop", "routed"),
+    )
+})
+
+/** Each packet: the name of its interface; of ARP the operation and the address that it is about. */
+function readByTshark(file: string): readonly { readonly from: string; readonly arp: string }[] {
+  const fields = ["frame.interface_name", "arp.opcode", "arp.src.proto_ipv4", "arp.dst.proto_ipv4"]
+  const { stdout } = spawnSync("tshark", ["-r", file, "-T", "fields", ...fields.flatMap((one) => ["-e", one])], {
+    encoding: "utf8",
+  })
+  return stdout
+    .split("\n")
+    .filter((line) => line !== "")
+    .map((line) => {
+      const [from = "", operation = "", source = "", target = ""] = line.split("\t")
+      return { from, arp: operation === "" ? "" : `${operation} ${operation === "1" ? target : source}` }
+    })
+}

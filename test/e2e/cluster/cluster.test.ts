@@ -1,0 +1,208 @@
+import ava, { type ExecutionContext } from "ava"
+import * as actions from "../../../lab/actions.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { run } from "../../../lab/run.ts"
+import { until } from "../../../lab/wait.ts"
+import { UserError } from "../../../common/user-error.ts"
+import { succeeds } from "../../../dev-cluster/administrator.ts"
+import { type Cluster, startCluster } from "../../../dev-cluster/cluster.ts"
+import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: "json" }
+import { frrK8sPrograms } from "../../support/frr/frr-k8s/build.ts"
+import { answeredByAll } from "../../../dev-cluster/demo.ts"
+import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
+import { clusterMissing } from "../../../dev-cluster/needs.ts"
+import { startPrometheus } from "./prometheus.ts"
+import { type SteadyClient, hasReusedPort, steadyClient } from "../../../dev-cluster/steady-client.ts"
+import {
+  addService,
+  application,
+  configure,
+  installTroupe,
+  restartSpeakers,
+  troupeIn,
+} from "../../../dev-cluster/troupe.ts"
+
+// One cluster for all tests, in this order: each begins with what the one before has left.
+
+const missing =
+  (await clusterMissing({
+    prometheus: "prometheus",
+    "/usr/lib/frr/bgpd": "frr",
+    "/usr/lib/frr/frr-reload.py": "frr-pythontools",
+  })) ?? frrK8sPrograms.missing()
+let cluster: Cluster
+let web: { readonly ipv4: string; readonly ipv6: string }
+let shop: typeof web
+
+function test(name: string, minutes: number, story: (t: ExecutionContext) => Promise<void>): void {
+  if (missing !== undefined) return ava.skip(`${name} (${missing})`, story)
+  ava.serial(name, async (t) => {
+    t.timeout(minutes * 60_000)
+    await story(t)
+  })
+}
+
+/** Asks the addresses while the work is done, and gives what came of the requests. */
+async function whileAsking(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly SteadyClient[]> {
+  const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
+  try {
+    for (const { asked } of clients) await until("the first answer", 10_000, async () => asked.length > 0)
+    await work()
+    return clients
+  } finally {
+    for (const client of clients) await client.stop()
+  }
+}
+
+ava.after.always("the cluster is taken down", () => cluster?.stop())
+
+test(
+  "installed on a real cluster, a Service is answered by the Pods of every node, over IPv4 and IPv6",
+  5,
+  async (t) => {
+    const began = performance.now()
+    const said = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
+    cluster = await startCluster({ name: `test${process.pid}`, frr: true, said })
+    await installTroupe(cluster, "--set", "controller.deadNodes=fence")
+    said("Troupe is installed")
+    await cluster.apply([application(cluster.layout.nodes.length)])
+    await configure(cluster)
+    web = await addService(cluster, "web")
+    for (const ip of [web.ipv4, web.ipv6]) await answeredByAll(cluster, ip)
+    said(`${web.ipv4} and ${web.ipv6} are answered`)
+    t.pass()
+  },
+)
+
+test("the webhook refuses a pool that overlaps another", 1, async (t) => {
+  const pool = {
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    metadata: { name: "twice", namespace: systemNamespace },
+    spec: { addresses: ["192.0.2.200/32"] },
+  }
+  const refused = await t.throwsAsync(cluster.apply([pool]), { instanceOf: UserError })
+  t.regex(refused?.message ?? "", /denied the request.*overlaps/)
+})
+
+test("the router has a route to each node, and `troupe status` in a speaker's Pod shows the session", 2, async (t) => {
+  const names = cluster.layout.nodes.map(({ name }) => name)
+  shop = await addService(cluster, "shop", "routed")
+  await actions.routedVia(cluster, `${shop.ipv4}/32`, names)
+  await actions.routedVia(cluster, `${shop.ipv6}/128`, names)
+  for (const ip of [shop.ipv4, shop.ipv6]) await answeredByAll(cluster, ip)
+  t.regex(await troupeIn(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
+})
+
+test("all speakers are replaced, and no request is lost", 4, async (t) => {
+  const clients = await whileAsking([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))
+  for (const client of clients) t.log(client.summary())
+  for (const client of clients) t.deepEqual(client.failed(), [])
+})
+
+/** Another program speaks BGP from now on, node by node, then the speakers do again. */
+async function thereAndBack(t: ExecutionContext, ...values: readonly [string, string]): Promise<void> {
+  const names = cluster.layout.nodes.map(({ name }) => name)
+  for (const value of values) {
+    const [client] = await whileAsking([shop.ipv4], async () => {
+      await installTroupe(cluster, "--reset-then-reuse-values", "--set", value)
+      for (const prefix of [`${shop.ipv4}/32`, `${shop.ipv6}/128`])
+        await actions.routedVia(cluster, prefix, names, 60_000)
+    })
+    t.log(`${value}: ${client?.summary()}`)
+    t.deepEqual(client?.failed(), [])
+    // FRR tells frr-k8s its routes every 30 seconds.
+    await until("a session with all its routes", 60_000, () => succeeds(troupeIn(cluster, "status", "bgp")))
+  }
+}
+
+test("BGP goes to an FRR in the speakers' Pods, and back: no request is lost", 5, (t) =>
+  thereAndBack(t, "speaker.frr.enabled=true", "speaker.frr.enabled=false"),
+)
+
+test("BGP goes to a frr-k8s on every node, and back: no request is lost", 6, async (t) => {
+  await installFrrK8s(cluster)
+  const namespace = `frrk8s.namespace=${frrK8sNamespace}`
+  await thereAndBack(t, `frrk8s.external=true,${namespace}`, "frrk8s.external=false")
+  const configurations = ["get", "frrconfigurations", "--all-namespaces", "--output=name"]
+  await until("frr-k8s to forget the router", 30_000, async () => (await cluster.kubectl(configurations)) === "")
+  t.pass()
+  await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
+})
+
+test("metrics are for those whom the API server lets; Prometheus evaluates each query and each alert", 2, async (t) => {
+  const namespace = "default"
+  const role = { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "metrics-reader" }
+  const rbac = "rbac.authorization.k8s.io/v1"
+  const accounts = ["prometheus", "stranger"]
+  await cluster.apply([
+    {
+      apiVersion: rbac,
+      kind: "ClusterRole",
+      metadata: { name: role.name },
+      rules: [{ nonResourceURLs: ["/metrics"], verbs: ["get"] }],
+    },
+    {
+      apiVersion: rbac,
+      kind: "ClusterRoleBinding",
+      metadata: { name: role.name },
+      roleRef: role,
+      subjects: [{ kind: "ServiceAccount", name: "prometheus", namespace }],
+    },
+    ...accounts.map((name) => ({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name, namespace } })),
+  ])
+  const [reader = "", stranger = ""] = await Promise.all(
+    accounts.map(async (name) => (await cluster.kubectl(["create", "token", name])).trim()),
+  )
+  const codeFor = async (token: string): Promise<string> => {
+    const url = `https://${cluster.layout.nodes[0]?.address}:9120/metrics`
+    const silent = ["--silent", "--insecure", "--output", "/dev/null", "--write-out", "%{http_code}"]
+    const curl = ["curl", ...silent, "--header", `Authorization: Bearer ${token}`, url]
+    return (await run("ip", ["netns", "exec", cluster.layout.client.namespace, ...curl])).out
+  }
+  t.deepEqual([await codeFor(reader), await codeFor(stranger), await codeFor("nobody")], ["200", "403", "401"])
+
+  const prometheus = await startPrometheus(cluster, reader)
+  const silent: string[] = []
+  for (const { targets = [] } of dashboard.panels) {
+    for (const { expr } of targets) {
+      const series = await prometheus.series(expr.replaceAll(/\$(cluster|instance)/g, ".*"))
+      if (series === 0) silent.push(expr)
+    }
+  }
+  // Nobody has asked for BFD or drained a node; whether a node took over, or a frame was dropped, is chance.
+  const mayBeSilent = /metallb_bfd_session_up|troupe_draining|troupe_layer2_(takeovers|frames_dropped)_total/
+  t.deepEqual(
+    silent.filter((expr) => !mayBeSilent.test(expr)),
+    [],
+  )
+  const rules = await until("all rules to be evaluated", 20_000, async () => {
+    const all = await prometheus.rules()
+    return all.length > 0 && all.every(({ health }) => health !== "unknown") && all
+  })
+  t.deepEqual(
+    rules.filter(({ health }) => health !== "ok"),
+    [],
+  )
+  await prometheus.stop()
+})
+
+test("the node that announces loses its power: clients hardly notice, and new Services get addresses", 3, async (t) => {
+  const leader = await actions.arpAnswerer(cluster, web.ipv4)
+  let offMs = 0
+  const [client] = await whileAsking([web.ipv4], async () => {
+    offMs = performance.now()
+    await cluster.powerOff(leader)
+    await actions.arpAnswerer(cluster, web.ipv4, { not: leader })
+    await new Promise((resolve) => setTimeout(resolve, 10_000))
+  })
+  const failed = (client?.failed() ?? []).filter((one, _, all) => !hasReusedPort(one, all))
+  const lastFailureMs = Math.max(0, ...failed.map(({ atMs }) => atMs - offMs))
+  t.log(`${client?.summary()}, the last one ${lastFailureMs.toFixed(0)} ms after the power went`)
+  t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")
+
+  const began = performance.now()
+  const ips = await addService(cluster, "late")
+  t.log(`a new Service had ${ips.ipv4} after ${((performance.now() - began) / 1000).toFixed(1)} s`)
+  await cluster.powerOn(leader)
+})

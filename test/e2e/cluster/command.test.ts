@@ -1,0 +1,60 @@
+import { spawn } from "node:child_process"
+import { readFileSync } from "node:fs"
+import { fileURLToPath } from "node:url"
+import ava from "ava"
+import { until } from "../../../lab/wait.ts"
+import { leftovers } from "../../support/lab/support.ts"
+import { clusterMissing } from "../../../dev-cluster/needs.ts"
+
+const name = `command${process.pid}`
+const missing = await clusterMissing()
+const test = missing === undefined ? ava.serial : ava.skip
+const why = missing === undefined ? "" : ` (${missing})`
+
+/** `npm run cluster -- …` */
+function command(...args: readonly string[]) {
+  const child = spawn(process.execPath, [
+    fileURLToPath(new URL("../../../dev-cluster/command.ts", import.meta.url)),
+    ...args,
+  ])
+  let said = ""
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding("utf8").on("data", (text: string) => {
+      said += text
+    })
+  }
+  const ended = new Promise<number | null>((resolve) => child.once("close", resolve))
+  const says = (text: string) => until(`"${text}"`, 120_000, async () => said.includes(text) || child.exitCode !== null)
+  return { child, ended, says, said: () => said }
+}
+
+test(`who ends a cluster that is starting gets a clean machine; what a killed one leaves, the next clears away${why}`, async (t) => {
+  t.timeout(300_000)
+  const killed = command("--name", name, "--nodes", "1")
+  await killed.says("a switch, a client, a router")
+  killed.child.kill("SIGKILL")
+  await killed.ended
+  t.not(leftovers(name).length, 0, "something was left")
+
+  const next = command("--name", name, "--nodes", "1")
+  await next.says("the API server answers")
+  const second = command("--name", name)
+  t.is(await second.ended, 1)
+  t.regex(second.said(), /^cluster: a lab named \S+ is running already/)
+  next.child.kill("SIGTERM")
+  t.is(await next.ended, 0, next.said())
+  t.deepEqual(leftovers(name), [])
+  t.false(readFileSync("/proc/self/mountinfo", "utf8").includes(`troupe-${name}`))
+})
+
+test(`wrong options: a sentence each${why}`, async (t) => {
+  for (const [args, sentence] of [
+    [["--script", "tragedy"], /there is no script named tragedy/],
+    [["--nodes", "many"], /--nodes takes a number from 1 to 9/],
+    [["--name", "../x"], /use small letters, digits and dashes/],
+  ] as const) {
+    const wrong = command(...args)
+    t.is(await wrong.ended, 1)
+    t.regex(wrong.said(), sentence)
+  }
+})

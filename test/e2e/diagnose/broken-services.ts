@@ -1,0 +1,285 @@
+import type { Cause } from "../../../diagnosis/diagnosis.ts"
+import type { KubeObject } from "../../../lab/kube.ts"
+import type { Layout } from "../../../lab/layout.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+
+/**
+ * Services that do not work, each for a reason of its own, side by side in one lab. Those that have what another wants begin with
+ * `first`: they come first also where the controller sees all at once.
+ */
+export interface BrokenService {
+  readonly cause: Cause
+  /** The first line behind the name; `ADDRESS` stands for its address. */
+  readonly line: string
+  readonly objects: readonly KubeObject[]
+}
+
+const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"): KubeObject => ({
+  apiVersion: `metallb.io/${version}`,
+  kind,
+  metadata: { name, namespace: systemNamespace },
+  spec,
+})
+
+/** Given only to those who ask for it. */
+const pool = (name: string, address: string, more: object = {}): KubeObject =>
+  custom("IPAddressPool", name, { addresses: [address], autoAssign: false, ...more })
+
+const layer2 = (name: string, more: object = {}): KubeObject =>
+  custom("L2Advertisement", name, { ipAddressPools: [name], ...more })
+
+const bgp = (name: string, more: object = {}): KubeObject =>
+  custom("BGPAdvertisement", name, { ipAddressPools: [name], ...more })
+
+const peer = (name: string, more: object): KubeObject =>
+  custom("BGPPeer", name, { myASN: 64512, peerASN: 64999, ...more }, "v1beta2")
+
+interface Asking {
+  readonly annotations?: Readonly<Record<string, string>>
+  readonly labels?: Readonly<Record<string, string>>
+  readonly spec?: object
+}
+
+/** Without a selector the lab gives it no endpoints. */
+const service = (name: string, { annotations = {}, labels = {}, spec = {} }: Asking = {}): KubeObject => ({
+  apiVersion: "v1",
+  kind: "Service",
+  metadata: {
+    name,
+    namespace: "default",
+    labels,
+    annotations: Object.fromEntries(Object.entries(annotations).map(([key, value]) => [`metallb.io/${key}`, value])),
+  },
+  spec: { type: "LoadBalancer", selector: { app: "hello" }, ports: [{ name: "http", port: 80 }], ...spec },
+})
+
+interface At {
+  readonly address: string
+  readonly node?: string
+  readonly ready?: boolean
+}
+
+const slice = (name: string, endpoints: readonly At[], port = 80): KubeObject => ({
+  apiVersion: "discovery.k8s.io/v1",
+  kind: "EndpointSlice",
+  metadata: { name: `${name}-own`, namespace: "default", labels: { "kubernetes.io/service-name": name } },
+  addressType: "IPv4",
+  ports: [{ name: "http", port, protocol: "TCP" }],
+  endpoints: endpoints.map(({ address, node, ready = true }) =>
+    omitUndefined({
+      addresses: [address],
+      nodeName: node,
+      conditions: { ready, serving: ready, terminating: false },
+    }),
+  ),
+})
+
+/** Of the segment, and no host's. */
+const nobody = "192.0.2.99"
+
+const own = { spec: { selector: null } }
+
+export function brokenServices({ nodes, client, router }: Layout): Readonly<Record<string, BrokenService>> {
+  const [first, second] = nodes
+  const at = (name: string, index: number) => nodes[index]?.address ?? name
+  const everywhere = nodes.map(({ name, address }) => ({ node: name, address }))
+  return {
+    "unknown-pool": {
+      cause: "pool-unknown",
+      line: "has no address: it asks for pool segmnt, which does not exist",
+      objects: [service("unknown-pool", { annotations: { "address-pool": "segmnt" } })],
+    },
+    "full-pool": {
+      cause: "pool-full",
+      line: "has no address: pool full has no free address for it",
+      objects: [
+        pool("full", "192.0.2.130/32"),
+        layer2("full"),
+        service("full", { annotations: { loadBalancerIPs: "192.0.2.130" } }),
+        service("full-pool", { annotations: { "address-pool": "full" } }),
+      ],
+    },
+    "pool-of-others": {
+      cause: "pool-for-others",
+      line: "has no address: pool others is for other namespaces",
+      objects: [
+        pool("others", "192.0.2.131/32", { serviceAllocation: { namespaces: ["kube-system"] } }),
+        layer2("others"),
+        service("pool-of-others", { annotations: { "address-pool": "others" } }),
+      ],
+    },
+    "no-pool-has-it": {
+      cause: "address-in-no-pool",
+      line: "has no address: it asks for 10.0.0.1, which no pool has",
+      objects: [service("no-pool-has-it", { annotations: { loadBalancerIPs: "10.0.0.1" } })],
+    },
+    taken: {
+      cause: "address-taken",
+      line: "has no address: default/first-taker has the address that it asks for",
+      objects: [
+        pool("taken", "192.0.2.132/32"),
+        layer2("taken"),
+        service("first-taker", { annotations: { loadBalancerIPs: "192.0.2.132" } }),
+        service("taken", { annotations: { loadBalancerIPs: "192.0.2.132" } }),
+      ],
+    },
+    "taken-port": {
+      cause: "port-taken",
+      line: "has no address: default/first-port has port TCP/80 of the address already",
+      objects: [
+        pool("port", "192.0.2.133/32"),
+        layer2("port"),
+        service("first-port", { annotations: { loadBalancerIPs: "192.0.2.133", "allow-shared-ip": "k" } }),
+        service("taken-port", { annotations: { loadBalancerIPs: "192.0.2.133", "allow-shared-ip": "k" } }),
+      ],
+    },
+    "other-pods": {
+      cause: "shared-address-other-pods",
+      line: "has no address: it would share the address of default/first-pods, which leads to other Pods",
+      objects: [
+        pool("pods", "192.0.2.134/32"),
+        layer2("pods"),
+        service("first-pods", {
+          annotations: { loadBalancerIPs: "192.0.2.134", "allow-shared-ip": "k" },
+          spec: { externalTrafficPolicy: "Local" },
+        }),
+        service("other-pods", {
+          annotations: { loadBalancerIPs: "192.0.2.134", "allow-shared-ip": "k" },
+          spec: { externalTrafficPolicy: "Local", selector: { app: "other" }, ports: [{ name: "http", port: 81 }] },
+        }),
+      ],
+    },
+    nonsense: {
+      cause: "request-invalid",
+      line: "has no address: what it asks for makes no sense",
+      objects: [service("nonsense", { annotations: { loadBalancerIPs: "192.0.2.300" } })],
+    },
+    "other-family": {
+      cause: "request-invalid",
+      line: "has no address: it asks for addresses of another IP family than its own",
+      objects: [service("other-family", { annotations: { loadBalancerIPs: "2001:db8:1::200" } })],
+    },
+    "no-endpoints": {
+      cause: "no-endpoint",
+      line: "does not answer at ADDRESS: it has no selector and no endpoints",
+      objects: [service("no-endpoints", own)],
+    },
+    "none-ready": {
+      cause: "no-endpoint-ready",
+      line: "does not answer at ADDRESS: none of its Pods is ready",
+      objects: [service("none-ready", own), slice("none-ready", [{ address: at("", 0), ready: false }])],
+    },
+    "not-advertised": {
+      cause: "pool-not-advertised",
+      line: "does not answer at ADDRESS: no advertisement is for pool silent",
+      objects: [
+        pool("silent", "192.0.2.135/32"),
+        service("not-advertised", { annotations: { "address-pool": "silent" } }),
+      ],
+    },
+    "for-others": {
+      cause: "advertisement-for-other-services",
+      line: "does not answer at ADDRESS: L2Advertisement selective is for other Services",
+      objects: [
+        pool("selective", "192.0.2.136/32"),
+        layer2("selective", { serviceSelectors: [{ matchLabels: { tier: "db" } }] }),
+        service("for-others", { annotations: { "address-pool": "selective" } }),
+      ],
+    },
+    "no-node": {
+      cause: "advertisement-for-no-node",
+      line: "does not answer at ADDRESS: L2Advertisement nowhere selects no node that has a speaker",
+      objects: [
+        pool("nowhere", "192.0.2.137/32"),
+        layer2("nowhere", { nodeSelectors: [{ matchLabels: { rack: "none" } }] }),
+        service("no-node", { annotations: { "address-pool": "nowhere" } }),
+      ],
+    },
+    "shared-and-selected": {
+      cause: "shared-address-and-service-selectors",
+      line: "does not answer at ADDRESS: it shares its address, and its L2Advertisement selects by Service",
+      objects: [
+        pool("shared", "192.0.2.138/32"),
+        layer2("shared", { serviceSelectors: [{ matchLabels: { tier: "web" } }] }),
+        service("shared-and-selected", {
+          labels: { tier: "web" },
+          annotations: { "address-pool": "shared", "allow-shared-ip": "k" },
+        }),
+      ],
+    },
+    "no-interface": {
+      cause: "interface-missing",
+      line: "does not answer at ADDRESS: NODE should announce it and has no interface eth9",
+      objects: [
+        pool("eth9", "192.0.2.139/32"),
+        layer2("eth9", { interfaces: ["eth9"] }),
+        service("no-interface", { annotations: { "address-pool": "eth9" } }),
+      ],
+    },
+    "local-elsewhere": {
+      cause: "no-local-endpoint",
+      line: "does not answer at ADDRESS: externalTrafficPolicy is Local, and no node that may announce it has a Pod of it",
+      objects: [
+        pool("elsewhere", "192.0.2.140/32"),
+        layer2("elsewhere", { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": second?.name } }] }),
+        service("local-elsewhere", {
+          annotations: { "address-pool": "elsewhere" },
+          spec: { selector: null, externalTrafficPolicy: "Local" },
+        }),
+        slice("local-elsewhere", [{ address: at("", 0), node: first?.name ?? "" }]),
+      ],
+    },
+    contradiction: {
+      cause: "advertisements-conflict",
+      line: "does not answer at ADDRESS: two BGPAdvertisements contradict each other",
+      objects: [
+        pool("contradiction", "198.51.100.130/32"),
+        ...[100, 200].map((localPref) => ({
+          ...bgp("contradiction", { localPref, serviceSelectors: [{ matchLabels: { tier: "both" } }] }),
+          metadata: { name: `preference-${localPref}`, namespace: systemNamespace },
+        })),
+        service("contradiction", { labels: { tier: "both" }, annotations: { "address-pool": "contradiction" } }),
+      ],
+    },
+    "no-peer": {
+      cause: "no-bgp-peer",
+      line: "does not answer at ADDRESS: there is no BGPPeer to tell",
+      objects: [
+        pool("no-peer", "198.51.100.131/32"),
+        bgp("no-peer", { peers: ["nobody"] }),
+        service("no-peer", { annotations: { "address-pool": "no-peer" } }),
+      ],
+    },
+    "no-bgp-there": {
+      cause: "bgp-port-closed",
+      line: `does not answer at ADDRESS: no BGP session with client (${client.address}), because nothing listens on its port 179`,
+      objects: [
+        pool("no-bgp", "198.51.100.132/32"),
+        bgp("no-bgp", { peers: ["client"] }),
+        peer("client", { peerAddress: client.address }),
+        service("no-bgp-there", { annotations: { "address-pool": "no-bgp" } }),
+      ],
+    },
+    refuses: {
+      cause: "endpoints-refuse",
+      line: "is reached at ADDRESS and refused by the application: nothing listens on port 81 of its Pods",
+      objects: [service("refuses", own), slice("refuses", everywhere, 81)],
+    },
+    "no-answer": {
+      cause: "endpoints-silent",
+      line: `does not answer at ADDRESS: ${nobody} gives no answer`,
+      objects: [service("no-answer", own), slice("no-answer", [{ address: nobody }])],
+    },
+    "one-silent": {
+      cause: "some-endpoints-silent",
+      line: `answers ${nodes.length} times of ${nodes.length + 1} at ADDRESS: ${nobody} gives no answer`,
+      objects: [service("one-silent", own), slice("one-silent", [...everywhere, { address: nobody }])],
+    },
+    "one-refuses": {
+      cause: "some-endpoints-refuse",
+      line: `answers ${nodes.length} times of ${nodes.length + 1} at ADDRESS: ${router.address} refuses port 80`,
+      objects: [service("one-refuses", own), slice("one-refuses", [...everywhere, { address: router.address }])],
+    },
+  }
+}

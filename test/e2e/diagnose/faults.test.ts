@@ -1,0 +1,107 @@
+// Faults are put into a lab. `troupe diagnose` names each of them, and no longer when it is mended.
+import type { ExecutionContext } from "ava"
+import { reachable } from "../../../decisions/service-conditions.ts"
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import { isObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import * as actions from "../../../lab/actions.ts"
+import { hostOf, type Lab, startLab } from "../../../lab/lab.ts"
+import { layout } from "../../../lab/layout.ts"
+import { until } from "../../../lab/wait.ts"
+import { labTest } from "../../support/lab/support.ts"
+import { brokenServices } from "./broken-services.ts"
+import { injectedFaults, rule } from "./injected-faults.ts"
+import { lookAt } from "./look.ts"
+
+const test = await labTest("bird", "birdc", "nft")
+/** `FAULTS=proxy_arp npm test -- …` tries the faults with that in their name. */
+const only = process.env["FAULTS"]
+
+test("each fault of a lab is named", async (t) => {
+  t.timeout(300_000)
+  const lab = await startLab(layout(`diagnose${process.pid}`, 3), { said: (line) => t.log(line) })
+  try {
+    await actions.applyConfiguration(lab)
+    await actions.speakersAgree(lab)
+    const web = await actions.addService(lab, "web")
+    const shop = await actions.addService(lab, "shop", "routed")
+    const nodes = lab.layout.nodes.map(({ name }) => name)
+    await actions.routedVia(lab, `${shop}/32`, nodes)
+    const unheard = await withoutReplies(lab)
+    if (only === undefined) await sideBySide(t, lab)
+    await oneByOne(t, lab, web, unheard)
+  } finally {
+    await lab.stop()
+  }
+})
+
+/** Nobody hears the replies for this Service for as long as the lab runs. Gives what has to be true of it in the end. */
+async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
+  const address = await actions.addService(lab, "unheard")
+  await actions.arpAnswerer(lab, address)
+  const drops = `arp operation reply arp saddr ip ${address} drop`
+  await rule(lab.layout.switch, "bridge", "forward", drops, "unheard").inject()
+  return () =>
+    until("the speakers to have noticed", 60_000, async () => {
+      const services = await lab.kube.list("/api/v1/namespaces/default/services")
+      const service = services.find(({ metadata }) => metadata.name === "unheard")
+      const all = listOf(objectAt(service, "status")["conditions"]).filter(isObject)
+      const said = all.find(({ type, status }) => type === reachable.type && status === reachable.status)
+      return said && textOf(said["message"])
+    })
+}
+
+/** All of them at once: each has its own reason, and none hides another. */
+async function sideBySide(t: ExecutionContext, lab: Lab): Promise<void> {
+  const broken = brokenServices(lab.layout)
+  for (const { objects } of Object.values(broken)) for (const object of objects) await lab.kube.apply(object)
+  const expected = Object.entries(broken).map(([name, { cause }]) => `${name}: ${cause}`)
+  let found: readonly Diagnosis[] = []
+  const causes = () =>
+    Object.keys(broken).map((name) => `${name}: ${found.find(({ service }) => service === `default/${name}`)?.cause}`)
+  await until("every fault to be named", 20_000, async () => {
+    found = await lookAt(lab)
+    return causes().join() === expected.join()
+  }).catch(() => undefined)
+  t.deepEqual(causes(), expected)
+  for (const [name, { line }] of Object.entries(broken)) {
+    const one = found.find(({ service }) => service === `default/${name}`)
+    const said = one?.line.replace(/ at \d+\.\d+\.\d+\.\d+/, " at ADDRESS").replace(/node-\d should/, "NODE should")
+    t.is(said, `default/${name} ${line}`)
+    t.true((one?.fix.length ?? 0) > 0, name)
+  }
+}
+
+/** The network breaks, is seen to be broken, is mended, and is seen to be so. */
+async function oneByOne(t: ExecutionContext, lab: Lab, web: string, unheard: () => Promise<string>): Promise<void> {
+  const name = await actions.arpAnswerer(lab, web)
+  const leader = hostOf(lab.layout, name)
+  const other = lab.layout.nodes.find((node) => node !== leader) ?? leader
+  const wrong: string[] = []
+  const faults = Object.entries(injectedFaults({ lab, web, leader, other }))
+  for (const [fault, injected] of faults.filter(([fault]) => only === undefined || fault.includes(only))) {
+    const { service, cause, line, from, inject, mend } = injected
+    // The last faults end the programs that would notice anything.
+    if (mend === undefined && service === "late")
+      t.regex(await unheard(), /^default\/unheard does not answer at [\d.]+: the ARP replies of node-\d are /)
+    const began = performance.now()
+    const known = wrong.length
+    let found: Diagnosis | undefined
+    const isNamed = async () => {
+      found = (await lookAt(lab, service, from))[0]
+      return found?.cause === cause && line.test(found.line.replace(`default/${service} `, ""))
+    }
+    await inject()
+    await until(fault, 15_000, isNamed).catch(() => wrong.push(`${fault}: ${found?.cause}, ${found?.line}`))
+    await mend?.()
+    const isQuiet = async () => {
+      // That the address moves back and forth is the test's doing.
+      await fetch(`${lab.kube.url}/api/v1/namespaces/default/events`, { method: "DELETE" })
+      found = (await lookAt(lab, service, from))[0]
+      return found?.state === "works"
+    }
+    if (mend !== undefined)
+      await until(fault, 20_000, isQuiet).catch(() => wrong.push(`after ${fault}: ${found?.cause}, ${found?.line}`))
+    t.log(`${fault}: ${Math.round(performance.now() - began)} ms`, ...wrong.slice(known))
+  }
+  t.deepEqual(wrong, [])
+}

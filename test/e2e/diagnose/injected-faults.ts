@@ -1,0 +1,301 @@
+import fs from "node:fs"
+import type { Cause } from "../../../diagnosis/diagnosis.ts"
+import type { Lab } from "../../../lab/lab.ts"
+import type { Host } from "../../../lab/layout.ts"
+import { routerAs } from "../../../lab/layout.ts"
+import { service, systemNamespace } from "../../../lab/objects.ts"
+import { run } from "../../../lab/run.ts"
+
+/** Faults that concern a whole lab: one after the other, each mended before the next. */
+export interface Injected {
+  readonly service: "web" | "shop" | "late"
+  readonly cause: Cause
+  /** The first line behind the name. */
+  readonly line: RegExp
+  /** A client's address to ask with. */
+  readonly from?: string
+  readonly inject: () => Promise<void>
+  /** Absent: what comes after it does not need it mended. */
+  readonly mend?: () => Promise<void>
+}
+
+interface Where {
+  readonly lab: Lab
+  /** The address that is announced by layer 2. */
+  readonly web: string
+  /** Who announces `web`, and another node. */
+  readonly leader: Host
+  readonly other: Host
+}
+
+async function sh(host: Host, script: string): Promise<void> {
+  // A test's PATH begins with the programs of npm packages, and one of them is called nft.
+  const own = `export PATH=/usr/sbin:/usr/bin:/sbin:/bin\n${script}`
+  const ran = await run("ip", ["netns", "exec", host.namespace, "sh", "-ec", own])
+  if (ran.code !== 0) throw new Error(`${host.name}: ${script}: ${ran.error}`)
+}
+
+/** A firewall rule and its end. */
+export const rule = (
+  host: Host,
+  family: "bridge" | "inet",
+  hook: "forward" | "input",
+  text: string,
+  table = "fault",
+) => ({
+  inject: () =>
+    sh(
+      host,
+      `nft add table ${family} ${table}
+nft 'add chain ${family} ${table} drops { type filter hook ${hook} priority 0; }'
+nft 'add rule ${family} ${table} drops ${text}'`,
+    ),
+  mend: () => sh(host, `nft delete table ${family} ${table}`),
+})
+
+export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Record<string, Injected>> {
+  const { switch: bridge, client, router, nodes } = lab.layout
+  const birdc = (...words: readonly string[]) =>
+    run("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, ...words]).then(() => undefined)
+  const protocols = nodes.map(({ name }) => name.replace("-", ""))
+  /** After an error BIRD takes no connection for a minute. */
+  const afresh = async () => {
+    for (const name of protocols) await birdc("restart", name)
+  }
+  const reconfigured = async (change: (text: string) => string): Promise<void> => {
+    const file = `${lab.layout.directory}/bird.conf`
+    fs.writeFileSync(file, change(fs.readFileSync(file, "utf8")))
+    await birdc("configure")
+  }
+  /** Null takes a field away. */
+  const patch = async (path: string, change: object): Promise<void> => {
+    const answer = await fetch(`${lab.kube.url}${path}`, {
+      method: "PATCH",
+      headers: { "content-type": "application/merge-patch+json" },
+      body: JSON.stringify(change),
+    })
+    if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`)
+  }
+  const peer = (spec: object) => () =>
+    patch(`/apis/metallb.io/v1beta2/namespaces/${systemNamespace}/bgppeers/router`, { spec })
+  const eachNode = (change: object) => async () => {
+    for (const { name } of nodes) await patch(`/api/v1/nodes/${name}`, change)
+  }
+  const conditions = (all: readonly object[]) => async () => {
+    for (const { name } of nodes) await patch(`/api/v1/nodes/${name}/status`, { status: { conditions: all } })
+  }
+  const labelled = (value: string | null) =>
+    eachNode({ metadata: { labels: { "node.kubernetes.io/exclude-from-external-load-balancers": value } } })
+  const tainted = (taints: readonly object[]) => eachNode({ spec: { taints } })
+  return {
+    "a switch that drops ARP replies": {
+      service: "web",
+      cause: "arp-replies-lost",
+      line: /^does not answer at [\d.]+: the ARP replies of node-\d are lost on the way$/,
+      ...rule(bridge, "bridge", "forward", `ether type arp arp operation reply arp saddr ip ${web} drop`),
+    },
+    "a switch that drops ARP requests": {
+      service: "web",
+      cause: "arp-requests-lost",
+      line: /^does not answer at [\d.]+: the ARP requests to node-\d are lost on the way$/,
+      ...rule(bridge, "bridge", "forward", `arp operation request arp daddr ip ${web} drop`),
+    },
+    "a switch that loses broadcasts": {
+      service: "web",
+      cause: "arp-broadcasts-lost",
+      line: /^does not answer at [\d.]+: node-\d does not get ARP requests that are sent to all$/,
+      ...rule(
+        bridge,
+        "bridge",
+        "forward",
+        `ether daddr ff:ff:ff:ff:ff:ff arp operation request arp daddr ip ${web} drop`,
+      ),
+    },
+    "another host with the same address": {
+      service: "web",
+      cause: "address-used-by-another-host",
+      line: /^answers now and then at [\d.]+: another host has that address too, MAC [0-9a-f:]{17}$/,
+      inject: () => sh(client, `ip address add ${web}/32 dev eth0`),
+      mend: () => sh(client, `ip address del ${web}/32 dev eth0`),
+    },
+    "a node whose kernel answers, as with kube-proxy in IPVS mode": {
+      service: "web",
+      cause: "node-kernel-answers",
+      line: new RegExp(`^answers now and then at [\\d.]+: the kernel of ${other.name} answers for it too$`),
+      inject: () =>
+        sh(
+          other,
+          `ip address add ${web}/32 dev lo; echo 0 | tee /proc/sys/net/ipv4/conf/all/arp_ignore /proc/sys/net/ipv4/conf/eth0/arp_ignore`,
+        ),
+      mend: () =>
+        sh(
+          other,
+          `ip address del ${web}/32 dev lo; echo 1 | tee /proc/sys/net/ipv4/conf/all/arp_ignore /proc/sys/net/ipv4/conf/eth0/arp_ignore`,
+        ),
+    },
+    "a node with proxy_arp that has another way to the address": {
+      service: "web",
+      cause: "node-proxies-arp",
+      line: new RegExp(`^answers now and then at [\\d.]+: ${other.name} answers ARP for others \\(proxy_arp\\)$`),
+      inject: () =>
+        sh(
+          other,
+          `ip link add aside type veth peer name away; ip link set aside up; ip link set away up; ip route add table local ${web}/32 dev aside
+echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_arp`,
+        ),
+      mend: () => sh(other, "ip link del aside; echo 0 > /proc/sys/net/ipv4/conf/eth0/proxy_arp"),
+    },
+    "a segment that is cut before the node": {
+      service: "web",
+      cause: "segment-split",
+      line: new RegExp(
+        `^does not answer at [\\d.]+: node-\\d and node-\\d do not reach ${leader.name} on the segment$`,
+      ),
+      ...rule(bridge, "bridge", "forward", `arp operation reply arp saddr ip { ${web}, ${leader.address} } drop`),
+    },
+    "a firewall on the node that drops": {
+      service: "web",
+      cause: "node-drops-traffic",
+      line: new RegExp(`^does not answer at [\\d.]+: ${leader.name} drops what comes in for port 80$`),
+      ...rule(leader, "inet", "input", `ip daddr ${web} tcp dport 80 drop`),
+    },
+    "a firewall on the node that refuses": {
+      service: "web",
+      cause: "node-refuses-traffic",
+      line: new RegExp(
+        `^is refused at [\\d.]+: ${leader.name} refuses connections to port 80, though the Pods accept them$`,
+      ),
+      ...rule(leader, "inet", "input", `ip daddr ${web} tcp dport 80 reject with tcp reset`),
+    },
+    "a router that takes the session and not the routes": {
+      service: "shop",
+      cause: "router-has-no-route",
+      line: /^does not answer at [\d.]+: router has no route to it, though the BGP session is up$/,
+      inject: async () => {
+        // It says that there is no route to whoever asks, however often.
+        await sh(router, "echo 0 > /proc/sys/net/ipv4/icmp_ratelimit")
+        await birdc("disable", "kernel4")
+      },
+      mend: () => birdc("enable", "kernel4"),
+    },
+    "a way back by another interface, with rp_filter": {
+      service: "shop",
+      cause: "reverse-path-filter",
+      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 drop what clients send, by reverse path filter on eth0$/,
+      from: lab.layout.subnets.wan.client,
+      inject: async () => {
+        for (const node of nodes)
+          await sh(
+            node,
+            `ip link add back type veth peer name away; ip address add 10.99.0.1/24 dev back; ip link set back up; ip link set away up
+ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 > /proc/sys/net/ipv4/conf/eth0/rp_filter`,
+          )
+      },
+      mend: async () => {
+        for (const node of nodes)
+          await sh(
+            node,
+            `ip link del back; ip route replace ${lab.layout.subnets.wan.cidr} via ${router.address}; echo 0 > /proc/sys/net/ipv4/conf/eth0/rp_filter`,
+          )
+      },
+    },
+    "a router that shuts the sessions down": {
+      service: "shop",
+      cause: "bgp-shut-down-by-router",
+      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), because the router has shut it down$/,
+      inject: async () => {
+        for (const name of protocols) await birdc("disable", name)
+      },
+      mend: async () => {
+        for (const name of protocols) await birdc("enable", name)
+      },
+    },
+    "a wrong AS number": {
+      service: "shop",
+      cause: "bgp-wrong-as",
+      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), because the AS numbers do not fit$/,
+      inject: peer({ peerASN: 64999 }),
+      mend: async () => {
+        await peer({ peerASN: routerAs })()
+        await afresh()
+      },
+    },
+    "a password that the router does not have": {
+      service: "shop",
+      cause: "bgp-password-unexpected",
+      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), probably because the router has no password for it$/,
+      inject: peer({ password: "secret" }),
+      mend: async () => {
+        await peer({ password: null })()
+        await afresh()
+      },
+    },
+    "another password than the router's": {
+      service: "shop",
+      cause: "bgp-wrong-password",
+      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), probably for a wrong password$/,
+      inject: async () => {
+        await reconfigured((text) => text.replaceAll("  passive on;", '  passive on;\n  password "theirs";'))
+        await peer({ password: "ours" })()
+      },
+      mend: async () => {
+        await reconfigured((text) => text.replaceAll('  password "theirs";\n', ""))
+        await peer({ password: null })()
+        await afresh()
+      },
+    },
+    "a firewall before port 179": {
+      service: "shop",
+      cause: "bgp-filtered",
+      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), probably because a firewall drops TCP port 179/,
+      inject: async () => {
+        await rule(router, "inet", "input", "tcp dport 179 drop").inject()
+        // Another hold time makes a new session.
+        await peer({ holdTime: "60s" })()
+      },
+      mend: async () => {
+        await rule(router, "inet", "input", "").mend()
+        await peer({ holdTime: null })()
+        await afresh()
+      },
+    },
+    "nodes that are excluded by label": {
+      service: "web",
+      cause: "node-excluded",
+      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 may serve no load balancer, by label$/,
+      inject: labelled(""),
+      mend: labelled(null),
+    },
+    "nodes that are out of service": {
+      service: "web",
+      cause: "node-out-of-service",
+      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 are out of service, by taint$/,
+      inject: tainted([{ key: "node.kubernetes.io/out-of-service", value: "", effect: "NoExecute" }]),
+      mend: tainted([]),
+    },
+    "nodes without a network": {
+      service: "web",
+      cause: "node-network-unavailable",
+      line: /^does not answer at [\d.]+: the network of node-1, node-2 and node-3 is not available$/,
+      inject: conditions([{ type: "NetworkUnavailable", status: "True" }]),
+      mend: conditions([]),
+    },
+    "no controller": {
+      service: "late",
+      cause: "controller-does-not-run",
+      line: /^has no address: no controller runs$/,
+      inject: async () => {
+        await lab.processes.kill("controller")
+        await lab.kube.apply(service("late"))
+      },
+    },
+    "no speaker": {
+      service: "web",
+      cause: "no-speaker",
+      line: /^does not answer at [\d.]+: no speaker runs$/,
+      inject: async () => {
+        for (const { name } of nodes) await lab.processes.kill(name)
+      },
+    },
+  }
+}

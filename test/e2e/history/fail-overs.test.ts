@@ -1,0 +1,79 @@
+// A leader is killed three times in a lab; a client asks by ARP every 10 ms who has the address.
+import { setTimeout } from "node:timers/promises"
+import type { ExecutionContext } from "ava"
+import type { Told } from "../../../actors/history/merge.ts"
+import { momentAt } from "../../../actors/history/moment.ts"
+import { debugStatus } from "../../support/lab/speaker-status.ts"
+import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
+import { addService, applyConfiguration } from "../../../lab/actions.ts"
+import { type Lab, startLab } from "../../../lab/lab.ts"
+import { layout } from "../../../lab/layout.ts"
+import { until } from "../../../lab/wait.ts"
+import { labTest, troupe } from "../../support/lab/support.ts"
+
+const live = await labTest()
+
+live(
+  "after three fail-overs the history names who answered, to the moment, also after all speakers were killed",
+  async (t) => {
+    t.timeout(300_000)
+    const lab = await startLab(layout(`history-${process.pid}`, 3), { said: () => undefined })
+    t.teardown(() => lab.stop())
+    await applyConfiguration(lab)
+    const ip = await addService(lab, "web")
+    const client = probe(lab, ip)
+    t.teardown(() => client.stop())
+    await calm(lab)
+    const leader = await until("an answer", 30_000, async () => client.now())
+    for (let i = 0; i < 3; i++) {
+      await lab.processes.kill(leader)
+      await until("another node to answer", 30_000, async () => (client.now() === leader ? undefined : true))
+      lab.startSpeaker(leader)
+      await until("the leader to answer again", 60_000, async () => (client.now() === leader ? true : undefined))
+      await calm(lab)
+    }
+    agrees(t, client, ip, await history(lab, ip))
+
+    for (const { name } of lab.layout.nodes) await lab.processes.kill(name)
+    for (const { name } of lab.layout.nodes) lab.startSpeaker(name)
+    await calm(lab)
+    agrees(t, client, ip, await history(lab, ip))
+    const { code, out } = await troupe(["history", ip, "--lab", lab.layout.name]).ended
+    t.is(code, 0, out)
+    t.regex(out, new RegExp(` answers for ${ip} in place of ${leader}: .*its speaker has died`))
+  },
+)
+
+async function calm(lab: Lab): Promise<void> {
+  await until("all speakers to hear each other", 60_000, async () => {
+    for (const { name } of lab.layout.nodes) {
+      const status = await debugStatus(lab, name)
+      if (status?.liveness !== "on" || status.speakers !== lab.layout.nodes.length) return undefined
+    }
+    return true
+  })
+  // Only a member that was heard for a while is missed at once.
+  await setTimeout(1500)
+}
+
+async function history(lab: Lab, ip: string): Promise<readonly Told[]> {
+  const { out } = await troupe(["history", ip, "--lab", lab.layout.name, "-o", "json"]).ended
+  return JSON.parse(out) as Told[]
+}
+
+/** Within 100 ms of each change that the client saw, the history has the same one. */
+function agrees(t: ExecutionContext, client: Prober, ip: string, told: readonly Told[]): void {
+  const wallMs = Date.now() - monotonicMs()
+  const answers = (atMs: number) => momentAt(told, atMs).addresses.get(ip)?.layer2
+  const moves = told.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
+  // When a leader comes back, both answer for some milliseconds: who stays counts.
+  const lasting = client.changes.filter(({ atMs }, i) => (client.changes[i + 1]?.atMs ?? Infinity) - atMs > 200)
+  const changes = lasting.filter(({ node }, i) => i > 0 && node !== lasting[i - 1]?.node)
+  const offMs = changes.map(({ atMs, node }) => {
+    const near = moves.filter((move) => answers(move.atMs) === node).map((move) => Math.abs(move.atMs - atMs - wallMs))
+    return Math.min(...near)
+  })
+  t.true(offMs.length >= 6, "three times away and back")
+  t.true(Math.max(...offMs) < 100, offMs.map((ms) => ms.toFixed()).join(", "))
+  t.log(`the history was off by ${offMs.map((ms) => ms.toFixed()).join(", ")} ms`)
+}

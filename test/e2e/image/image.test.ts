@@ -1,0 +1,132 @@
+import { execFileSync, spawnSync } from "node:child_process"
+import fs from "node:fs"
+import { tmpdir } from "node:os"
+import path from "node:path"
+import test from "ava"
+import { build } from "esbuild"
+import { buildImage } from "../../../deploy/image/image.ts"
+import { entrypoint } from "../../../deploy/image/program.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { unpack } from "./archive.ts"
+import { runContainer } from "./container.ts"
+
+const has = (command: string) => spawnSync("which", [command]).status === 0
+const reason =
+  process.getuid?.() !== 0
+    ? "needs root"
+    : ["runc", "dpkg-deb", "apt-get", "qemu-aarch64-static"].filter((command) => !has(command)).join(", ")
+const live = reason === "" ? test.serial : test.serial.skip
+const named = (name: string) => (reason === "" ? name : `${name} (skipped: ${reason})`)
+
+const directory = fs.mkdtempSync(path.join(tmpdir(), "troupe-image-"))
+const archive = path.join(directory, "image.tar")
+const roots = { amd64: path.join(directory, "amd64"), arm64: path.join(directory, "arm64") }
+let digest = ""
+
+if (reason === "") {
+  test.before(async (t) => {
+    t.timeout(600_000, "the first build on a machine fetches packages and compresses Node")
+    digest = (await buildImage(archive)).digest
+    for (const architecture of ["amd64", "arm64"] as const) unpack(archive, architecture, roots[architecture])
+  })
+}
+test.after.always(() => fs.rmSync(directory, { recursive: true, force: true }))
+
+live(named("built twice, the image is the same to the byte"), async (t) => {
+  const again = path.join(directory, "again.tar")
+  t.is((await buildImage(again)).digest, digest)
+  t.true(fs.readFileSync(again).equals(fs.readFileSync(archive)))
+})
+
+const files = (root: string): string[] =>
+  fs
+    .readdirSync(root, { recursive: true, withFileTypes: true })
+    .filter((entry) => !entry.isDirectory())
+    .map((entry) => path.relative(root, path.join(entry.parentPath, entry.name)))
+    .sort()
+
+for (const [architecture, triplet, loader, node] of [
+  ["amd64", "x86_64-linux-gnu", "lib64/ld-linux-x86-64.so.2", "x64"],
+  ["arm64", "aarch64-linux-gnu", "lib/ld-linux-aarch64.so.1", "arm64"],
+] as const) {
+  live(named(`the image for ${architecture} has what it needs and nothing else`), (t) => {
+    const root = roots[architecture]
+    const native = `app/node_modules/@koromix/koffi-linux-${node}`
+    const libraries = ["libc.so.6", "libdl.so.2", "libgcc_s.so.1", "libm.so.6", "libpthread.so.0", "libstdc++.so.6"]
+    const parts = /^app\/part-[0-9A-Z]{8}\.mjs$/
+    t.deepEqual(
+      files(root).filter((file) => !parts.test(file)),
+      [
+        ...["main", "controller", "speaker", "layer2", "bgp", "bfd", "gossip", "probe", "capture", "issue-process"].map(
+          (name) => `app/${name}.mjs`,
+        ),
+        ...["index.js", "package.json", `linux_${node}/koffi.node`].map((file) => `${native}/${file}`),
+        "app/page.json",
+        "bin/node",
+        "controller",
+        "speaker",
+        "start",
+        "troupe",
+        loader,
+        ...libraries.map((library) => `lib/${triplet}/${library}`),
+        ...["group", "nsswitch.conf", "os-release", "passwd"].map((file) => `etc/${file}`),
+        ...["libc6", "libgcc-s1", "libstdc++6"].flatMap((name) => [
+          `usr/share/doc/${name}/copyright`,
+          `var/lib/dpkg/status.d/${name}`,
+        ]),
+        ...["node/LICENSE", "troupe/copyright"].map((file) => `usr/share/doc/${file}`),
+      ].sort(),
+    )
+    const setuid = files(root).filter((file) => (fs.lstatSync(path.join(root, file)).mode & 0o6000) !== 0)
+    t.deepEqual(setuid, [])
+  })
+}
+
+live(named("a thread opens packet sockets as uid 65534 where the Pod allows NET_RAW, and only there"), async (t) => {
+  const program = path.join(directory, "packet-socket.mjs")
+  await build({
+    entryPoints: ["test/e2e/image/programs/packet-socket.ts"],
+    outfile: program,
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    external: ["@koromix/*"],
+  })
+  const run = (...allowed: readonly string[]) =>
+    runContainer({
+      root: roots.amd64,
+      args: ["/bin/node", "/app/issue-process.mjs"],
+      allowed,
+      // Beside the libraries of the image. The root is read-only, so the file that is covered must be there.
+      mount: { from: program, at: "/app/issue-process.mjs" },
+    })
+  t.deepEqual(run("NET_RAW"), { code: 0, output: "opened\n" })
+  t.deepEqual(run(), { code: 0, output: "EPERM\n" })
+})
+
+live(named("the programs that manifests name start without any right"), (t) => {
+  const run = (...args: readonly string[]) => runContainer({ root: roots.amd64, args })
+  const { version } = JSON.parse(fs.readFileSync("package.json", "utf8")) as { version: string }
+  t.deepEqual(run("/troupe", "--version"), { code: 0, output: `${version}\n` })
+  for (const role of ["controller", "speaker"]) {
+    for (const args of [[`/${role}`], ["/bin/node", "/app/main.mjs", role]]) {
+      const { code, output } = run(...args, "--help")
+      t.is(code, 0, output)
+      t.regex(output, new RegExp(`^troupe ${role}: `))
+    }
+  }
+  // As MetalLB's operator starts them: with flags, and without a command.
+  const inPod = (variable?: string) =>
+    runContainer(omitUndefined({ root: roots.amd64, args: [...entrypoint, "--help"], variable })).output
+  t.regex(inPod("METALLB_DEPLOYMENT=controller"), /^troupe controller: /)
+  t.regex(inPod("METALLB_NODE_NAME=node-1"), /^troupe speaker: /)
+  t.regex(inPod(), /^Usage: troupe /)
+})
+
+live(named("the image for arm64 starts, and calls the system"), (t) => {
+  const root = roots.arm64
+  const script = `const { default: koffi } = await import("${root}/app/node_modules/@koromix/koffi-linux-arm64/index.js")
+console.log(process.arch, koffi.load(null).func("int getpid()")() === process.pid)`
+  const args = ["-L", root, `${root}/bin/node`, "--input-type=module", "--eval", script]
+  t.is(execFileSync("qemu-aarch64-static", args, { encoding: "utf8" }), "arm64 true\n")
+})

@@ -1,0 +1,18 @@
+import { fileURLToPath } from "node:url"
+import { isMainThread, Worker } from "node:worker_threads"
+import { usePermittedCapabilities } from "../../../../io/capabilities.ts"
+import { packetPort } from "../../../../io/packet-port.ts"
+import { createRawLoop } from "../../../../io/raw-loop.ts"
+
+// Runs in the image, bundled: may a thread, as the speaker has them, open a packet socket?
+if (isMainThread) {
+  const thread = new Worker(fileURLToPath(import.meta.url))
+  thread.on("exit", (code) => process.exit(code))
+} else {
+  usePermittedCapabilities()
+  const loop = createRawLoop()
+  const loopback = 1
+  const opened = packetPort(loop).open({ interfaceIndex: loopback, frames: "arp" }, { frame() {}, error() {} })
+  console.log(opened.ok ? "opened" : opened.error.code)
+  loop.stop()
+}

@@ -1,0 +1,61 @@
+import { type ChildProcess, execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import fs from "node:fs"
+import { setTimeout } from "node:timers/promises"
+import { addService, answered, applyConfiguration, speakersAgree } from "../../../lab/actions.ts"
+import { startLab } from "../../../lab/lab.ts"
+import { layout } from "../../../lab/layout.ts"
+import { service } from "../../../lab/objects.ts"
+import { labTest } from "../../support/lab/support.ts"
+
+const test = await labTest("taskset")
+
+/** Nanoseconds on a processor so far, of all threads at real-time priority. */
+function realTimeNs(pids: readonly (number | undefined)[]): number {
+  let sum = 0
+  for (const pid of pids) {
+    for (const thread of fs.readdirSync(`/proc/${pid}/task`)) {
+      const of = (file: string) => fs.readFileSync(`/proc/${pid}/task/${thread}/${file}`, "utf8")
+      const stat = of("stat")
+      const policy = stat.slice(stat.lastIndexOf(")") + 2).split(" ")[38]
+      if (policy !== "0") sum += Number(of("schedstat").split(" ")[0])
+    }
+  }
+  return sum
+}
+
+test("three speakers and two busy programs on one processor: everybody gets on", async (t) => {
+  // Everything that this process starts from now on stays there as well.
+  execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", "0", `${process.pid}`], { stdio: "ignore" })
+  const hogs: ChildProcess[] = []
+  const lab = await startLab(layout(`busy-${process.pid}`, 3), { said: () => undefined })
+  try {
+    await applyConfiguration(lab)
+    const ip = await addService(lab, "web")
+    await speakersAgree(lab)
+    await answered(lab, ip)
+    for (let i = 0; i < 2; i++)
+      hogs.push(spawn("timeout", ["60", "sh", "-c", "while :; do :; done"], { stdio: "ignore" }))
+    const pids = lab.layout.nodes.map(({ name }) => lab.processes.pid(name))
+    const [fromNs, fromMs] = [realTimeNs(pids), performance.now()]
+    let longestMs = 0
+    // Addresses come and go, so that there is something to announce and garbage to collect.
+    for (let round = 0; performance.now() < fromMs + 15_000; round++) {
+      await lab.kube.apply(service(`other-${round % 15}`))
+      const startedMs = performance.now()
+      await once(spawn("true"), "exit")
+      longestMs = Math.max(longestMs, performance.now() - startedMs)
+      await setTimeout(50)
+    }
+    const share = (realTimeNs(pids) - fromNs) / 1e6 / (performance.now() - fromMs)
+    t.log(
+      `real-time threads had ${(100 * share).toFixed(1)} % of the processor; a program took ${longestMs.toFixed(0)} ms`,
+    )
+    t.true(share < 0.3)
+    t.true(longestMs < 2000)
+    await answered(lab, ip)
+  } finally {
+    for (const hog of hogs) hog.kill()
+    await lab.stop()
+  }
+})

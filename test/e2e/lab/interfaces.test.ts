@@ -1,0 +1,172 @@
+import { speakerStatus } from "../../../admin/connect/debug-client.ts"
+import * as actions from "../../../lab/actions.ts"
+import { type Lab, startLab } from "../../../lab/lab.ts"
+import { debugSocket } from "../../../admin/connect/local-labs.ts"
+import { type Host, layout } from "../../../lab/layout.ts"
+import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
+import type { Program } from "../../../lab/processes.ts"
+import { ipBatch, run } from "../../../lab/run.ts"
+import { until } from "../../../lab/wait.ts"
+import { labTest } from "../../support/lab/support.ts"
+
+// A lab with a second segment, and advertisements that name interfaces. With TROUPE_TEST_METALLB, the path of MetalLB's own
+// speaker, half of the nodes run that one.
+
+const test = await labTest("arping")
+const metallb = process.env["TROUPE_TEST_METALLB"]
+
+const segments = ["eth0", "eth1"] as const
+type Segment = (typeof segments)[number]
+/** Where each node announces, by its advertisement. */
+const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
+  "node-1": ["eth0", "eth1"],
+  "node-2": ["eth0"],
+  "node-3": ["eth0", "eth1"],
+  "node-4": ["eth1"],
+}
+
+const beside = metallb === undefined ? "" : ", beside MetalLB's speakers"
+test(`whoever takes an address over answers on the interfaces of its advertisement, and nobody on others${beside}`, async (t) => {
+  t.timeout(420_000)
+  const lab = await startLab(layout(`interfaces${process.pid}`, 4), { said: () => undefined })
+  try {
+    await addSecondSegment(lab)
+    const ours = lab.layout.nodes.slice(0, metallb === undefined ? 4 : 2)
+    const start = (host: Host) => {
+      if (ours.includes(host) || metallb === undefined) lab.startSpeaker(host.name)
+      else lab.processes.start(metallbSpeaker(lab, host, metallb))
+    }
+    for (const host of lab.layout.nodes) {
+      if (ours.includes(host)) continue
+      await lab.processes.kill(host.name)
+      start(host)
+    }
+    await configure(lab)
+    const ips = await Promise.all(["a", "b", "c", "d", "e", "f"].map((name) => actions.addService(lab, name)))
+    const macs = await macsOn(lab)
+
+    /** Until each address is answered as the advertisement of its leader says, three times in a row. */
+    const settled = (when: string, isDue: (leaders: string) => boolean) => {
+      let seen = ""
+      let times = 0
+      return until(`the right answers ${when}`, 60_000, async () => {
+        const answers = await Promise.all(ips.map((ip) => answersFor(lab, ip, macs)))
+        const leaders = answers.map(leaderBy)
+        const now = leaders.join()
+        times = now === seen ? times + 1 : 1
+        seen = now
+        return times >= 3 && !leaders.includes(undefined) && isDue(now) && now
+      }).catch(async (error) => {
+        for (const ip of ips) t.log(ip, await answersFor(lab, ip, macs))
+        throw error
+      })
+    }
+
+    await until("all speakers to be in one ring", 60_000, async () => {
+      const rings = await Promise.all(ours.map(({ name }) => ringOf(lab, name)))
+      return rings.every((ring) => ring.length === lab.layout.nodes.length)
+    })
+    const before = await settled("at first", () => true)
+    const asBefore = (leaders: string) => leaders === before
+    t.log("leaders", before)
+    t.true(new Set(before.split(",")).size > 1, "several nodes lead")
+    for (const { name } of lab.layout.nodes) {
+      const pid = lab.processes.pid(name)
+      const restarts = lab.processes.restarts(name)
+      if (pid !== undefined) process.kill(pid, "SIGTERM")
+      await until(`${name} to start again`, 30_000, async () => lab.processes.restarts(name) > restarts)
+      await settled(`after ${name} has restarted`, asBefore)
+    }
+    for (const host of lab.layout.nodes) {
+      const { name } = host
+      await lab.processes.kill(name)
+      t.log(`without ${name}`, await settled(`without ${name}`, (leaders) => !leaders.includes(name)))
+      start(host)
+      await settled(`when ${name} is back`, asBefore)
+    }
+  } finally {
+    await lab.stop()
+  }
+})
+
+/** The speakers that the elections of that node count with. */
+async function ringOf({ layout }: Lab, node: string): Promise<readonly string[]> {
+  const status = await speakerStatus(debugSocket(layout, node)).catch(() => undefined)
+  return !status || typeof status.gossip === "string" ? [] : status.gossip.speakers
+}
+
+/** Which interface which node answers on. */
+type Answers = readonly { readonly node: string; readonly segment: Segment }[]
+
+/** Undefined: nobody answers, several do, or one answers on other interfaces than its advertisement names. */
+function leaderBy(answers: Answers): string | undefined {
+  const [leader] = new Set(answers.map(({ node }) => node))
+  const due = announcesOn[leader ?? ""]?.map((segment) => `${leader} ${segment}`).join()
+  return answers.map(({ node, segment }) => `${node} ${segment}`).join() === due ? leader : undefined
+}
+
+async function answersFor({ layout }: Lab, ip: string, macs: ReadonlyMap<string, string>): Promise<Answers> {
+  const asked = segments.map(async (segment) => {
+    const arping = ["arping", "-i", segment, "-c", "1", "-W", "0.3", ip]
+    const { out } = await run("ip", ["netns", "exec", layout.client.namespace, ...arping])
+    const nodes = [...out.matchAll(/from ([0-9a-f:]{17})/g)].map(([, mac = ""]) => macs.get(mac) ?? mac)
+    return [...new Set(nodes)].sort().map((node) => ({ node, segment }))
+  })
+  return (await Promise.all(asked)).flat()
+}
+
+/** `eth1` in the client and in each node. */
+async function addSecondSegment({ layout }: Lab): Promise<void> {
+  const { namespace } = layout.switch
+  await ipBatch(namespace, ["link add lan2 type bridge stp_state 0", "link set lan2 up"])
+  for (const [i, host] of [layout.client, ...layout.nodes].entries()) {
+    await ipBatch(namespace, [
+      `link add ${host.name}-2 type veth peer name eth1 netns ${host.namespace}`,
+      `link set ${host.name}-2 master lan2 up`,
+    ])
+    await ipBatch(host.namespace, [`addr add 203.0.113.${65 + i}/26 dev eth1`, "link set eth1 up"])
+  }
+}
+
+/** MAC address → node, on both segments. */
+async function macsOn({ layout }: Lab): Promise<ReadonlyMap<string, string>> {
+  const macs = new Map<string, string>()
+  for (const { name, namespace } of layout.nodes) {
+    const { out } = await run("ip", ["-n", namespace, "-j", "link", "show"])
+    for (const { address } of JSON.parse(out) as { readonly address: string }[]) macs.set(address, name)
+  }
+  return macs
+}
+
+async function configure(lab: Lab): Promise<void> {
+  const object = (kind: string, name: string, spec: object) =>
+    lab.kube.apply({
+      apiVersion: "metallb.io/v1beta1",
+      kind,
+      metadata: { name, namespace: systemNamespace },
+      spec,
+    })
+  await object("IPAddressPool", "segment", { addresses: ["192.0.2.200-192.0.2.219"] })
+  for (const [node, interfaces] of Object.entries(announcesOn)) {
+    const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": node } }]
+    await object("L2Advertisement", node, { nodeSelectors, interfaces })
+  }
+}
+
+function metallbSpeaker({ layout }: Lab, { name, namespace, address }: Host, program: string): Program {
+  return {
+    name,
+    namespace,
+    command: "env",
+    args: [
+      `KUBECONFIG=${layout.directory}/node.kubeconfig`,
+      program,
+      `--namespace=${systemNamespace}`,
+      `--node-name=${name}`,
+      `--pod-name=speaker-${name}`,
+      `--ml-bindaddr=${address}`,
+      `--ml-labels=${speakerSelector}`,
+      "--port=0",
+    ],
+  }
+}

@@ -1,0 +1,62 @@
+import { fileURLToPath } from "node:url"
+import { type Browser, chromium, type Page } from "playwright-core"
+import { run } from "../../../lab/run.ts"
+import { writing } from "../../support/interop/document.ts"
+
+/** Debian's Chromium. */
+export async function startBrowser(): Promise<Browser> {
+  const { out } = await run("sh", ["-c", "command -v chromium"])
+  // Tests run as root, where Chromium has no sandbox.
+  return chromium.launch({ executablePath: out.trim(), args: ["--no-sandbox"] })
+}
+
+/** Opens the page; what it writes to the console is a fault, such as a request that its security policy refuses. */
+export async function open(
+  browser: Browser,
+  address: string,
+  faults: string[],
+  look: { readonly width: number; readonly dark?: boolean } = { width: 1280 },
+): Promise<Page> {
+  const { width, dark = false } = look
+  const page = await browser.newPage({
+    viewport: { width, height: width < 700 ? 844 : 860 },
+    colorScheme: dark ? "dark" : "light",
+  })
+  page.on("console", (message) => faults.push(message.text()))
+  page.on("pageerror", (error) => faults.push(error.message))
+  await page.goto(address)
+  return page
+}
+
+/** Milliseconds. */
+interface Work {
+  /** Of the page alone. */
+  readonly page: number
+  /** Of the page and of this process, which serves it. */
+  readonly all: number
+}
+
+/**
+ * How long page and server have worked so far. On a machine with nothing else to do, that is how long somebody waits; on a busy
+ * one it stays nearly the same.
+ */
+export async function workMeter(page: Page): Promise<() => Promise<Work>> {
+  const session = await page.context().newCDPSession(page)
+  await session.send("Performance.enable", { timeDomain: "threadTicks" })
+  return async () => {
+    const { metrics } = await session.send("Performance.getMetrics")
+    const { user, system } = process.cpuUsage()
+    const ms = 1_000 * (metrics.find(({ name }) => name === "TaskDuration")?.value ?? Number.NaN)
+    return { page: ms, all: ms + (user + system) / 1_000 }
+  }
+}
+
+/** `TROUPE_WRITE_DOCS=1`: the page as it is becomes a picture in `docs/`. */
+export async function picture(page: Page, name: string): Promise<void> {
+  if (!writing) return
+  const path = fileURLToPath(new URL(`../../../docs/${name}.png`, import.meta.url))
+  // Nothing is under the pointer, and nothing has the keyboard.
+  await page.mouse.move(0, 0)
+  await page.evaluate(() => (document.activeElement as HTMLElement | null)?.blur())
+  await page.screenshot({ path, animations: "disabled" })
+}

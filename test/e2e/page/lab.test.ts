@@ -1,0 +1,112 @@
+import type { Page } from "playwright-core"
+import { stringify } from "yaml"
+import * as actions from "../../../lab/actions.ts"
+import { experimentsIn } from "../../../lab/experiments.ts"
+import { type Lab, startLab } from "../../../lab/lab.ts"
+import { layout } from "../../../lab/layout.ts"
+import { layer2Pool, systemNamespace } from "../../../lab/objects.ts"
+import { serviceIps } from "../../../lab/observe.ts"
+import { until } from "../../../lab/wait.ts"
+import { runDashboard } from "../../../ui/web/run.ts"
+import { writing } from "../../support/interop/document.ts"
+import { labTest } from "../../support/lab/support.ts"
+import { open, picture, startBrowser } from "./browser.ts"
+
+const test = await labTest("bird", "birdc", "chromium")
+
+test("the page follows a lab: an address moves and was elsewhere before, a Service is explained, a plan comes true", async (t) => {
+  t.timeout(120_000)
+  const name = writing ? "lab" : `page${process.pid}`
+  const closed = new AbortController()
+  // Each takes some seconds.
+  const [lab, browser] = await Promise.all([startLab(layout(name, 3), { said: (line) => t.log(line) }), startBrowser()])
+  try {
+    await actions.applyConfiguration(lab)
+    await actions.speakersAgree(lab)
+    const { ipv4 } = await actions.addDualStackService(lab, "web")
+    for (const other of ["api", "mail"]) await actions.addDualStackService(lab, other)
+    await actions.addDualStackService(lab, "shop", "routed")
+    const leader = await actions.arpAnswerer(lab, ipv4)
+
+    const address = await new Promise<string>((resolve, reject) => {
+      const options = { lab: name, namespace: systemNamespace, port: 0, experiments: experimentsIn(lab) }
+      runDashboard(options, resolve, closed.signal).catch(reject)
+    })
+    const faults: string[] = []
+    const page = await open(browser, address, faults)
+    const at = (node: string) => page.locator(`[data-node=${node}] [data-ip="${ipv4}"]`)
+    await at(leader).waitFor()
+    await page.getByText("4 Services, all announced").waitFor()
+    await page.getByText("3 of 3 BGP sessions up").waitFor()
+    await page.getByRole("region", { name: "Segment 192.0.2.0/24" }).locator("[data-node]").nth(2).waitFor()
+
+    await at(leader).click()
+    await page.getByText("Next in line", { exact: true }).waitFor()
+    await page.getByText(/^default\/web works: /).waitFor()
+    await picture(page, "dashboard-map")
+    await page.keyboard.press("Escape")
+
+    // A busy machine may be late once, and not three times.
+    const late: number[] = []
+    const beforeMs = Date.now()
+    for (let from = leader; late.length < 3; ) {
+      await page.locator(`[data-node=${from}]`).getByRole("button", { name: "Kill speaker" }).click()
+      const to = await actions.arpAnswerer(lab, ipv4, { not: from })
+      const movedMs = performance.now()
+      await at(to).waitFor()
+      late.push(performance.now() - movedMs)
+      if ((late.at(-1) ?? 0) < 1_000) break
+      lab.startSpeaker(from)
+      await actions.speakersAgree(lab)
+      from = await actions.arpAnswerer(lab, ipv4)
+    }
+    t.log(`the map shows a move after ${late.map((ms) => ms.toFixed(0)).join(", ")} ms`)
+    t.true(Math.min(...late) < 1_000, `the map shows the move after ${late.join(", ")} ms`)
+    await page.getByText(new RegExp(`${ipv4}, .* moved from ${leader} to`)).waitFor()
+    await page.getByText(/a client reached [\d.]+ again after \d+ ms/).waitFor()
+
+    await page.keyboard.press("5")
+    await at(leader).waitFor({ state: "detached" })
+    await page.getByRole("slider", { name: "Moment" }).fill(String(beforeMs))
+    await at(leader).waitFor()
+    await picture(page, "dashboard-timeline")
+
+    await page.keyboard.press("6")
+    const change = layer2Pool("segment", ["192.0.2.201-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
+    await drop(page, change.map((object) => stringify(object)).join("---\n"))
+    await page.getByText("1 Service would change").waitFor()
+    await picture(page, "dashboard-plan")
+    const planned = await page.locator("[data-service]").evaluateAll((all) => all.map((one) => one.dataset["service"]))
+    const before = await addresses(lab)
+    for (const object of change) await lab.kube.apply(object)
+    const changed = await until("the addresses to change", 20_000, async () => {
+      const after = await addresses(lab)
+      const different = [...after].flatMap(([key, ips]) => (ips === before.get(key) ? [] : [key]))
+      return different.length >= planned.length && different
+    })
+    t.deepEqual(changed, planned)
+    t.deepEqual(faults, [])
+  } finally {
+    closed.abort()
+    await browser.close()
+    await lab.stop()
+  }
+})
+
+/** As a person drops a file from the desktop. */
+async function drop(page: Page, text: string): Promise<void> {
+  const dataTransfer = await page.evaluateHandle((content) => {
+    const data = new DataTransfer()
+    data.items.add(new File([content], "pools.yaml"))
+    return data
+  }, text)
+  await page.dispatchEvent("textarea", "drop", { dataTransfer })
+}
+
+const addresses = async (lab: Lab): Promise<ReadonlyMap<string, string>> =>
+  new Map(
+    (await lab.kube.list("/api/v1/services")).map((service) => [
+      `${service.metadata.namespace}/${service.metadata.name}`,
+      serviceIps(service).join(),
+    ]),
+  )

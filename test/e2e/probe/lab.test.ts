@@ -1,0 +1,197 @@
+// What the speakers of a lab see of two Services, one that layer 2 announces and one that BGP does: while all is well, and
+// with one fault at a time.
+import fs from "node:fs"
+import type { Answers, Question } from "../../../diagnosis/observations.ts"
+import { probe } from "../../../admin/connect/debug-client.ts"
+import * as actions from "../../../lab/actions.ts"
+import { type Lab, startLab } from "../../../lab/lab.ts"
+import { debugSocket } from "../../../admin/connect/local-labs.ts"
+import { layout } from "../../../lab/layout.ts"
+import { run } from "../../../lab/run.ts"
+import { until } from "../../../lab/wait.ts"
+import { labTest } from "../../support/lab/support.ts"
+
+/** By its path: npm puts a program of the same name before it. */
+const filterProgram = "/usr/sbin/nft"
+const test = await labTest("bird", filterProgram)
+
+test("each question, in a healthy cluster and in one with a fault", async (t) => {
+  t.timeout(240_000)
+  // A speaker that takes over for a silent leader would mend what is broken here.
+  const options = { speakerFlags: ["--layer2-liveness=false"] }
+  const lab = await startLab(layout(`probe${process.pid}`, 3), { said: () => undefined }, options)
+  try {
+    await actions.applyConfiguration(lab)
+    await actions.speakersAgree(lab)
+    const { ipv4: web, ipv6: web6 } = await actions.addDualStackService(lab, "web", "segment")
+    const shop = await actions.addService(lab, "shop", "routed")
+    await actions.routedVia(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
+    const leader = await actions.arpAnswerer(lab, web)
+    const [asker = "", other = ""] = ["node-1", "node-2", "node-3"].filter((name) => name !== leader)
+    const macOf = (node: string) => [...lab.macs].find(([, name]) => name === node)?.[0]
+    const macs = (replies: readonly { readonly mac: string }[]) => new Set(replies.map(({ mac }) => mac))
+    const three = { requestsSent: 3 }
+
+    const found = await see(lab, asker, "default/web", "answerers")
+    const heard = await see(lab, leader, "default/web", "requestsHeard")
+    for (const address of [web, web6]) {
+      const answers = found.find((one) => one.address === address)
+      t.like(answers, { interface: "eth0", byBroadcast: three, toLeaderAlone: three, leader: { node: leader } })
+      t.deepEqual(
+        answers?.byBroadcast.replies.map(({ node }) => node),
+        [leader, leader, leader],
+      )
+      t.is(answers?.toLeaderAlone?.replies.length, 3)
+      const probes = heard.find((one) => one.address === address)?.probes
+      t.like(probes?.[0], { mac: macOf(asker), byBroadcast: 3, toThisNodeAlone: 3, repliesSent: 6 }, address)
+    }
+    const asking = await see(lab, leader, "default/web", "clients")
+    t.deepEqual([...new Set(asking.map(({ client }) => client))], [lab.layout.client.address])
+    t.like((await see(lab, asker, "default/web", "wayIn"))[0], { outcome: "accepted", port: 80, node: leader })
+    const [brought] = await see(lab, asker, "default/shop", "routers")
+    t.true(brought?.outcome === "accepted" || brought?.outcome === "came-back", JSON.stringify(brought))
+    t.regex(brought?.broughtTo ?? "", /^node-[123]$/)
+    const healthy = await see(lab, asker, "default/web", "endpoints")
+    t.deepEqual(
+      [healthy.endpoints.length, new Set(healthy.endpoints.map(({ outcome }) => outcome))],
+      [6, new Set(["accepted"])],
+    )
+
+    // The leader's replies for the Service are lost, those for its own address are not.
+    await nft(
+      lab,
+      "switch",
+      `table bridge t {
+      chain c {
+        type filter hook forward priority 0
+        arp operation reply arp saddr ip ${web} drop
+      }
+    }`,
+    )
+    const [lost] = await see(lab, other, "default/web", "answerers")
+    t.deepEqual([lost?.byBroadcast.replies, lost?.toLeaderAlone], [[], { requestsSent: 3, replies: [] }])
+    t.deepEqual([...macs(lost?.forLeadersOwnAddress?.replies ?? [])], [macOf(leader)])
+    const [unheard] = await see(lab, leader, "default/web", "requestsHeard")
+    t.like(
+      unheard?.probes.find(({ mac }) => mac === macOf(other)),
+      { byBroadcast: 3, repliesSent: 6 },
+    )
+    await nft(lab, "switch", "delete table bridge t")
+
+    // Another host has the address, too.
+    await inside(lab, "client", "ip", "addr", "add", `${web}/32`, "dev", "eth0")
+    const [double] = await see(lab, asker, "default/web", "answerers")
+    t.is(macs(double?.byBroadcast.replies ?? []).size, 2)
+    t.is(double?.byBroadcast.replies.filter(({ node }) => node === undefined).length, 3)
+    await inside(lab, "client", "ip", "addr", "del", `${web}/32`, "dev", "eth0")
+
+    // The router's kernel answers for whatever it has a route to. Such answers come only to whoever says who asks.
+    await inside(lab, "router", "ip", "route", "add", `${web}/32`, "dev", "wan")
+    await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=1", "net.ipv4.neigh.eth0.proxy_delay=0")
+    const [proxied] = await see(lab, asker, "default/web", "answerers")
+    t.deepEqual(
+      proxied?.byBroadcast.replies.map(({ node }) => node),
+      [leader, leader, leader, undefined],
+    )
+    await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=0")
+
+    // The application refuses, a firewall drops.
+    const filter = (rule: string) => `table inet t {
+      chain c {
+        type filter hook input priority 0
+        ${rule}
+      }
+    }`
+    await nft(lab, leader, filter("tcp dport 80 reject with tcp reset"))
+    t.like((await see(lab, asker, "default/web", "wayIn"))[0], { outcome: "refused" })
+    const refusing = await see(lab, asker, "default/web", "endpoints")
+    t.is(refusing.endpoints.find(({ node }) => node === leader)?.outcome, "refused")
+    await nft(lab, leader, `flush chain inet t c; add rule inet t c tcp dport 80 drop`)
+    t.like((await see(lab, asker, "default/web", "wayIn"))[0], { outcome: "silent" })
+    const silent = await see(lab, asker, "default/web", "endpoints")
+    t.is(silent.endpoints.find(({ node }) => node === leader)?.outcome, "silent")
+    await nft(lab, leader, "delete table inet t")
+
+    // The router has no route to the Service.
+    await inside(lab, "router", "ip", "route", "add", "unreachable", `${shop}/32`, "metric", "1")
+    const [unrouted] = await see(lab, asker, "default/shop", "routers")
+    t.like(unrouted, { outcome: "unreachable", peer: "router", unreachable: { by: lab.layout.router.address } })
+
+    // The way back to the client is another interface than the way in.
+    const { cidr, client } = lab.layout.subnets.wan
+    const before = await see(lab, other, "default/shop", "wayBack")
+    t.like(before.arriving[0], { interface: "eth0", rpFilter: 0 })
+    t.true(before.arriving[0]?.sources.every(({ accepted }) => accepted))
+    await inside(lab, other, "ip", "link", "add", "eth1", "type", "veth", "peer", "name", "far")
+    for (const name of ["eth1", "far"]) await inside(lab, other, "ip", "link", "set", name, "up")
+    await inside(lab, other, "ip", "addr", "add", "10.9.0.1/24", "dev", "eth1")
+    await inside(lab, other, "ip", "route", "replace", cidr, "via", "10.9.0.2")
+    await inside(lab, other, "sysctl", "-qw", "net.ipv4.conf.eth0.rp_filter=1")
+    const asymmetric = await see(lab, other, "default/shop", "wayBack")
+    const eth0 = asymmetric.arriving.find(({ interface: name }) => name === "eth0")
+    t.like(eth0, { rpFilter: 1 })
+    t.like(
+      eth0?.sources.find(({ prefix }) => prefix === cidr),
+      { accepted: false, backBy: "eth1" },
+      client,
+    )
+    t.like((await see(lab, other, "default/shop", "interfaces")).interfaces[0], {
+      name: "eth0",
+      rpFilter: 1,
+      arpIgnore: 1,
+    })
+
+    // The router expects a password from one node.
+    t.like((await see(lab, asker, "default/shop", "sessions")).sessions[0], { state: "established", peer: "router" })
+    const { address } = lab.layout.nodes.find(({ name }) => name === asker) ?? { address: "" }
+    const configuration = `${lab.layout.directory}/bird.conf`
+    const text = fs.readFileSync(configuration, "utf8")
+    const closed = text.replace(`neighbor ${address} as`, `password "other";\n  neighbor ${address} as`)
+    // BIRD listens for IPv6 only with such a neighbour.
+    fs.writeFileSync(configuration, `${closed}${neighbourByIpv6}`)
+    await run("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, "configure"])
+    const session = await until(
+      "the session to be lost",
+      20_000,
+      async () => {
+        const [one] = (await see(lab, asker, "default/shop", "sessions")).sessions
+        return one?.state === "established" ? undefined : one
+      },
+      500,
+    )
+    t.like(session.attempts, {
+      unsigned: { seen: { outcome: "silent" } },
+      fromOtherAddress: { seen: { outcome: "accepted" } },
+      toClosedPort: { seen: { outcome: "refused" } },
+    })
+  } finally {
+    await lab.stop()
+  }
+})
+
+const neighbourByIpv6 = `protocol bgp six {
+  local as 64513;
+  neighbor 2001:db8:1::fe as 64512;
+  passive on;
+  ipv6 { import none; export none; };
+}
+`
+
+/** What that node sees; an answer that says that it could not look fails the test with its reason. */
+async function see<Name extends Question>(lab: Lab, node: string, service: string, name: Name): Promise<Answers[Name]> {
+  const { answers } = await probe(debugSocket(lab.layout, node), service, [name])
+  const looked = answers[name]
+  if (looked !== undefined && "seen" in looked) return looked.seen
+  throw new Error(`${node}, ${name}: ${JSON.stringify(looked)}`)
+}
+
+async function inside(lab: Lab, host: string, ...command: readonly string[]): Promise<void> {
+  const ran = await run("ip", ["netns", "exec", `troupe-${lab.layout.name}-${host}`, ...command])
+  if (ran.code !== 0) throw new Error(`${command.join(" ")}: ${ran.error}`)
+}
+
+async function nft(lab: Lab, host: string, rules: string): Promise<void> {
+  const args = ["netns", "exec", `troupe-${lab.layout.name}-${host}`, filterProgram, "-f", "-"]
+  const ran = await run("ip", args, { input: `${rules}\n` })
+  if (ran.code !== 0) throw new Error(`${rules}: ${ran.error}`)
+}

@@ -1,0 +1,76 @@
+import { splitBrain } from "../../../decisions/service-conditions.ts"
+import type { ServiceFinding } from "../../../config/cluster-api.ts"
+import { kubernetesClusterApi } from "../../../kubernetes/client/cluster-api.ts"
+import { isObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { loadCluster } from "../../../kubernetes/client/load.ts"
+import { until } from "../../../lab/wait.ts"
+import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
+import { patienceMs } from "./daemons.ts"
+import { apps, home, pool, service } from "./objects.ts"
+import type { Scenario } from "./scenario.ts"
+
+const path = `/api/v1/namespaces/${apps}/services/web`
+const assigned = "troupe.dev/AddressAssigned"
+
+export const conditionScenarios: readonly Scenario[] = [
+  {
+    name: "a speaker reports a split brain, by its role, and the controller says it in the Service; the speaker may not",
+    async run(t, world) {
+      const { apply, gets, read, ok } = world
+      const cluster = await loadCluster({ kubeconfig: await world.kubeconfigOf("speaker") })
+      if (!cluster.ok) throw new Error(cluster.error)
+      const log = memoryLog()
+      const api = kubernetesClusterApi(cluster.value, { namespace: home, log })
+      t.teardown(async () => {
+        await api.stop()
+        await cluster.value.close()
+      })
+      // Without an address first: then the controller has something to say.
+      await apply(service("web"))
+      const now = async () => {
+        const found = await read(path)
+        const conditions = listOf(objectAt(found, "status")["conditions"]).filter(isObject)
+        const of = (type: string) => conditions.find((each) => each["type"] === type)
+        return {
+          uid: textOf(objectAt(found, "metadata")["uid"]),
+          of,
+          types: conditions.map((each) => textOf(each["type"])),
+        }
+      }
+      await until(
+        "the controller's condition",
+        patienceMs,
+        async () => (await now()).of(assigned)?.["status"] === "False",
+      )
+      const report = (...findings: readonly ServiceFinding[]) => api.reportServices({ nodeName: "node-1", findings })
+      const { uid } = await now()
+      if (world.server.users) {
+        const body = { status: { loadBalancer: { ingress: [{ ip: "192.0.2.66" }] } } }
+        const contentType = "application/merge-patch+json"
+        const stolen = {
+          verb: "patch",
+          path: `${path}/status`,
+          resource: "services/status",
+          contentType,
+          body,
+        } as const
+        t.like(await cluster.value.request(stolen), { error: { status: 403 } })
+      }
+      report({ service: `${apps}/web`, uid, reason: "GossipSplit", message: "two have it" })
+      await ok(["wait", "-n", apps, `--for=condition=${splitBrain.type}`, "service/web", "--timeout=60s"])
+      t.like((await now()).of(splitBrain.type), { status: "True", reason: "GossipSplit", message: "two have it" })
+      t.is((await now()).of(assigned)?.["status"], "False")
+
+      await apply(pool("p", ["192.0.2.100/30"]))
+      await gets("web", ["192.0.2.100"])
+      t.deepEqual((await now()).types.toSorted(), [assigned, splitBrain.type])
+      t.like((await now()).of(splitBrain.type), { status: "True" })
+      report()
+      await ok(["wait", "-n", apps, `--for=condition=${splitBrain.type}=False`, "service/web", "--timeout=60s"])
+      t.like((await now()).of(splitBrain.type), { reason: "Healed" })
+      t.is((await now()).of(assigned)?.["status"], "True")
+      await gets("web", ["192.0.2.100"])
+      t.deepEqual(log.lines, [])
+    },
+  },
+]

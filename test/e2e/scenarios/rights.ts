@@ -1,0 +1,52 @@
+import type { ExecutionContext } from "ava"
+import { textsOf } from "../../../kubernetes/client/json.ts"
+import { allows, type Call, type Granted, grantedRules } from "../../../dev-cluster/roles.ts"
+import { home } from "./objects.ts"
+
+/** For MetalLB's own programs: `test/unit/kubernetes/roles.test.ts` has what those ask for. */
+const forMetallb = /^metallb-system:return-to-metallb/
+
+/** Granted, and asked for by no scenario, or only in some runs: right → when it is needed. */
+const seldom: Readonly<Record<string, string>> = {
+  "controller get /services":
+    "when somebody else changed a Service between its last watch event and the write of its status",
+  "speaker get metallb.io/servicel2statuses": "when the watch has not shown an object ten seconds after it was written",
+  "speaker get metallb.io/servicebgpstatuses": "likewise",
+  "speaker create troupe.dev/silentnodereports": "when another node falls silent",
+  "speaker patch troupe.dev/silentnodereports": "likewise",
+}
+
+/** A scenario tries it as somebody who has stolen the token of a speaker. */
+const stolen = "speaker patch /services/status"
+
+/** Compares what controllers and speakers have asked the API server for in all scenarios with `deploy/rbac.yaml`. */
+export function compareRights(t: ExecutionContext, calls: readonly Call[]): void {
+  const rules = grantedRules()
+  const beyond = calls.filter((call) => !rules.some((rule) => allows(rule, call))).map(textOf)
+  t.deepEqual([...new Set(beyond)], [stolen], "asked for, and not granted")
+
+  const idle = rules.filter(({ role }) => !forMetallb.test(role)).flatMap((rule) => unused(rule, calls))
+  t.deepEqual(
+    idle.filter((right) => !Object.hasOwn(seldom, right)),
+    [],
+    "granted, and never asked for",
+  )
+}
+
+const textOf = ({ account, verb, group, resource }: Call): string => `${account} ${verb} ${group}/${resource}`
+
+/** What the rule grants in vain; also what it grants in all namespaces and is asked for in ours alone. */
+function unused(granted: Granted, calls: readonly Call[]): readonly string[] {
+  const { accounts, namespace, rule } = granted
+  const used = new Set(
+    calls.filter((call) => allows(granted, call) && (namespace !== undefined || call.namespace !== home)).map(textOf),
+  )
+  const rights = accounts.flatMap((account) =>
+    textsOf(rule["apiGroups"]).flatMap((group) =>
+      textsOf(rule["resources"]).flatMap((resource) =>
+        textsOf(rule["verbs"]).map((verb) => textOf({ account, verb, group, resource })),
+      ),
+    ),
+  )
+  return rights.filter((right) => !used.has(right))
+}

@@ -1,0 +1,223 @@
+import { chmodSync } from "node:fs"
+import net from "node:net"
+import path from "node:path"
+import type { ExecutionContext } from "ava"
+import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { until } from "../../../lab/wait.ts"
+import type { Daemon } from "../../support/controller/daemon.ts"
+import { Wire } from "../../support/io/namespaces.ts"
+import { apps, bgpAdvertisement, bgpPeer, home, layer2Advertisement, pool, service } from "./objects.ts"
+import type { Scenario } from "./scenario.ts"
+import { patienceMs } from "./daemons.ts"
+import type { World } from "./world.ts"
+
+const nodeName = "troupe-node-1"
+const node: JsonObject = { apiVersion: "v1", kind: "Node", metadata: { name: nodeName, labels: { zone: "a" } } }
+const pod = (name: string): JsonObject => ({
+  apiVersion: "v1",
+  kind: "Pod",
+  metadata: { name, namespace: home, labels: { component: "speaker" } },
+  spec: {
+    nodeName,
+    serviceAccountName: "speaker",
+    automountServiceAccountToken: false,
+    containers: [{ name: "speaker", image: "troupe" }],
+  },
+})
+const endpoints = (name: string): JsonObject => ({
+  apiVersion: "discovery.k8s.io/v1",
+  kind: "EndpointSlice",
+  metadata: { name: `${name}-1`, namespace: apps, labels: { "kubernetes.io/service-name": name } },
+  addressType: "IPv4",
+  ports: [{ name: "p80", port: 80, protocol: "TCP" }],
+  endpoints: [{ addresses: ["192.0.2.2"], nodeName, conditions: { ready: true } }],
+})
+
+/** The API server is on this machine's loopback; a network namespace has its own. */
+async function relayInto(wire: Wire, { directory, apiServer }: World): Promise<{ url: string; stop: () => void }> {
+  const socket = path.join(directory, "api.sock")
+  const { hostname, port, protocol } = new URL(apiServer)
+  const relay = net.createServer((client) => {
+    const api = net.connect(Number(port), hostname)
+    client.pipe(api).pipe(client)
+    client.on("error", () => api.destroy())
+    api.on("error", () => client.destroy())
+  })
+  await new Promise<void>((resolve) => relay.listen(socket, resolve))
+  chmodSync(socket, 0o600)
+  const agent = new URL("../../../lab/node-agent.ts", import.meta.url)
+  wire.start(agent, "--name", nodeName, "--api-socket", socket, "--api-port", "6443")
+  return { url: `${protocol}//127.0.0.1:6443`, stop: () => void relay.close() }
+}
+
+interface SpeakerHost {
+  readonly wire: Wire
+  /** The speaker of this Pod. */
+  readonly start: (pod: string, ...flags: readonly string[]) => Promise<Daemon>
+}
+
+/** A node with these Pods, in a network namespace of its own; it is taken down after the scenario. */
+async function speakerHost(t: ExecutionContext, world: World, ...pods: readonly string[]): Promise<SpeakerHost> {
+  const wire = new Wire("scenario")
+  wire.up()
+  const relay = await relayInto(wire, world)
+  t.teardown(async () => {
+    await wire.down()
+    relay.stop()
+    await world.ok(["delete", "pod", ...pods, "-n", home, "--wait=false", "--grace-period=0", "--force"])
+    await world.ok(["delete", "node", nodeName])
+  })
+  await world.apply(node, ...pods.map(pod))
+  return {
+    wire,
+    start: async (name, ...flags) =>
+      world.daemons.startInside(
+        wire.host,
+        "speaker",
+        `--kubeconfig=${await world.kubeconfigOf("speaker", relay.url)}`,
+        `--node-name=${nodeName}`,
+        `--pod-name=${name}`,
+        ...flags,
+      ),
+  }
+}
+
+export const speakerScenarios: readonly Scenario[] = [
+  {
+    name: "a speaker announces what the controller assigns, and says so, by its role",
+    needs: "wire",
+    async run(t, world) {
+      const { apply, gets, read, event, ok, custom } = world
+      const { wire, start } = await speakerHost(t, world, "speaker-1")
+      const speaker = await start("speaker-1")
+      await apply(pool("p", ["192.0.2.100/30"]), layer2Advertisement("all"), service("web"), endpoints("web"))
+      const { addresses } = await gets("web", ["192.0.2.100"])
+      const [address = ""] = addresses
+      const answered = async () =>
+        (await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", address)).includes(Wire.hostMac)
+      await until("an ARP answer", patienceMs, answered)
+      await event("web", `Normal nodeAssigned: announcing from node "${nodeName}" with protocol "layer2"`)
+      const statuses = async () =>
+        listOf((await read(`/apis/metallb.io/v1beta1/namespaces/${home}/servicel2statuses`))?.["items"]).map((one) => ({
+          status: objectAt(one, "status"),
+          owners: listOf(objectAt(one, "metadata")["ownerReferences"]).map((owner) => objectAt(owner)["name"]),
+        }))
+      const [told] = await until("a ServiceL2Status", patienceMs, async () => {
+        const now = await statuses()
+        return now.some(({ status }) => status["node"] !== undefined) && now
+      })
+      t.like(told?.status, { node: nodeName, serviceName: "web", serviceNamespace: apps })
+      t.deepEqual(told?.owners, ["speaker-1"])
+      t.regex(await ok(["get", "servicel2statuses", "-n", home]), new RegExp(`l2-\\S+ +${nodeName} +web +${apps}`))
+
+      // What is wrong with its configuration is told by the speaker, which alone reads peers and their Secrets.
+      const peer = { myASN: 64_500, peerASN: 64_501, peerAddress: "192.0.2.1" }
+      await apply(bgpPeer("locked", { ...peer, passwordSecret: { name: "key" } }))
+      const result = (wanted: string) =>
+        until(`the speaker's configuration to be ${wanted}`, patienceMs, async () => {
+          const status = objectAt(await custom("configurationstates", `speaker-${nodeName}`), "status")
+          return status["result"] === wanted && status
+        })
+      t.regex(
+        textOf((await result("Invalid"))["errorSummary"]),
+        /secret ref not found for peer config "metallb-system"\/"locked"/,
+      )
+      const password = Buffer.from("secret").toString("base64")
+      await apply({
+        apiVersion: "v1",
+        kind: "Secret",
+        type: "kubernetes.io/basic-auth",
+        metadata: { name: "key", namespace: home },
+        data: { password },
+      })
+      await result("Valid")
+      t.true(await answered())
+
+      await ok(["delete", "service", "web", "-n", apps])
+      await until("no ServiceL2Status", patienceMs, async () => (await statuses()).length === 0)
+      t.false(await answered())
+      t.deepEqual(world.daemons.forbidden(), [])
+      await ok(["delete", "secret", "key", "-n", home])
+      await world.daemons.end(speaker)
+    },
+  },
+  {
+    name: "a speaker's role is enough for BGP, for an encrypted ring, for /metrics, and for a Pod that replaces another",
+    needs: "wire",
+    async run(t, world) {
+      const { apply, read, ok } = world
+      const { wire, start } = await speakerHost(t, world, "speaker-1", "speaker-2")
+      const secretkey = Buffer.alloc(16, "key").toString("base64")
+      const metadata = { name: "memberlist", namespace: home }
+      await apply({ apiVersion: "v1", kind: "Secret", metadata, data: { secretkey } })
+      // No kubelet has mounted the Secret: the speaker reads it from the API server.
+      const ring = ["--ml-bindaddr=127.0.0.1", "--ml-labels=component=speaker", "--ml-secret-key-path=/not-mounted"]
+      const first = await start("speaker-1", ...ring, `--port=${metricsPort}`)
+      await apply(
+        pool("p", ["192.0.2.100/30"]),
+        layer2Advertisement("all"),
+        bgpAdvertisement("all"),
+        bgpPeer("router", { myASN: 64_500, peerASN: 64_501, peerAddress: "192.0.2.1" }),
+        service("web"),
+        endpoints("web"),
+      )
+
+      /** The Pods that own the objects; undefined while one of the three kinds has none. */
+      const owners = async () => {
+        const kinds = ["metallb.io/v1beta1/servicel2statuses", "metallb.io/v1beta1/servicebgpstatuses", sessionStates]
+        const lists = await Promise.all(kinds.map((kind) => objectsOf(world, kind)))
+        if (lists.some((list) => list.length === 0)) return undefined
+        return [...new Set(lists.flat().map(ownersOf))].join()
+      }
+      await until("what speaker-1 says", patienceMs, async () => (await owners()) === "speaker-1")
+
+      // Somebody takes the owner away.
+      const [status] = await objectsOf(world, "metallb.io/v1beta1/servicel2statuses")
+      const name = textOf(objectAt(status, "metadata")["name"])
+      const patch = JSON.stringify({ metadata: { ownerReferences: null } })
+      await ok(["patch", "servicel2status", name, "-n", home, "--type=merge", "-p", patch])
+      await until("the owner", patienceMs, async () => (await owners()) === "speaker-1")
+
+      const header = `Authorization: Bearer ${await world.tokenOf("speaker")}`
+      const url = `https://127.0.0.1:${metricsPort}/metrics`
+      const curl = ["curl", "--silent", "--insecure", "--write-out", "%{http_code}", "--output", "/dev/null"]
+      const expected = world.server.users ? "403" : "200"
+      await until("an answer about metrics", patienceMs, async () => {
+        return (await wire.onHost(...curl, "--header", header, url).catch(() => undefined)) === expected
+      })
+
+      // The same Event a second time raises the count of the first.
+      await ok(["delete", "l2advertisement", "all", "-n", home])
+      await until("no ServiceL2Status", patienceMs, async () => (await owners()) === undefined)
+      await apply(layer2Advertisement("all"))
+      await until("an Event that counts two", patienceMs, async () => {
+        const events = listOf((await read(`/api/v1/namespaces/${apps}/events`))?.["items"]).map((one) => objectAt(one))
+        return events.some(({ reason, count }) => reason === "nodeAssigned" && count === 2)
+      })
+
+      await world.daemons.end(first, "SIGKILL")
+      const second = await start("speaker-2", ...ring)
+      await until("all objects to be speaker-2's", patienceMs, async () => (await owners()) === "speaker-2")
+
+      await ok(["delete", "bgppeer", "router", "-n", home])
+      await until("no BGPSessionState", patienceMs, async () => (await objectsOf(world, sessionStates)).length === 0)
+      t.deepEqual(world.daemons.forbidden(), [])
+      await world.daemons.end(second)
+      await ok(["delete", "secret", "memberlist", "-n", home])
+    },
+  },
+]
+
+const sessionStates = "troupe.dev/v1beta1/bgpsessionstates"
+const ownersOf = (object: JsonObject): string =>
+  listOf(objectAt(object, "metadata")["ownerReferences"])
+    .map((owner) => textOf(objectAt(owner)["name"]))
+    .join()
+/** In the network namespace of the scenario nobody else listens. */
+const metricsPort = 9120
+
+async function objectsOf({ read }: World, kind: string): Promise<readonly JsonObject[]> {
+  const [group, version, plural] = kind.split("/")
+  const list = await read(`/apis/${group}/${version}/namespaces/${home}/${plural}`)
+  return listOf(list?.["items"]).map((one) => objectAt(one))
+}

@@ -1,0 +1,125 @@
+import { spawnSync } from "node:child_process"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import path from "node:path"
+import ava from "ava"
+import fc from "fast-check"
+import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import { omitUndefined } from "../../../../common/omit-undefined.ts"
+import { frrConf } from "../../../../protocols/frr/text.ts"
+import { exampleRouter } from "../../../support/frr/examples.ts"
+
+const vtysh = spawnSync("sh", ["-c", "command -v vtysh"]).status === 0
+const options = { hostname: "node-a", logLevel: "informational" }
+
+const pieces = [
+  "a",
+  "Z9",
+  " ",
+  "\n",
+  "\r\n",
+  "\t",
+  "!",
+  "#",
+  "|",
+  '"',
+  "'",
+  "\\",
+  "\0",
+  "\u2028",
+  "é",
+  "\n  no router bgp",
+  "exit",
+]
+const awkward = fc.array(fc.constantFrom(...pieces), { minLength: 1, maxLength: 4 }).map((parts) => parts.join(""))
+const text = fc.oneof(fc.constantFrom("a", "x-1", "!a#|b"), awkward)
+const maybe = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined, freq: 2 })
+
+/** A peer with any text where its BGPPeer has one, and any of the other settings. `id` is its own. */
+const anyPeer = fc
+  .record({
+    id: fc.nat({ max: 60_000 }),
+    device: maybe(text),
+    ipv6: fc.boolean(),
+    vrf: maybe(text),
+    password: maybe(text),
+    bfdProfile: maybe(text),
+    port: fc.integer({ min: 1, max: 16_384 }),
+    peerASN: fc.constantFrom<DesiredPeer["session"]["peerASN"]>(64600, 4_200_000_000, "internal", "external"),
+    myASN: fc.constantFrom(64512, 64999),
+    connectSeconds: maybe(fc.integer({ min: 1, max: 65_535 })),
+    gracefulRestart: maybe(fc.constant({ seconds: 120 })),
+    families: maybe(fc.constant(["ipv4", "ipv6"] as const)),
+    holdMs: fc.constantFrom(0, 3_000, 90_000, 65_535_000),
+    localPref: fc.constantFrom(0, 100, 4_294_967_295),
+    med: maybe(fc.constantFrom(0, 4_294_967_295)),
+    prepend: maybe(fc.constantFrom(1, 10)),
+    ttlSecurityHops: maybe(fc.constantFrom(1, 254)),
+  })
+  .map(({ id, device, ipv6, bfdProfile, holdMs, localPref, med, prepend, ...settings }): DesiredPeer => {
+    const octets = `${id >> 8}.${id & 255}`
+    const address = device === undefined ? (ipv6 ? `fd00::${id.toString(16)}` : `10.0.${octets}`) : `${device}${id}`
+    const prefixes = [`198.51.${octets}/32`, `fd01::${id.toString(16)}/128`]
+    return {
+      ...exampleRouter,
+      name: `peer-${id}`,
+      session: omitUndefined({ ...exampleRouter.session, ...settings, address, interface: device && address }),
+      routes: [omitUndefined({ localPref, communities: ["64512:10", "1:2:3"], med, prepend, prefixes })],
+      frr: omitUndefined({
+        myASN: 64512,
+        timers: { holdMs, keepaliveMs: holdMs / 3 },
+        bfdProfile,
+        bfdProfiles: [
+          { name: "quick", receiveInterval: 10, transmitInterval: 60_000, detectMultiplier: 255, echoMode: true },
+          { name: "slow", echoInterval: 10, passiveMode: true, minimumTtl: 1 },
+        ],
+      }),
+    }
+  })
+
+/** The same peer with harmless texts. */
+function harmless({ session, frr, ...peer }: DesiredPeer): DesiredPeer {
+  const { vrf, password, interface: device } = session
+  const at = device === undefined ? {} : { interface: "x", address: "x" }
+  return omitUndefined({
+    ...peer,
+    session: omitUndefined({ ...session, ...at, vrf: vrf && "x", password: password && "x" }),
+    frr: frr && omitUndefined({ ...frr, bfdProfile: frr.bfdProfile && "x" }),
+  })
+}
+
+const wordsInLines = (peer: DesiredPeer): readonly number[] =>
+  frrConf(toldToFrr([peer]).configuration, options)
+    .split(/[\n\r\u2028]/)
+    .map((line) => line.split(/\s/).length)
+
+ava("no text of a BGPPeer adds a line to frr.conf, or another word", (t) => {
+  let told = 0
+  fc.assert(
+    fc.property(anyPeer, (peer) => {
+      const { configuration, leftOut } = toldToFrr([peer])
+      t.is(configuration.routers.length, leftOut.size === 0 ? 1 : 0)
+      if (leftOut.size > 0) return
+      told++
+      t.deepEqual(wordsInLines(peer), wordsInLines(harmless(peer)))
+    }),
+    { numRuns: 1_000 },
+  )
+  t.true(told > 100, `${told} could be told`)
+})
+
+const live = vtysh ? ava : ava.skip
+live(`FRR takes every such file${vtysh ? "" : " (needs vtysh)"}`, (t) => {
+  const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
+  t.teardown(() => rmSync(directory, { recursive: true }))
+  const file = path.join(directory, "frr.conf")
+  for (const logLevel of ["debugging", "informational", "warnings", "error", "emergencies"]) {
+    const peers = fc.sample(anyPeer, 300)
+    const { configuration, leftOut } = toldToFrr(peers)
+    t.true(leftOut.size < 280, `${leftOut.size} of 300 were left out`)
+    writeFileSync(file, frrConf(configuration, { ...options, logLevel }))
+    const { status, stdout, stderr } = spawnSync("vtysh", ["-C", "-f", file], { encoding: "utf8" })
+    t.is(status, 0, `${stdout}${stderr}`)
+  }
+})

@@ -1,0 +1,73 @@
+import { execFileSync } from "node:child_process"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import ava from "ava"
+import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import type { FrrSeen } from "../../../../config/frr-host.ts"
+import { until } from "../../../support/session/system.ts"
+import { besideFrr } from "../../../support/frr/beside.ts"
+import { exampleRouter } from "../../../support/frr/examples.ts"
+import { frrAndRouter, obstacle, routeAt } from "../../../support/frr/network.ts"
+
+const test = obstacle === undefined ? ava : ava.skip
+
+test(`routes reach the router through FRR, and a file that FRR refuses leaves them (${obstacle ?? "FRR, BIRD"})`, async (t) => {
+  t.timeout(180_000)
+  const site = await frrAndRouter((end) => t.teardown(end))
+  // The router takes only packets that have crossed no other one.
+  const routerFile = `${site.shared}/bird.conf`
+  writeFileSync(routerFile, readFileSync(routerFile, "utf8").replace("error wait", "ttl security on; error wait"))
+  execFileSync("birdc", ["-s", site.routerControl, "configure"])
+  const { host, files, said, stop } = await besideFrr(site)
+  t.teardown(stop)
+  const seen: FrrSeen[] = []
+  host.follow((one) => seen.push(one))
+  const now = () => seen.at(-1)
+  const want = (...prefixes: string[]): void =>
+    host.desire(
+      toldToFrr([
+        {
+          ...exampleRouter,
+          session: { ...exampleRouter.session, connectSeconds: 1, ttlSecurityHops: 1 },
+          routes: [{ localPref: 0, communities: ["64512:10"], med: 7, prepend: 1, prefixes }],
+        },
+      ]).configuration,
+    )
+  const has = (prefix: string) => routeAt(site, prefix).includes("BGP.as_path: 64512")
+  want("198.51.100.7/32")
+  t.false(
+    existsSync(files.configuration),
+    "lines of the user may be in force: nothing is written before they are known",
+  )
+  host.extras("")
+  await until("the route is at the router", () => has("198.51.100.7/32"), 60_000, said)
+  const route = routeAt(site, "198.51.100.7/32")
+  for (const attribute of ["as_path: 64512 64512", "med: 7", "community: (64512,10)"])
+    t.true(route.includes(`BGP.${attribute}\n`), `${attribute} in ${route}`)
+  const session = () => now()?.sessions.get("192.0.2.254")
+  await until(
+    "FRR says so",
+    () => session()?.prefixesSent === 1,
+    30_000,
+    () => JSON.stringify(session()),
+  )
+  t.is(session()?.state, "established")
+  t.true((session()?.messages?.sent.opens ?? 0) > 0)
+
+  host.extras("router bgp 64512\n  neighbor 192.0.2.254 password-of nobody\n")
+  await until("FRR refuses it", () => now()?.problem !== undefined, 60_000, said)
+  t.regex(now()?.problem ?? "", /^FRR refuses the configuration, and goes on with the last good one: line \d+: /)
+  t.true(has("198.51.100.7/32"))
+  t.is(session()?.state, "established")
+
+  host.extras("")
+  want("198.51.100.8/32")
+  await until("the other route instead", () => has("198.51.100.8/32") && !has("198.51.100.7/32"), 60_000)
+  await until("nothing is wrong any more", () => now()?.problem === undefined, 30_000)
+  t.false(said().includes("password-of nobody"))
+
+  const count = (words: string) => said().split(words).length
+  const [reloads, mentions] = [count("FRR reloaded successfully!"), count("198.51.100.8/32")]
+  want("198.51.100.7/32", "198.51.100.8/32")
+  await until("one more", () => has("198.51.100.7/32") && count("FRR reloaded successfully!") > reloads, 60_000, said)
+  t.is(count("198.51.100.8/32"), mentions, "the line of a Service that was there before is not touched")
+})

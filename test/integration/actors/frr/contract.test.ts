@@ -1,0 +1,40 @@
+import { spawnSync } from "node:child_process"
+import { setTimeout } from "node:timers"
+import test, { type ExecutionContext } from "ava"
+import { frrActor } from "../../../../actors/frr/frr.ts"
+import type { BgpCommand } from "../../../../actors/session/messages.ts"
+import type { Actor } from "../../../../supervision/actor.ts"
+import { type Backend, keepsContract } from "../../../support/session/contract.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { besideFrr } from "../../../support/frr/beside.ts"
+import { exampleRouter } from "../../../support/frr/examples.ts"
+import { frrAndRouter, obstacle, routesAt } from "../../../support/frr/network.ts"
+
+async function besideSpeaker(t: ExecutionContext): Promise<Backend> {
+  const site = await frrAndRouter((end) => t.teardown(end))
+  const { host, stop } = await besideFrr(site)
+  host.extras("")
+  const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
+  const speaker = startSpeaker({ backend: { kind: "inline", actor, config: { host } } })
+  t.teardown(async () => {
+    await speaker.system.stop()
+    await stop()
+  })
+  const bird = (command: string) => void spawnSync("birdc", ["-s", site.routerControl, command, "node"])
+  return {
+    speaker,
+    router: (...routes) => ({
+      ...exampleRouter,
+      session: { ...exampleRouter.session, connectSeconds: 1 },
+      routes,
+    }),
+    lose() {
+      bird("disable")
+      setTimeout(() => bird("enable"), 5_000)
+    },
+    routes: () => routesAt(site),
+  }
+}
+
+if (obstacle === undefined) keepsContract("an FRR beside the speaker", besideSpeaker, 60_000)
+else test.skip(`an FRR beside the speaker (${obstacle})`, (t) => t.pass())

@@ -1,0 +1,56 @@
+import ava from "ava"
+import { frrActor } from "../../../../actors/frr/frr.ts"
+import type { BgpCommand } from "../../../../actors/session/messages.ts"
+import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { loadCluster } from "../../../../kubernetes/client/load.ts"
+import type { Actor } from "../../../../supervision/actor.ts"
+import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
+import { programs, startKubeApiServer } from "../../../../dev-cluster/programs/api-server.ts"
+import { startSpeaker, until } from "../../../support/session/system.ts"
+import { exampleRouter } from "../../../support/frr/examples.ts"
+import { frrK8sPrograms } from "../../../support/frr/frr-k8s/build.ts"
+import { apply, kubectl, namespace, nodeName, startFrrK8s } from "../../../support/frr/frr-k8s/start.ts"
+import { frrAndRouter, obstacle, routeAt, routesAt } from "../../../support/frr/network.ts"
+
+const found = await programs()
+const missing = obstacle ?? (typeof found === "string" ? found : frrK8sPrograms.missing())
+const test = missing === undefined ? ava : ava.skip
+
+test(`frr-k8s itself: routes at the router, sessions and refusals back, nothing left at the end (${missing ?? "FRR, BIRD, kube-apiserver"})`, async (t) => {
+  t.timeout(600_000)
+  if (typeof found === "string") return t.fail(found)
+  const site = await frrAndRouter((end) => t.teardown(end))
+  const { kubeconfig, stop } = await startKubeApiServer(found)
+  t.teardown(stop)
+  const frrK8s = await startFrrK8s(site, kubeconfig)
+  t.teardown(frrK8s.stop)
+  const cluster = await loadCluster({ kubeconfig })
+  if (!cluster.ok) return t.fail(cluster.error)
+  const api = kubernetesClusterApi(cluster.value, { namespace, log: memoryLog() })
+  const host = api.frrK8s({ namespace, nodeName })
+  const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
+  const speaker = startSpeaker({ backend: { kind: "inline", actor, config: { host } } })
+  t.teardown(async () => {
+    await speaker.system.stop()
+    await api.stop()
+    await cluster.value.close()
+  })
+
+  const prefix = "198.51.100.7/32"
+  speaker.want({ ...exampleRouter, session: { ...exampleRouter.session, connectSeconds: 1 } })
+  await until("the route is at the router", () => routesAt(site).includes(prefix), 60_000, frrK8s.said)
+  t.regex(routeAt(site, prefix), /BGP\.community: \(64512,10\)/)
+  await speaker.reached("router", "established", 60_000)
+
+  const bgp = { routers: [{ asn: 64512, neighbors: [{ address: "192.0.2.254", asn: 64999 }] }] }
+  const other = { kind: "FRRConfiguration", metadata: { name: "of-somebody", namespace }, spec: { bgp } }
+  await apply(kubeconfig, { apiVersion: "frrk8s.metallb.io/v1beta1", ...other })
+  const problem = () => speaker.reports.at(-1)?.problem ?? ""
+  await until("the refusal is told", () => problem().includes("FRRConfiguration of-somebody"), 60_000, problem)
+  t.true(routesAt(site).includes(prefix), "FRR goes on with the last good configuration")
+  await kubectl(kubeconfig, ["--namespace", namespace, "delete", "frrconfiguration", "of-somebody"])
+  await until("nothing is wrong any more", () => problem() === "", 60_000, problem)
+
+  speaker.want()
+  await until("the router has nothing left", () => routesAt(site).length === 0, 60_000, frrK8s.said)
+})

@@ -1,0 +1,30 @@
+// The script that brings FRR to each new frr.conf, with another program in the place of frr-reload.py.
+import test from "ava"
+import { spawn } from "node:child_process"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import path from "node:path"
+import { fileURLToPath } from "node:url"
+import { reloaderFiles, reloadStatus } from "../../../../daemon/frr/reloader-files.ts"
+import { temporaryDirectory, until } from "../../../support/kubernetes/client/fake-api.ts"
+
+const script = fileURLToPath(new URL("../../../../daemon/frr/frr-reloader.sh", import.meta.url))
+
+test("when the lines cannot be numbered, FRR keeps its configuration and people are told why", async (t) => {
+  const directory = temporaryDirectory()
+  const files = reloaderFiles(directory)
+  const put = (name: string, text: string) =>
+    writeFileSync(path.join(directory, name), `#!/bin/sh\n${text}\n`, { mode: 0o700 })
+  put("awk", "echo 'awk: no space left on device' >&2; exit 2")
+  put("python3", "touch reloaded")
+  writeFileSync(files.configuration, "router bgp 64500\n")
+  const env = { ...process.env, SHARED_VOLUME: directory, PATH: `${directory}:${process.env["PATH"]}` }
+  const reloader = spawn(script, { env, stdio: "ignore" })
+  t.teardown(() => reloader.kill("SIGTERM"))
+  await until(() => existsSync(files.lock), "the reloader is there")
+  reloader.kill("SIGHUP")
+  const outcome = () => reloadStatus(files.status)?.outcome ?? "unreadable"
+  await until(() => outcome() !== "unreadable", "an outcome")
+  t.is(outcome(), "failure")
+  t.regex(readFileSync(files.lastError, "utf8"), /no space left/)
+  t.false(existsSync(path.join(directory, "reloaded")))
+})

@@ -1,0 +1,20 @@
+// The packet thread, wired as the speaker wires it.
+import { type Layer2Config, type Layer2Message, layer2Actor } from "../../../../../actors/layer2/layer2.ts"
+import type { Layer2State } from "../../../../../actors/layer2/state.ts"
+import { packetPort } from "../../../../../io/packet-port.ts"
+import { createRawLoop } from "../../../../../io/raw-loop.ts"
+import { realEnvironment } from "../../../../../supervision/real-environment.ts"
+import { serveThread } from "../../../../../supervision/thread.ts"
+import { log } from "./log.ts"
+
+export interface ThreadConfig extends Layer2Config {
+  readonly descriptors: SharedArrayBuffer
+}
+
+serveThread<ThreadConfig, Layer2State, Layer2Message>(layer2Actor, {
+  environment({ descriptors }) {
+    const loop = createRawLoop(descriptors)
+    return realEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: packetPort(loop) })
+  },
+  log: () => log,
+})

@@ -1,0 +1,93 @@
+import { readFileSync, rmSync } from "node:fs"
+import path from "node:path"
+import ava from "ava"
+import { parse, stringify } from "yaml"
+import { listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { chart, chartWith, helmMissing, render, type Request } from "./helm.ts"
+
+const test = helmMissing === undefined ? ava : ava.skip
+const file = path.join(chart, "files/alerts.yaml")
+
+interface Rule {
+  readonly alert: string
+  readonly expr: string
+  readonly labels?: object
+}
+
+async function rules(settings: object, request: Request = {}): Promise<readonly Rule[]> {
+  const values = { prometheus: { prometheusRule: { enabled: true, ...settings } } }
+  const object = (await render({ ...request, values })).find(({ kind }) => kind === "PrometheusRule")
+  return listOf(objectAt(object, "spec")["groups"]).flatMap((group) => listOf(objectAt(group)["rules"])) as Rule[]
+}
+
+test("without settings the chart has the alerts of the file", async (t) => {
+  const { groups } = parse(readFileSync(file, "utf8")) as { groups: { rules: Rule[] }[] }
+  t.deepEqual(
+    await rules({}),
+    groups.flatMap((group) => group.rules),
+  )
+})
+
+test("each family of MetalLB's alerts has its settings", async (t) => {
+  const labels = { severity: "info", team: "network" }
+  const set = await rules({
+    staleConfig: { labels },
+    configNotLoaded: { enabled: false },
+    addressPoolExhausted: { excludePools: "test-.*" },
+    addressPoolUsage: { thresholds: [{ percent: 50, labels }], excludePools: 'a"b' },
+    bgpSessionDown: { enabled: false },
+    extraAlerts: [{ alert: "Ours", expr: "vector(1)" }],
+  })
+  const named = (name: string) => set.find(({ alert }) => alert === name)
+  t.deepEqual(named("MetalLBStaleConfig")?.labels, labels)
+  t.is(named("MetalLBConfigNotLoaded"), undefined)
+  t.is(named("MetalLBBGPSessionDown"), undefined)
+  t.is(
+    named("MetalLBAddressPoolExhausted")?.expr,
+    'metallb_allocator_addresses_in_use_total{pool!~"test-.*"} >= metallb_allocator_addresses_total',
+  )
+  const usage = set.filter(({ alert }) => alert.startsWith("MetalLBAddressPoolUsage"))
+  t.deepEqual(
+    usage.map(({ alert, expr }) => [alert, expr]),
+    [
+      [
+        "MetalLBAddressPoolUsage50Percent",
+        '100 * metallb_allocator_addresses_in_use_total{pool!~"a\\"b"} / metallb_allocator_addresses_total > 50',
+      ],
+    ],
+  )
+  t.deepEqual(usage[0]?.labels, labels)
+  t.truthy(named("Ours"))
+})
+
+test("the cluster's label goes into every aggregation and match", async (t) => {
+  const expressions = ["sum by () (a) != 1", "count by (ip) (b) > 1", "c unless on (ip) d"]
+  const directory = chartWith({
+    "files/alerts.yaml": stringify({
+      groups: [{ name: "x", rules: expressions.map((expr) => ({ alert: "X", expr })) }],
+    }),
+  })
+  t.teardown(() => rmSync(directory, { recursive: true }))
+  t.deepEqual(
+    (await rules({ clusterLabel: "cluster" }, { chart: directory })).map(({ expr }) => expr),
+    ["sum by (cluster) (a) != 1", "count by (ip, cluster) (b) > 1", "c unless on (ip, cluster) d"],
+  )
+})
+
+test("the dashboard is a ConfigMap that Grafana's sidecar finds", async (t) => {
+  const json = JSON.stringify({ title: "{{ instance }}" }, null, 2)
+  const directory = chartWith({ "files/dashboard.json": json })
+  t.teardown(() => rmSync(directory, { recursive: true }))
+  const values = { dashboards: { enabled: true, labels: { folder: "network" }, annotations: { owner: "network" } } }
+  const found = (await render({ chart: directory, values })).find(
+    ({ metadata }) => objectAt(metadata)["name"] === "metallb-dashboard",
+  )
+  t.is(textOf(objectAt(found, "data")["troupe.json"]).trim(), json)
+  t.like(objectAt(found, "metadata", "labels"), { grafana_dashboard: "1", folder: "network" })
+  t.deepEqual(objectAt(found, "metadata", "annotations"), { owner: "network" })
+  t.false(
+    (await render({ chart: directory })).some(
+      ({ kind, data }) => kind === "ConfigMap" && objectAt(data)["troupe.json"],
+    ),
+  )
+})

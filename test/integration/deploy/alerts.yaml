@@ -1,0 +1,138 @@
+# For `promtool test rules`: for each alert a series that makes it fire, and one beside it that must not.
+rule_files: [rules.yaml]
+evaluation_interval: 1m
+tests:
+  - name: an address that no node announces
+    interval: 1m
+    input_series:
+      - {series: 'troupe_assigned_address{service="default/web", ip="192.0.2.1"}', values: "1x10"}
+      - {series: 'troupe_assigned_address{service="default/dns", ip="192.0.2.2"}', values: "1x10"}
+      - {series: 'metallb_speaker_announced{service="default/dns", ip="192.0.2.2", node="a", protocol="layer2"}', values: "1x10"}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: TroupeAddressNotAnnounced}
+      - eval_time: 2m
+        alertname: TroupeAddressNotAnnounced
+        exp_alerts:
+          - exp_labels: {severity: critical, service: default/web, ip: 192.0.2.1}
+            exp_annotations:
+              summary: No node announces 192.0.2.1
+              description: >-
+                Service default/web has the address 192.0.2.1, and no node announces the address: clients cannot
+                reach the Service. `troupe explain service default/web` says for each node why.
+  - name: layer 2 has one node for an address, BGP has several
+    interval: 1m
+    input_series:
+      - {series: 'metallb_speaker_announced{ip="192.0.2.1", node="a", protocol="layer2"}', values: "1x10"}
+      - {series: 'metallb_speaker_announced{ip="192.0.2.1", node="b", protocol="layer2"}', values: "1x10"}
+      - {series: 'metallb_speaker_announced{ip="192.0.2.2", node="a", protocol="layer2"}', values: "1x10"}
+      - {series: 'metallb_speaker_announced{ip="192.0.2.3", node="a", protocol="bgp"}', values: "1x10"}
+      - {series: 'metallb_speaker_announced{ip="192.0.2.3", node="b", protocol="bgp"}', values: "1x10"}
+    promql_expr_test:
+      - expr: ALERTS{alertname="TroupeAddressAnnouncedTwice", alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeAddressAnnouncedTwice", alertstate="firing", ip="192.0.2.1", severity="critical"}', value: 1}
+  - name: whoever else claims an address
+    interval: 1m
+    input_series:
+      - {series: 'troupe_layer2_conflicts_total{instance="a"}', values: "0x3 1x10"}
+      - {series: 'troupe_layer2_conflicts_total{instance="b"}', values: "7x13"}
+      - {series: 'troupe_layer2_split_brains_total{instance="a"}', values: "7x13"}
+      - {series: 'troupe_layer2_split_brains_total{instance="b"}', values: "0x3 2x10"}
+      - {series: 'troupe_witness_conflicts{instance="a"}', values: "0x13"}
+      - {series: 'troupe_witness_conflicts{instance="c"}', values: "0x3 1x10"}
+    promql_expr_test:
+      - expr: ALERTS{alertname=~"TroupeAddressConflict|TroupeSplitBrain", alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeAddressConflict", alertstate="firing", instance="a", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeSplitBrain", alertstate="firing", instance="b", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeSplitBrain", alertstate="firing", instance="c", severity="critical"}', value: 1}
+  - name: one controller of two assigns addresses
+    interval: 1m
+    input_series:
+      - {series: 'troupe_leader{instance="a"}', values: "1x10 0x10 1x10"}
+      - {series: 'troupe_leader{instance="b"}', values: "0x10 0x10 1x10"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="TroupeControllerLeaders", alertstate="firing"}', eval_time: 9m}
+      - expr: ALERTS{alertname="TroupeControllerLeaders", alertstate="firing"}
+        eval_time: 15m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeControllerLeaders", alertstate="firing", severity="critical"}', value: 1}]
+      - expr: ALERTS{alertname="TroupeControllerLeaders", alertstate="firing"}
+        eval_time: 27m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeControllerLeaders", alertstate="firing", severity="critical"}', value: 1}]
+  - name: what lasts is told, what passes is not
+    interval: 1m
+    input_series:
+      - {series: 'troupe_services{state="waiting", instance="a"}', values: "2x20"}
+      - {series: 'troupe_services{state="waiting", instance="b"}', values: "2x5 0x15"}
+      - {series: 'troupe_services{state="assigned", instance="a"}', values: "2x20"}
+      - {series: 'metallb_bgp_pending_prefixes_total{peer="a"}', values: "4x20"}
+      - {series: 'metallb_bgp_announced_prefixes_total{peer="a"}', values: "3x20"}
+      - {series: 'metallb_bgp_session_up{peer="a"}', values: "1x20"}
+      - {series: 'metallb_bgp_pending_prefixes_total{peer="b"}', values: "4x20"}
+      - {series: 'metallb_bgp_announced_prefixes_total{peer="b"}', values: "0x20"}
+      - {series: 'metallb_bgp_session_up{peer="b"}', values: "0x20"}
+      - {series: 'metallb_bfd_session_up{peer="a"}', values: "0x20"}
+      - {series: 'metallb_bfd_session_up{peer="b"}', values: "1x20"}
+      - {series: 'troupe_kernel_routes_unreachable{instance="a"}', values: "1x20"}
+      - {series: 'troupe_kernel_changes_failed{instance="a"}', values: "0x20"}
+      - {series: 'troupe_kernel_routes_unreachable{instance="b"}', values: "0x20"}
+      - {series: 'troupe_kernel_changes_failed{instance="b"}', values: "0x20"}
+      - {series: 'troupe_witness_up{instance="a"}', values: "0x20"}
+      - {series: 'troupe_witness_up{instance="b"}', values: "1x20"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 0m}
+      - expr: ALERTS{alertstate="firing", severity="warning"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeServicesWaiting", alertstate="firing", instance="a", severity="warning", state="waiting"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupePrefixesNotSent", alertstate="firing", peer="a", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeBFDSessionDown", alertstate="firing", peer="a", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeImportedRoutesUnreachable", alertstate="firing", instance="a", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeWitnessDown", alertstate="firing", instance="a", severity="warning"}', value: 1}
+  - name: what happens again and again is told, what happens once is not
+    interval: 1m
+    input_series:
+      - {series: 'troupe_bgp_session_downs_total{peer="a"}', values: "0+1x20"}
+      - {series: 'troupe_bgp_session_downs_total{peer="b"}', values: "0x5 1x15"}
+      - {series: 'troupe_layer2_pauses_total{instance="a"}', values: "0+1x20"}
+      - {series: 'troupe_layer2_pauses_total{instance="b"}', values: "0x5 1x15"}
+      - {series: 'troupe_actor_restarts_total{instance="a"}', values: "0+1x20"}
+      - {series: 'troupe_actor_restarts_total{instance="b"}', values: "0x5 1x15"}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeBGPSessionFlaps", alertstate="firing", peer="a", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeNodeStarved", alertstate="firing", instance="a", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeActorsRestart", alertstate="firing", instance="a", severity="warning"}', value: 1}
+  - name: MetalLB's alerts
+    interval: 1m
+    input_series:
+      - {series: 'metallb_k8s_client_config_stale_bool{pod="a"}', values: "1x10"}
+      - {series: 'metallb_k8s_client_config_stale_bool{pod="b"}', values: "0x10"}
+      - {series: 'metallb_k8s_client_config_loaded_bool{pod="a"}', values: "1x10"}
+      - {series: 'metallb_k8s_client_config_loaded_bool{pod="b"}', values: "0x10"}
+      - {series: 'metallb_allocator_addresses_in_use_total{pool="full"}', values: "4x10"}
+      - {series: 'metallb_allocator_addresses_total{pool="full"}', values: "4x10"}
+      - {series: 'metallb_allocator_addresses_in_use_total{pool="most"}', values: "9x10"}
+      - {series: 'metallb_allocator_addresses_total{pool="most"}', values: "10x10"}
+      - {series: 'metallb_allocator_addresses_in_use_total{pool="half"}', values: "1x10"}
+      - {series: 'metallb_allocator_addresses_total{pool="half"}', values: "2x10"}
+      - {series: 'metallb_bgp_session_up{pod="a"}', values: "0x10"}
+      - {series: 'metallb_bgp_session_up{pod="b"}', values: "1x10"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 0m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MetalLBStaleConfig", alertstate="firing", pod="a", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBConfigNotLoaded", alertstate="firing", pod="b", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBAddressPoolExhausted", alertstate="firing", pool="full", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBAddressPoolUsage75Percent", alertstate="firing", pool="full", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBAddressPoolUsage85Percent", alertstate="firing", pool="full", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBAddressPoolUsage95Percent", alertstate="firing", pool="full", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBAddressPoolUsage75Percent", alertstate="firing", pool="most", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBAddressPoolUsage85Percent", alertstate="firing", pool="most", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBBGPSessionDown", alertstate="firing", pod="a", severity="critical"}', value: 1}

@@ -1,0 +1,214 @@
+import { spawnSync } from "node:child_process"
+import { readFileSync, rmSync } from "node:fs"
+import { fileURLToPath } from "node:url"
+import ava from "ava"
+import { parse } from "yaml"
+import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
+import { parseFlags } from "../../../daemon/flags/parse.ts"
+import { listOf, objectAt, textOf, textsOf } from "../../../kubernetes/client/json.ts"
+import { differences } from "./differences.ts"
+import { chartWith, helmMissing, render, template } from "./helm.ts"
+import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"
+
+const test = helmMissing === undefined ? ava : ava.skip
+const read = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")
+const metallbValues = parse(read("metallb-values.yaml"), { merge: true }) as object
+
+const base = spawnSync("kubectl", ["kustomize", fileURLToPath(new URL("../../../deploy", import.meta.url))], {
+  encoding: "utf8",
+})
+const withKubectl = base.error ? ava.skip : test
+
+withKubectl(
+  "with its defaults the chart installs what the plain manifests install (needs helm and kubectl)",
+  async (t) => {
+    const plain = manifestsIn(base.stdout).filter(({ kind }) => kind !== "Namespace")
+    const chart = (await render()).map(plainNames)
+    t.is(chart.length, plain.length)
+    t.deepEqual(differences(plain.map(withoutLabels), chart.map(withoutLabels)), [])
+  },
+)
+
+/** The chart's names begin with the release's; its labels have other keys. */
+function plainNames(object: Manifest): Manifest {
+  const text = JSON.stringify(object)
+    .replaceAll(/"metallb:/g, '"metallb-system:')
+    .replaceAll(/"metallb-(controller|speaker|memberlist|pod-lister)"/g, '"$1"')
+    .replaceAll("app.kubernetes.io/name", "app")
+    .replaceAll("app.kubernetes.io/component", "component")
+    .replaceAll('"app.kubernetes.io/instance":"metallb",', "")
+    // Kubernetes' defaults, which values.yaml spells out.
+    .replaceAll(/"(initialDelaySeconds":0|successThreshold":1),/g, "")
+    .replaceAll('"strategy":{"type":"RollingUpdate"},', "")
+    .replaceAll(',"helm.sh/resource-policy":"keep"', "")
+    .replaceAll('"annotations":{"helm.sh/resource-policy":"keep"},', "")
+  return JSON.parse(text) as Manifest
+}
+
+/** Of the object itself: those of Pods and selectors stay. */
+const withoutLabels = (object: Manifest): Manifest => {
+  const { labels: _, ...metadata } = objectAt(object, "metadata")
+  return { ...object, metadata }
+}
+
+test("a release may have a name that YAML takes for something else", async (t) => {
+  const isText = (value: unknown) => typeof value === "string"
+  for (const release of ["123", "true", "null", "1.5"])
+    for (const object of await render({ release, values: { nameOverride: "7" } })) {
+      const { labels } = objectAt(object, "metadata")
+      const { template, selector } = objectAt(object, "spec")
+      const all = [labels, objectAt(template, "metadata")["labels"], objectAt(selector)["matchLabels"]]
+      for (const one of all) t.true(Object.values(objectAt(one)).every(isText), `${release}: ${nameOf(object)}`)
+    }
+  // For Kubernetes `on` is true, though not for YAML 1.2.
+  t.regex((await template({ release: "on" })).text, /^ +app\.kubernetes\.io\/instance: "on"$/m)
+})
+
+test("the same values give the same text, for who renders without a cluster", async (t) => {
+  const [one, other] = [await template({ values: metallbValues }), await template({ values: metallbValues })]
+  t.true(one.ok, one.text)
+  t.is(one.text, other.text)
+})
+
+test("the chart leaves out what the controller writes, so that Argo CD and Flux find nothing to undo", async (t) => {
+  const objects = await render()
+  t.notRegex(JSON.stringify(objects), /caBundle/)
+  const secrets = objects.filter(({ kind }) => kind === "Secret")
+  t.true(secrets.length > 0)
+  for (const secret of secrets) t.false("data" in secret || "stringData" in secret, nameOf(secret))
+})
+
+test("a file with every key of MetalLB's chart renders, with our images beside FRR's", async (t) => {
+  const objects = await render({ values: metallbValues })
+  const images = objects.flatMap((object) =>
+    containersOf(object).map(({ name, image }) => `${textOf(name)} ${textOf(image).split(":")[0]}`),
+  )
+  t.deepEqual(images.sort(), [
+    "controller troupe.dev/troupe",
+    "frr quay.io/frrouting/frr",
+    "frr-metrics troupe.dev/troupe",
+    "reloader quay.io/frrouting/frr",
+    "speaker troupe.dev/troupe",
+  ])
+})
+
+const names: readonly (readonly [string, string, object, string])[] = [
+  ["the release's name, where it contains metallb", "my-metallb", {}, "my-metallb-speaker"],
+  ["else with -metallb behind it", "prod", {}, "prod-metallb-speaker"],
+  ["with another name", "prod", { nameOverride: "lb" }, "prod-lb-speaker"],
+  ["or a whole one", "prod", { fullnameOverride: "lb" }, "lb-speaker"],
+]
+for (const [title, release, values, expected] of names) {
+  test(`names are those of MetalLB's chart: ${title}`, async (t) => {
+    const objects = await render({ release, values })
+    const speaker = objects.find(({ kind }) => kind === "DaemonSet")
+    t.is(objectAt(speaker, "metadata")["name"], expected)
+    t.deepEqual(objectAt(speaker, "spec", "selector")["matchLabels"], {
+      "app.kubernetes.io/name": "nameOverride" in values ? "lb" : "metallb",
+      "app.kubernetes.io/instance": release,
+      "app.kubernetes.io/component": "speaker",
+    })
+  })
+}
+
+test("definitions stay when a release goes, and convert in the release's namespace", async (t) => {
+  const definitions = (await render({ namespace: "balancers" })).filter(
+    ({ kind }) => kind === "CustomResourceDefinition",
+  )
+  t.is(definitions.length, Object.keys(readDefinitions()).length)
+  for (const definition of definitions)
+    t.is(objectAt(definition, "metadata", "annotations")["helm.sh/resource-policy"], "keep", nameOf(definition))
+  const peers = definitions.find((definition) => nameOf(definition).endsWith("bgppeers.metallb.io"))
+  const { service } = objectAt(peers, "spec", "conversion", "webhook", "clientConfig")
+  t.is(objectAt(service)["namespace"], "balancers")
+})
+
+const readDefinitions = () =>
+  (parse(read("../../../deploy/kustomization.yaml")) as { resources: string[] }).resources.filter((file) =>
+    file.startsWith("crds/"),
+  )
+
+const refused: readonly (readonly [object, string])[] = [
+  [{ speakr: {} }, "Additional property speakr is not allowed"],
+  [{ speaker: { nodeSelectors: {} } }, "speaker: Additional property nodeSelectors is not allowed"],
+  [{ speaker: { logLevel: "verbose" } }, "speaker.logLevel: speaker.logLevel must be one of the following"],
+  [{ configInline: { "address-pools": [] } }, "`troupe migrate configmap` writes them from your old configuration."],
+  [
+    { controller: { image: { repository: "registry.example/metallb/controller" } } },
+    "controller.image.repository: registry.example/metallb/controller is MetalLB's image. Leave it out, or name a mirror of Troupe's.",
+  ],
+  [
+    { speaker: { image: { repository: "registry.example/metallb/speaker" } } },
+    "speaker.image.repository: registry.example/metallb/speaker is MetalLB's image. Leave it out, or name a mirror of Troupe's.",
+  ],
+  [
+    { speaker: { image: { tag: "v0.14.9" } } },
+    "speaker.image.tag: v0.14.9 is a version of MetalLB's image. Leave it out, or name a version of Troupe's.",
+  ],
+  [
+    { speaker: { readinessProbe: { port: 17_473 } } },
+    "speaker.readinessProbe.port: the port of all probes is speaker.livenessProbe.port, which is 17472. Leave this one out, or set both.",
+  ],
+  [
+    { speaker: { memberlist: { enabled: false }, nodeSelector: { zone: "a" } } },
+    "speaker.nodeSelector: must be empty when speaker.memberlist.enabled is false.",
+  ],
+  [
+    { prometheus: { podMonitor: { enabled: true }, serviceMonitor: { enabled: true } } },
+    "podMonitor.enabled and serviceMonitor.enabled cannot both be true.",
+  ],
+  [{ prometheus: { podMonitor: { enabled: true } } }, "prometheus.serviceAccount: must be set"],
+  [
+    { prometheus: { podMonitor: { enabled: true }, serviceAccount: "prometheus" } },
+    "prometheus.namespace: must be set, so that Prometheus gets the right to find these Pods.",
+  ],
+  [
+    { frrk8s: { external: true }, speaker: { frr: { enabled: true } } },
+    "speaker.frr.enabled and frrk8s.external cannot both be true. A router takes one BGP session from a node.",
+  ],
+  [
+    { frrk8s: { external: true, secretPassthrough: true } },
+    "frrk8s.secretPassthrough: needs frrk8s.external=true and frrk8s.namespace.",
+  ],
+]
+for (const [values, sentence] of refused) {
+  test(`refused: ${JSON.stringify(values)}`, async (t) => {
+    const { ok, text } = await template({ values })
+    t.false(ok)
+    t.true(text.includes(sentence), text)
+  })
+}
+
+test("with the defaults of another chart, as --reuse-values gives them, the first thing said is what to use instead", async (t) => {
+  const directory = chartWith({ "values.yaml": "controller: {image: {tag: }}\nspeaker: {image: {tag: }}\n" })
+  t.teardown(() => rmSync(directory, { recursive: true }))
+  const { ok, text } = await template({ chart: directory })
+  t.false(ok)
+  t.regex(text, /Use --reset-then-reuse-values: it keeps the values that you set/)
+})
+
+const all: readonly (readonly [string, object])[] = [
+  ["defaults", {}],
+  ["every flag", { ...metallbValues, speaker: { layer2: { liveness: false, conflicts: "cease", repeatSeconds: 9 } } }],
+  [
+    "a witness",
+    { speaker: { witness: { url: "rediss://w", passwordSecret: { name: "w" }, caSecret: { name: "w" } } } },
+  ],
+]
+for (const [title, values] of all) {
+  test(`the daemons take every flag that the chart gives them: ${title}`, async (t) => {
+    for (const object of await render({ values })) {
+      for (const { name, args, env } of containersOf(object)) {
+        const set = listOf(env).map((one) => [textOf(objectAt(one)["name"]), textOf(objectAt(one)["value"])])
+        const flags = name === "speaker" ? speakerFlags : controllerFlags
+        const parsed = parseFlags(flags, textsOf(args), Object.fromEntries(set) as Record<string, string>)
+        t.true(parsed.ok, parsed.ok ? "" : parsed.error)
+        const known = flags.map((flag) => flag.env)
+        for (const [variable] of set) t.true(known.includes(variable), variable)
+      }
+    }
+  })
+}
+
+const containersOf = (object: Manifest) =>
+  listOf(objectAt(object, "spec", "template", "spec")["containers"]).map((container) => objectAt(container))

@@ -1,0 +1,82 @@
+import { readFileSync, writeFileSync } from "node:fs"
+import ava from "ava"
+import { isMap, parse, parseDocument } from "yaml"
+import { isObject } from "../../../kubernetes/client/json.ts"
+import pkg from "../../../package.json" with { type: "json" }
+import { differences } from "./differences.ts"
+import { helmMissing, render } from "./helm.ts"
+import type { Manifest } from "./manifests.ts"
+
+// each-value.yaml says what each key of the chart's values changes.
+
+interface Step {
+  readonly beside?: object
+  readonly values: object
+  readonly changes?: readonly string[]
+}
+
+const file = new URL("each-value.yaml", import.meta.url)
+const text = readFileSync(file, "utf8")
+const steps = parse(text) as readonly Step[]
+const rewrite = process.env["REWRITE"] === "1"
+const test = helmMissing === undefined ? ava : ava.skip
+
+const plain = new Map<string, Promise<Manifest[]>>()
+const renderOnce = (values: object) => {
+  const key = JSON.stringify(values)
+  const rendering = plain.get(key) ?? render({ values })
+  plain.set(key, rendering)
+  return rendering
+}
+
+const seen: string[][] = []
+test(`each value of the chart changes what it should${helmMissing ? ` (${helmMissing})` : ""}`, async (t) => {
+  t.timeout(300_000)
+  for (const { beside = {}, values, changes } of steps) {
+    const changed = await render({ values: merged(beside, values) })
+    const lines = differences(await renderOnce(beside), changed).map((line) => line.replaceAll(pkg.version, "VERSION"))
+    seen.push(lines)
+    if (!rewrite) t.deepEqual(lines, changes ?? [], JSON.stringify(values))
+    t.not(lines.length, 0, `${JSON.stringify(values)} changes nothing`)
+  }
+  if (rewrite) write()
+})
+
+ava("every key of values.yaml has its step", (t) => {
+  const values = parse(readFileSync(new URL("../../../deploy/chart/values.yaml", import.meta.url), "utf8")) as object
+  const covered = new Set(steps.flatMap(({ beside = {}, values: set }) => [...keys(set), ...keys(beside)]))
+  // Alerts and dashboards have tests of their own.
+  const missing = keys(values).filter(
+    (key) =>
+      !/^(prometheus\.prometheusRule|dashboards)\./.test(key) &&
+      ![...covered].some((one) => `${one}.`.startsWith(`${key}.`)),
+  )
+  t.deepEqual(missing, [])
+})
+
+/** Of all values that are no object, or an empty one, or one that Kubernetes or Prometheus gives its form. */
+function keys(value: object, path = ""): string[] {
+  return Object.entries(value).flatMap(([name, item]: [string, unknown]) => {
+    const whole = `${path}${name}`
+    const ends = /\.(securityContext|strategy|updateStrategy|tlsConfig|labels)$/.test(whole)
+    return isObject(item) && Object.keys(item).length > 0 && !ends ? keys(item, `${whole}.`) : [whole]
+  })
+}
+
+function merged(one: object, other: object): object {
+  const result: Record<string, unknown> = { ...one }
+  for (const [name, value] of Object.entries(other) as [string, unknown][]) {
+    const old = result[name]
+    result[name] = isObject(old) && isObject(value) ? merged(old, value) : value
+  }
+  return result
+}
+
+function write(): void {
+  const document = parseDocument(text)
+  for (const [at, lines] of seen.entries()) {
+    const step = document.getIn([at])
+    if (isMap(step)) step.set("changes", document.createNode(lines))
+  }
+  writeFileSync(file, document.toString({ lineWidth: 0, flowCollectionPadding: false }))
+}

@@ -1,0 +1,83 @@
+import { execFile } from "node:child_process"
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import path from "node:path"
+import { fileURLToPath } from "node:url"
+import { stringify } from "yaml"
+import { kubernetesVersion, program, programsMissing } from "../../../dev-cluster/programs/build.ts"
+import { type Manifest, manifestsIn } from "./manifests.ts"
+
+export const chart = fileURLToPath(new URL("../../../deploy/chart", import.meta.url))
+
+/** Why no chart can be rendered here; undefined: it can. `HELM` names another Helm than the one that is built. */
+export const helmMissing = process.env["HELM"] ? undefined : programsMissing()
+const helm = process.env["HELM"] || (helmMissing === undefined ? await program("helm") : "helm")
+
+/** What Helm prints, or the sentence by which it refuses. */
+export interface Answer {
+  readonly ok: boolean
+  readonly text: string
+}
+
+export interface Request {
+  readonly values?: object
+  readonly release?: string
+  readonly namespace?: string
+  readonly chart?: string
+}
+
+/** `helm template`, as without a cluster. */
+export function template({ values = {}, release = "metallb", namespace = "metallb-system", ...rest }: Request = {}) {
+  return run(values, (file) => [
+    "template",
+    release,
+    rest.chart ?? chart,
+    `--namespace=${namespace}`,
+    `--kube-version=${kubernetesVersion}`,
+    `--values=${file}`,
+  ])
+}
+
+/** The notes that `helm install` ends with, on the cluster behind this address. It changes nothing there. */
+export async function notes(server: string, values: object = {}): Promise<Answer> {
+  const answer = await run(values, (file) => [
+    "install",
+    "metallb",
+    chart,
+    "--namespace=metallb-system",
+    `--kube-apiserver=${server}`,
+    "--dry-run=server",
+    `--values=${file}`,
+  ])
+  return { ...answer, text: answer.ok ? (answer.text.split("\nNOTES:\n").at(-1) ?? "") : answer.text }
+}
+
+/** The directory of a copy of the chart with other files in it. */
+export function chartWith(files: Readonly<Record<string, string>>): string {
+  const directory = mkdtempSync(path.join(tmpdir(), "troupe-chart-copy-"))
+  cpSync(chart, directory, { recursive: true })
+  for (const [name, text] of Object.entries(files)) writeFileSync(path.join(directory, name), text)
+  return directory
+}
+
+/** Throws Helm's error. */
+export async function render(request?: Request): Promise<Manifest[]> {
+  const answer = await template(request)
+  if (!answer.ok) throw new Error(answer.text)
+  return manifestsIn(answer.text)
+}
+
+async function run(values: object, argumentsFor: (file: string) => string[]): Promise<Answer> {
+  const directory = mkdtempSync(path.join(tmpdir(), "troupe-chart-"))
+  const file = path.join(directory, "values.yaml")
+  writeFileSync(file, stringify(values))
+  try {
+    return await new Promise((resolve) => {
+      execFile(helm, argumentsFor(file), { maxBuffer: 2 ** 26 }, (error, stdout, stderr) => {
+        resolve(error ? { ok: false, text: stderr.trim() } : { ok: true, text: stdout })
+      })
+    })
+  } finally {
+    rmSync(directory, { recursive: true })
+  }
+}

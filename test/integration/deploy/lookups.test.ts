@@ -1,0 +1,62 @@
+import ava, { type ExecutionContext } from "ava"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { definitions } from "../../../kubernetes/resources/definitions.ts"
+import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { helmMissing, notes } from "./helm.ts"
+
+// What the chart reads from the cluster it is installed on, and the notes that it ends with.
+
+const test = helmMissing === undefined ? ava : ava.skip
+const namespace = "metallb-system"
+
+async function cluster(t: ExecutionContext, seeds: readonly JsonObject[] = [], known: typeof definitions = []) {
+  const home = { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } }
+  const server = await startEmbeddedApi({ listen: [{}], definitions: known, seeds: [home, ...seeds] })
+  t.teardown(() => server.close())
+  return server.url
+}
+
+const configMap = (name: string, home: string, data: JsonObject) => ({
+  apiVersion: "v1",
+  kind: "ConfigMap",
+  metadata: { name, namespace: home },
+  data,
+})
+
+test("the notes hold a pool to paste", async (t) => {
+  const { text } = await notes(await cluster(t))
+  t.regex(
+    text,
+    /kubectl apply -n metallb-system -f - <<'END'\n\{.*kind: IPAddressPool.*\}\n---\n\{.*L2Advertisement.*\}\nEND/,
+  )
+  t.notRegex(text, /Ignored|WARNING/)
+})
+
+test("where there are pools, the notes say how to see what is announced", async (t) => {
+  const pool = {
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    metadata: { name: "first", namespace },
+    spec: { addresses: ["192.0.2.0/24"] },
+  }
+  const { text } = await notes(await cluster(t, [pool], definitions), { crds: { enabled: false } })
+  t.regex(text, /kubectl -n metallb-system exec daemonset\/metallb-speaker -- \/troupe status/)
+})
+
+test("the notes name what is ignored, and a kube-proxy that answers ARP itself, in at most ten lines", async (t) => {
+  const proxy = "kind: KubeProxyConfiguration\nmode: ipvs\nipvs:\n  strictARP: false\n"
+  const server = await cluster(t, [configMap("kube-proxy", "kube-system", { "config.conf": proxy })])
+  const { text } = await notes(server, {
+    frrk8s: { enabled: true },
+    speaker: { bgpDebounceTimeout: 100 },
+    controller: { image: { repository: "quay.io/metallb/controller" } },
+  })
+  const lines = text.trim().split("\n")
+  t.deepEqual(lines.slice(-4), [
+    "Ignored: frrk8s. The speaker itself speaks BGP, with all that this adds.",
+    "Ignored: speaker.bgpDebounceTimeout. There is no reload to wait for.",
+    "Ignored: MetalLB's image repository. The image is Troupe's.",
+    "WARNING: kube-proxy runs in IPVS mode without ipvs.strictARP: every node answers for every address. Set strictARP: true.",
+  ])
+  t.true(lines.length <= 10, text)
+})

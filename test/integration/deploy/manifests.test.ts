@@ -1,0 +1,44 @@
+import { spawnSync } from "node:child_process"
+import { readFileSync } from "node:fs"
+import { fileURLToPath } from "node:url"
+import test from "ava"
+import { generated } from "../../../deploy/generated.ts"
+import { listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import pkg from "../../../package.json" with { type: "json" }
+import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"
+
+const deploy = new URL("../../../deploy/", import.meta.url)
+
+test("what is generated is up to date; `npm run generate` makes it so", (t) => {
+  for (const [file, text] of generated()) t.is(readFileSync(new URL(file, deploy), "utf8"), text, file)
+})
+
+const built = spawnSync("kubectl", ["kustomize", fileURLToPath(deploy)], { encoding: "utf8" })
+const withKubectl = built.error ? test.skip : test
+const objects = (): readonly Manifest[] => manifestsIn(built.stdout)
+
+withKubectl("the kustomize base holds every manifest, and the image of this version (needs kubectl)", (t) => {
+  t.is(built.status, 0, built.stderr)
+  const files = [...generated().keys()].filter((file) => file.startsWith("crds/"))
+  const ours = ["namespace", "rbac", "exclude-interfaces", "webhooks", "controller", "speaker"]
+  const written = [...files, ...ours.map((name) => `${name}.yaml`)].flatMap((file) =>
+    manifestsIn(readFileSync(new URL(file, deploy), "utf8")),
+  )
+  t.deepEqual(objects().map(nameOf).sort(), written.map(nameOf).sort())
+  const images = objects().flatMap((object) =>
+    listOf(objectAt(object, "spec", "template", "spec")["containers"]).map((container) =>
+      textOf(objectAt(container)["image"]),
+    ),
+  )
+  t.deepEqual(images, [`troupe.dev/troupe:${pkg.version}`, `troupe.dev/troupe:${pkg.version}`])
+})
+
+withKubectl("names and selectors are those of MetalLB's manifests, which cannot change (needs kubectl)", (t) => {
+  const selectors = objects()
+    .filter(({ apiVersion }) => apiVersion === "apps/v1")
+    .map((object) => [nameOf(object), objectAt(object, "spec", "selector")["matchLabels"]])
+  t.deepEqual(selectors, [
+    ["Deployment metallb-system/controller", { app: "metallb", component: "controller" }],
+    ["DaemonSet metallb-system/speaker", { app: "metallb", component: "speaker" }],
+  ])
+})

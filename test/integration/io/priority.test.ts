@@ -1,0 +1,73 @@
+import test, { type ExecutionContext } from "ava"
+import { type ChildProcess, spawn } from "node:child_process"
+import { once } from "node:events"
+import { createInterface } from "node:readline"
+import { fileURLToPath } from "node:url"
+import { missing, until } from "../../support/io/namespaces.ts"
+import type { Said } from "./programs/priority-worker.ts"
+
+const reason = missing("taskset")
+const live = reason === undefined ? test.serial : test.skip
+const named = (name: string) => `${name}${reason === undefined ? "" : ` (skipped: ${reason})`}`
+const roundRobin = 2
+/** All of a test on one processor, so that whoever takes too much takes it from the others. */
+const onOne = (command: string, ...args: string[]) =>
+  spawn("taskset", ["--cpu-list", "0", command, ...args], { stdio: ["pipe", "pipe", "inherit"] })
+
+interface Program {
+  readonly child: ChildProcess
+  readonly said: Said[]
+}
+
+/** The program of that kind on a node that is short of processors: one, which three others keep busy. */
+function onBusyNode(t: ExecutionContext, what: "collect" | "spin" | "hang" | "nothing", busy = 3): Program {
+  const script = fileURLToPath(new URL("./programs/priority-process.ts", import.meta.url))
+  const hogs = Array.from({ length: busy }, () => onOne("timeout", "60", "sh", "-c", "while :; do :; done"))
+  const child = onOne("timeout", "--signal=KILL", "60", process.execPath, script, what)
+  const said: Said[] = []
+  createInterface({ input: child.stdout }).on("line", (line) => said.push(JSON.parse(line) as Said))
+  t.teardown(() => {
+    for (const hog of hogs) hog.kill()
+    child.stdin.end()
+  })
+  return { child, said }
+}
+
+const find = <Kind extends Said["kind"]>({ said }: Program, kind: Kind) =>
+  said.filter((one): one is Extract<Said, { kind: Kind }> => one.kind === kind)
+
+live(named("real-time priority is the asking thread's alone"), async (t) => {
+  const program = onBusyNode(t, "nothing", 0)
+  const begun = await until(() => find(program, "begun")[0])
+  t.true(begun?.ok)
+  t.is(begun?.policies.filter(({ policy }) => policy === roundRobin).length, 1)
+  t.is(begun?.policies.find(({ main }) => main)?.policy, 0)
+})
+
+live(named("a real-time thread that collects garbage leaves a busy node its processor"), async (t) => {
+  const program = onBusyNode(t, "collect")
+  t.truthy(await until(() => find(program, "rested").length >= 25, 40_000))
+  // Of 300 ms in which there was nothing to do but to collect.
+  const spun = find(program, "rested").filter(({ usedMs }) => usedMs > 150)
+  t.deepEqual(spun, [])
+})
+
+live(named("a thread that runs on and on loses real-time priority, whatever the reason"), async (t) => {
+  const program = onBusyNode(t, "spin")
+  const changed = await until(() => find(program, "changed")[0], 20_000)
+  t.false(changed?.change.realTime)
+  t.true((changed?.change.share ?? 0) > 0.1)
+  t.deepEqual(
+    changed?.policies.filter(({ policy }) => policy === roundRobin),
+    [],
+  )
+})
+
+live(named("a real-time thread that hangs cannot keep a node's only processor"), async (t) => {
+  const fromMs = performance.now()
+  const { child } = onBusyNode(t, "hang")
+  const [code, signal] = (await once(child, "exit")) as [number | null, string | null]
+  // By the kernel, since nobody else gets to do it; `timeout` passes the end on.
+  t.true(signal === "SIGKILL" || code === 137, `${code} ${signal}`)
+  t.true(performance.now() - fromMs < 50_000)
+})

@@ -1,0 +1,24 @@
+// Joins as many groups as a node with that many IPv6 service addresses, leaves them again, and says how many it is in.
+import { readFileSync } from "node:fs"
+import { Descriptors, descriptorTable } from "../../../../io/descriptors.ts"
+import { family, socketType } from "../../../../io/linux.ts"
+import { Memberships } from "../../../../io/memberships.ts"
+import { openSocket } from "../../../../io/socket.ts"
+
+const loopback = 1
+const descriptors = new Descriptors(descriptorTable())
+const opened = openSocket(descriptors, family.packet, socketType.raw, 0)
+if (!opened.ok) throw new Error(opened.error.message)
+const memberships = new Memberships(opened.value, loopback, { descriptors })
+const groups = Array.from({ length: Number(process.argv[2]) }, (_, i) =>
+  Uint8Array.of(0x33, 0x33, 0xff, 1, i >> 8, i & 0xff),
+)
+const joined = (): number => readFileSync("/proc/thread-self/net/igmp6", "utf8").split("00000001ff01").length - 1
+
+const refused = groups.flatMap((group) => {
+  const outcome = memberships.join(group)
+  return outcome.ok ? [] : [outcome.error.message]
+})
+const during = joined()
+for (const group of groups) memberships.leave(group)
+console.log(JSON.stringify({ refused: refused.length, why: refused[0], during, after: joined() }))

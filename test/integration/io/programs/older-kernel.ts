@@ -1,0 +1,58 @@
+// Opens packet sockets on a kernel that refuses PACKET_IGNORE_OUTGOING, as those before 4.20 do, sends a frame from one to
+// the other, and says what came. The frame passes the loopback interface twice: out and in.
+import koffi from "koffi"
+import { arpRequestFrame } from "../../../../protocols/arp/claim.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
+import { Descriptors, descriptorTable } from "../../../../io/descriptors.ts"
+import { errno, level } from "../../../../io/linux.ts"
+import { assemble } from "../../../../io/packet-filters.ts"
+import { openPacketSocket } from "../../../../io/packet-socket.ts"
+import type { RawLoop } from "../../../../io/raw-loop.ts"
+import { addressOf } from "../../../../io/system-calls.ts"
+
+const setsockopt = process.arch === "x64" ? 54 : 208
+const ignoreOutgoing = 23
+// seccomp(2): the number of the system call, then its second and third argument.
+const refusing = assemble([
+  [0x20, 0, 0, 0],
+  [0x15, 0, 5, setsockopt],
+  [0x20, 0, 0, 24],
+  [0x15, 0, 3, level.packet],
+  [0x20, 0, 0, 32],
+  [0x15, 0, 1, ignoreOutgoing],
+  [0x06, 0, 0, 0x0005_0000 - errno.noProtocolOption],
+  [0x06, 0, 0, 0x7fff_0000],
+])
+const program = Buffer.alloc(16)
+program.writeUInt16LE(refusing.length / 8, 0)
+program.writeBigUInt64LE(addressOf(refusing), 8)
+const prctl = koffi.load(null).func("int prctl(int what, unsigned long a, void *b, unsigned long c, unsigned long d)")
+const [noNewPrivileges, seccomp, byFilter] = [38, 22, 2]
+if (prctl(noNewPrivileges, 1, null, 0, 0) !== 0 || prctl(seccomp, byFilter, program, 0, 0) !== 0)
+  throw new Error("this system does not filter system calls")
+
+const ready: (() => void)[] = []
+const loop = {
+  descriptors: new Descriptors(descriptorTable()),
+  add(_: number, run: () => void) {
+    ready.push(run)
+    return () => undefined
+  },
+} as unknown as RawLoop
+const loopback = 1
+const came: number[] = []
+const open = (which: number) => {
+  const frame = () => void came.push(which)
+  const error = ({ message }: { readonly message: string }) => {
+    throw new Error(message)
+  }
+  const opened = openPacketSocket(loop, { interfaceIndex: loopback, frames: "arp" }, { frame, error }, () => undefined)
+  if (!opened.ok) throw new Error(opened.error.message)
+  return opened.value
+}
+open(0)
+const [mac, target] = [Uint8Array.of(2, 0, 0, 0, 0, 1), "192.0.2.1" as Ip]
+const sent = open(1).send(arpRequestFrame({ mac, target, senderIp: undefined, to: undefined }))
+if (!sent.ok) throw new Error(sent.error.message)
+for (const run of ready) run()
+console.log(JSON.stringify(came))

@@ -1,0 +1,60 @@
+// A worker at real-time priority. It says what the kernel has for it and for the main thread, and then does what it was
+// told: `collect` makes garbage now and then and says how much of a processor it used while it had nothing to do, `spin`
+// gives the loop something to do again and again, `hang` never comes back to it.
+import { readdirSync, readFileSync } from "node:fs"
+import { parentPort, workerData } from "node:worker_threads"
+import { Priority, type PriorityChange } from "../../../../io/priority.ts"
+import { createRawLoop } from "../../../../io/raw-loop.ts"
+
+/** Field 41 of proc_pid_stat(5); the name in field 2 may hold anything but ends with the last parenthesis. */
+function policy(thread: string): number {
+  const stat = readFileSync(`/proc/self/task/${thread}/stat`, "utf8")
+  return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[38])
+}
+const policies = () =>
+  readdirSync("/proc/self/task").map((thread) => ({ main: Number(thread) === process.pid, policy: policy(thread) }))
+
+export type Said =
+  | { readonly kind: "begun"; readonly ok: boolean; readonly policies: ReturnType<typeof policies> }
+  | { readonly kind: "changed"; readonly change: PriorityChange; readonly policies: ReturnType<typeof policies> }
+  | { readonly kind: "rested"; readonly usedMs: number }
+
+const say = (said: Said) => parentPort?.postMessage(said, [])
+const loop = createRawLoop()
+const priority = new Priority(loop.timers, (change) => say({ kind: "changed", change, policies: policies() }))
+say({ kind: "begun", ok: priority.preferThisThread().ok, policies: policies() })
+
+const usedMs = () => {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1000
+}
+
+const restMs = 300
+let kept: unknown[] = []
+function collect(): void {
+  for (let i = 0; i < 20_000; i++)
+    kept.push({ i, text: `${i}`, more: [i], url: i % 50 === 0 ? new URL(`http://x/${i}`) : i })
+  if (kept.length > 100_000) kept = []
+  const fromMs = usedMs()
+  loop.timers.after(restMs, () => {
+    say({ kind: "rested", usedMs: usedMs() - fromMs })
+    collect()
+  })
+}
+
+const spin = (): void => void loop.immediate(spin)
+
+switch (workerData as "collect" | "spin" | "hang" | "nothing") {
+  case "collect":
+    loop.timers.after(10, collect)
+    break
+  case "spin":
+    spin()
+    break
+  case "hang":
+    loop.timers.after(10, () => {
+      for (;;);
+    })
+    break
+  case "nothing":
+}

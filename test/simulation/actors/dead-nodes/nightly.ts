@@ -1,0 +1,39 @@
+// Ten thousand clusters by seed in which nodes die: `node bin/with-node.mjs test/simulation/actors/dead-nodes/nightly.ts [--seeds 1-10000]`.
+// Ends with 1 when a rule was broken, and says what had been done to that cluster.
+import { fork } from "node:child_process"
+import { once } from "node:events"
+import { availableParallelism } from "node:os"
+import { fileURLToPath } from "node:url"
+import { parseArgs } from "node:util"
+import { play } from "./story.ts"
+
+const { values } = parseArgs({
+  options: { seeds: { type: "string", default: "1-10000" }, worker: { type: "boolean", default: false } },
+})
+const [first = 1, last = first] = values.seeds.split("-").map(Number)
+
+/** The actor systems of a story never stop. Their memory is free when the process ends. */
+const seedsPerProcess = 250
+
+async function work(): Promise<void> {
+  for (let seed = first; seed <= last; seed++) {
+    const { told, violation } = await play(seed)
+    if (violation === undefined) continue
+    console.log([`seed ${seed}`, ...told, violation].join("\n  "))
+    process.exitCode = 1
+  }
+}
+
+let next = first
+async function serve(): Promise<void> {
+  while (next <= last) {
+    const seeds = `${next}-${Math.min(last, next + seedsPerProcess - 1)}`
+    next += seedsPerProcess
+    const [code] = await once(fork(fileURLToPath(import.meta.url), ["--worker", "--seeds", seeds]), "exit")
+    console.log(`seeds ${seeds}: ${code === 0 ? "all rules held" : "FAILED"}`)
+    if (code !== 0) process.exitCode = 1
+  }
+}
+
+if (values.worker) await work()
+else await Promise.all(Array.from({ length: availableParallelism() }, serve))

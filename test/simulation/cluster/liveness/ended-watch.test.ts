@@ -1,0 +1,74 @@
+// A watch has ended: what it said last is about the past, and what comes for it late wakes nobody.
+import test from "ava"
+import { livenessSettings } from "../../../../cluster/liveness/settings.ts"
+import type { TcpHandlers, Environment } from "../../../../supervision/environment.ts"
+import { cluster } from "../../../support/liveness/cluster.ts"
+
+test("an address that was taken over is not named any more when its Service is gone", async (t) => {
+  const it = cluster(1)
+  await it.settled()
+  it.sim.network.killProcess("charlie")
+  await it.answeredBy("bravo", 1000)
+  it.api.deleteService("default/web-0")
+  await it.sim.runFor(15_000)
+  const status = await it.status("bravo")
+  t.deepEqual(status?.liveness?.wire?.taken, [])
+})
+
+test("a connection that ends after the watch does not wake it", async (t) => {
+  let held: TcpHandlers[] | undefined
+  let connections = 0
+  const worldOf = (host: string, environment: Environment): Environment => {
+    if (host !== "bravo") return environment
+    const { network, packets, timers } = environment
+    return {
+      ...environment,
+      network: {
+        ...network,
+        connectTcp(to, on) {
+          // The other connections are those of the node watch.
+          if (to.timeoutMs !== livenessSettings.connectWithinMs) return network.connectTcp(to, on)
+          connections++
+          if (held === undefined) return network.connectTcp(to, on)
+          held.push(on)
+          return { local: undefined, remote: to, send: () => false, end: () => undefined, destroy: () => undefined }
+        },
+      },
+      packets: {
+        ...packets,
+        open(at, on) {
+          const opened = packets.open(at, on)
+          if (!opened.ok || at.frames !== "arp-claim") return opened
+          const socket = opened.value
+          const close = () => {
+            socket.close()
+            for (const one of held?.splice(0) ?? [])
+              timers.after(0, () => one.closed({ code: "ETIMEDOUT", message: "" }))
+          }
+          return {
+            ok: true,
+            value: {
+              send: (frame) => socket.send(frame),
+              joinGroup: (mac) => socket.joinGroup(mac),
+              leaveGroup: (mac) => socket.leaveGroup(mac),
+              close,
+            },
+          }
+        },
+      },
+    }
+  }
+  const it = cluster(1, { worldOf })
+  await it.settled()
+  await it.answeredBy("charlie", 1000)
+  it.sim.network.pause("charlie", "process")
+  held = []
+  await it.sim.runFor(150)
+  t.true(held.length > 0)
+  it.api.deleteService("default/web-0")
+  await it.sim.runFor(200)
+  t.deepEqual(held, [])
+  connections = 0
+  await it.sim.runFor(1000)
+  t.is(connections, 0)
+})

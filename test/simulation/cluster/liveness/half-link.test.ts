@@ -1,0 +1,60 @@
+// A link that works in one direction only. The node behind it loses its addresses at once. Neighbours believe whoever spoke last:
+// so it matters as well what the node itself announces.
+import test from "ava"
+import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
+import { formatMac } from "../../../../protocols/ethernet/mac.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
+import { ip } from "../../../support/announcer/facts.ts"
+import { cluster, type Cluster } from "../../../support/liveness/cluster.ts"
+
+const addresses = Array.from({ length: 12 }, (_, i) => ip(`192.0.2.${10 + i}`))
+const half = "charlie"
+
+/** A host on the segment, and its ARP cache. */
+function neighbour(it: Cluster): ReadonlyMap<Ip, string> {
+  const cache = new Map<Ip, string>()
+  const { packets } = it.sim.environment("neighbour", { addresses: ["10.0.0.101"] })
+  const links = packets.interfaces()
+  if (!links.ok || links.value[0] === undefined) throw new Error("no interface")
+  packets.open(
+    { interfaceIndex: links.value[0].index, frames: "arp-claim" },
+    {
+      frame(bytes) {
+        const claim = decodeArpClaim(bytes)
+        if (claim.ok) cache.set(claim.value.ip, formatMac(claim.value.mac))
+      },
+      error: () => undefined,
+    },
+  )
+  return cache
+}
+
+/** For how long the neighbour sends traffic for each address to the half-dead node. */
+async function misled(it: Cluster, cache: ReadonlyMap<Ip, string>, mac: string, ms: number): Promise<number[]> {
+  const tookMs = addresses.map(() => 0)
+  for (const endMs = it.sim.nowMs() + ms; it.sim.nowMs() < endMs; await it.sim.runFor(100))
+    for (const [i, address] of addresses.entries()) if (cache.get(address) === mac) tookMs[i] = (tookMs[i] ?? 0) + 100
+  return tookMs
+}
+
+const directions = {
+  "cannot send": (it: Cluster, other: string) => it.sim.network.lose(half, other, 1),
+  "cannot receive": (it: Cluster, other: string) => it.sim.network.lose(other, half, 1),
+}
+
+for (const [what, cut] of Object.entries(directions))
+  test(`a node whose link ${what} loses its addresses at once, and takes none for long`, async (t) => {
+    const it = cluster(1, { hosts: 4, addresses })
+    const cache = neighbour(it)
+    await it.settled()
+    await it.sim.runFor(10_000)
+    const mac = cache.get(addresses[0] as Ip) ?? ""
+    t.deepEqual(await it.client.ask(addresses[0] as Ip, it.sim), [half])
+    for (const other of [...it.hosts, "client", "neighbour"]) if (other !== half) cut(it, other)
+    const first = await misled(it, cache, mac, 2_000)
+    t.true(Math.max(...first) <= 500, `for ${first.join(", ")} ms`)
+    // Once gossip, too, calls all others dead, a node that cannot receive announces their addresses. They contradict.
+    const later = await misled(it, cache, mac, 90_000)
+    t.log(`within a minute and a half, by address: ${later.join(", ")} ms`)
+    t.true(Math.max(...later) <= 3_000, `for ${later.join(", ")} ms`)
+  })

@@ -1,0 +1,131 @@
+// Whole speakers, and the part of the controller that hears them: what the Service says of a split, from its beginning to
+// its end.
+import test from "ava"
+import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
+import { splitBrain } from "../../../../decisions/service-conditions.ts"
+import { reportLastsMs } from "../../../../config/cluster-api.ts"
+import type { ServiceCondition } from "../../../../config/facts.ts"
+import type { Log } from "../../../../supervision/actor.ts"
+import { startSystem } from "../../../../supervision/system.ts"
+import { MemoryWitness } from "../../../support/witness/memory-store.ts"
+import { ip } from "../../../support/announcer/facts.ts"
+import { type Cluster, cluster as speakers, type Options, web } from "../../../support/liveness/cluster.ts"
+
+const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
+
+function cluster(seed: number, options?: Options): Cluster {
+  const it = speakers(seed, options)
+  const environment = it.sim.environment("controller", { addresses: ["10.0.0.200"] })
+  const system = startSystem({ name: "controller", environment, log: silent })
+  system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: it.api } })
+  return it
+}
+
+const key = "default/web-0"
+const condition = ({ api }: Cluster): ServiceCondition | undefined =>
+  api.services.get(key)?.conditions?.[splitBrain.type]
+const events = ({ api }: Cluster) => api.events.filter(({ reason }) => reason === "splitBrain")
+/** Statuses in the order in which they came about. */
+function history({ api }: Cluster): readonly string[] {
+  const all = api.conditionSets.flatMap(({ services }) => services.get(key)?.condition.status ?? [])
+  return all.filter((status, i) => status !== all[i - 1])
+}
+const other: ServiceCondition = { status: "True", reason: "Fine", message: "of somebody else" }
+
+for (const seed of [1, 2]) {
+  test(`gossip is split: said in the words of the Event for as long as it lasts, then healed (seed ${seed})`, async (t) => {
+    const it = cluster(seed)
+    await it.settled()
+    await it.answeredBy("charlie", 1000)
+    it.api.changeService(key, { conditions: { Other: other } })
+    await it.sim.runFor(60_000)
+    t.deepEqual(it.api.conditionSets, [], "without a split nothing is written")
+    it.cutGossip("charlie")
+    await it.sim.runFor(40_000)
+    const told = condition(it)
+    t.like(told, { status: "True", reason: "GossipSplit" })
+    t.true(
+      events(it).some(({ message }) => message === told?.message),
+      told?.message,
+    )
+    await it.sim.runFor(150_000)
+    t.deepEqual(history(it), ["True"], "it does not come and go")
+    t.is(condition(it)?.status, "True")
+    it.mendGossip()
+    await it.sim.runFor(120_000)
+    t.like(condition(it), { status: "False", reason: "Healed" })
+    t.deepEqual(history(it), ["True", "False"])
+    t.deepEqual(it.api.services.get(key)?.conditions?.["Other"], other)
+    const sets = it.api.conditionSets.length
+    await it.sim.runFor(60_000)
+    t.is(it.api.conditionSets.length, sets)
+  })
+
+  test(`the one that had the address dies during the split: no two nodes any more (seed ${seed})`, async (t) => {
+    const it = cluster(seed)
+    await it.settled()
+    await it.answeredBy("charlie", 1000)
+    it.cutGossip("charlie")
+    await it.sim.runFor(60_000)
+    t.is(condition(it)?.status, "True")
+    it.sim.network.killProcess("charlie")
+    await it.answeredBy("bravo", 1000)
+    await it.sim.runFor(75_000)
+    t.like(condition(it), { status: "False", reason: "Healed" })
+  })
+
+  test(`both halves of a cut segment announce: said by one of them, and healed with it (seed ${seed})`, async (t) => {
+    const it = cluster(seed, {
+      witness: (nowMs) => ({ store: new MemoryWitness(nowMs).store(), onSplit: "settle" }),
+    })
+    await it.settled()
+    await it.answeredBy("charlie", 1000)
+    for (const name of ["alpha", "bravo"]) it.sim.network.partition("charlie", name)
+    await it.sim.runFor(120_000)
+    const told = condition(it)
+    t.like(told, { status: "True", reason: "BothAnnounce" })
+    t.true(events(it).some(({ message }) => message === told?.message))
+    it.sim.network.heal()
+    await it.sim.runFor(150_000)
+    t.like(condition(it), { status: "False", reason: "Healed" })
+    t.deepEqual(history(it), ["True", "False"])
+  })
+}
+
+test("speakers that start anew during a split say the same again: no condition comes and goes", async (t) => {
+  const it = cluster(1, { addresses: [web, ip("192.0.2.11"), ip("192.0.2.12"), ip("192.0.2.13"), ip("192.0.2.14")] })
+  await it.settled()
+  it.cutGossip("charlie")
+  await it.sim.runFor(60_000)
+  const split = () =>
+    [...it.api.services.values()].filter(({ conditions }) => conditions?.[splitBrain.type] !== undefined)
+  const before = split().length
+  t.true(before > 1)
+  for (const name of ["alpha", "bravo", "charlie"]) {
+    it.sim.network.killProcess(name)
+    await it.sim.runFor(1000)
+    it.start(name)
+    await it.sim.runFor(60_000)
+  }
+  const statuses = it.api.conditionSets.flatMap(({ services }) =>
+    [...services.values()].map((one) => one.condition.status),
+  )
+  t.deepEqual(new Set(statuses), new Set(["True"]))
+})
+
+test("the last word of a node that is gone keeps a condition for a while, and makes none", async (t) => {
+  const it = speakers(1)
+  const message = 'split brain: gossip of node "delta" calls "bravo" dead'
+  const uid = it.api.services.get(key)?.uid ?? ""
+  it.api.reportServices({ nodeName: "delta", findings: [{ service: key, uid, reason: "GossipSplit", message }] })
+  const environment = it.sim.environment("controller", { addresses: ["10.0.0.200"] })
+  const system = startSystem({ name: "controller", environment, log: silent })
+  system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: it.api } })
+  await it.sim.runFor(10_000)
+  t.is(condition(it), undefined)
+  it.api.changeService(key, { conditions: { [splitBrain.type]: { status: "True", reason: "GossipSplit", message } } })
+  await it.sim.runFor(10_000)
+  t.is(condition(it)?.status, "True")
+  await it.sim.runFor(reportLastsMs)
+  t.like(condition(it), { status: "False", reason: "Healed" })
+})

@@ -1,0 +1,40 @@
+// externalTrafficPolicy Local: a node that has just got its first Pod has no rules of kube-proxy for it yet.
+import test from "ava"
+import { endpoints } from "../../../support/announcer/facts.ts"
+import { put } from "../../../support/speaker/harness.ts"
+import { cluster, web } from "../../../support/liveness/cluster.ts"
+
+const key = "default/web-0"
+
+test("the node before answers until kube-proxy has had time for its rules, and nobody falls silent", async (t) => {
+  const it = cluster(1)
+  put(it.api, "web-0", web, { externalTrafficPolicy: "Local" })
+  it.api.putEndpoints({ ...endpoints("bravo"), key })
+  await it.settled()
+  await it.answeredBy("bravo", 5_000)
+  it.api.putEndpoints({ ...endpoints("bravo", "charlie"), key })
+  const fromMs = it.sim.nowMs()
+  const answers: string[] = []
+  while (answers.at(-1) !== "charlie" && it.sim.nowMs() - fromMs < 10_000) {
+    answers.push((await it.client.ask(web, it.sim)).join(" and "))
+    await it.sim.runFor(50)
+  }
+  const tookMs = it.sim.nowMs() - fromMs
+  t.true(tookMs > 2_500 && tookMs < 4_000, `charlie answers after ${tookMs} ms`)
+  t.deepEqual(
+    answers.filter((answer) => answer === ""),
+    [],
+  )
+})
+
+test("a node that has the only Pod left answers at once", async (t) => {
+  const it = cluster(2)
+  put(it.api, "web-0", web, { externalTrafficPolicy: "Local" })
+  it.api.putEndpoints({ ...endpoints("bravo"), key })
+  await it.settled()
+  await it.answeredBy("bravo", 5_000)
+  it.api.putEndpoints({ ...endpoints("bravo", "charlie"), key })
+  await it.sim.runFor(500)
+  it.api.putEndpoints({ ...endpoints("charlie"), key })
+  t.true((await it.answeredBy("charlie", 5_000)) < 1_000)
+})

@@ -1,0 +1,88 @@
+import type { AllocatorMetrics, Explanation } from "../../../actors/allocator/messages.ts"
+import { controllerActor, type ControllerMessage } from "../../../actors/controller.ts"
+import { type HistoryFiles, historyActor, historyRef } from "../../../actors/history/history.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { realEnvironment } from "../../../supervision/real-environment.ts"
+import type { ActorRef } from "../../../supervision/reference.ts"
+import { refTo, startSystem, type System } from "../../../supervision/system.ts"
+import type { Environment } from "../../../supervision/environment.ts"
+import { recordingLog } from "../supervision/help.ts"
+import { MemoryClusterApi } from "../memory-cluster-api.ts"
+import { poolFactsOf, type PoolSpecs } from "../pools.ts"
+
+/** A controller over a cluster in memory, and what a user would look at. */
+export interface Running {
+  readonly api: MemoryClusterApi
+  readonly system: System
+  readonly log: ReturnType<typeof recordingLog>
+  readonly addresses: (key: string) => string
+  readonly pools: (specs: PoolSpecs) => void
+  /** Waits for the allocator when it is not there just now. */
+  readonly metrics: () => Promise<AllocatorMetrics>
+  readonly explain: (key: string) => Promise<Explanation | undefined>
+  /** Status objects that two Services share without leave; kept up to date with every write. */
+  readonly doubles: string[]
+}
+
+export interface RunOptions {
+  readonly loadBalancerClass?: string
+  /** What the cluster holds before the controller starts. */
+  readonly before?: (api: MemoryClusterApi) => void
+  readonly environment?: Environment
+  /** Where it writes down what happens. Absent: nowhere. */
+  readonly history?: HistoryFiles
+}
+
+export function run(pools: PoolSpecs, options: RunOptions = {}): Running {
+  const api = new MemoryClusterApi()
+  const doubles: string[] = []
+  api.onService = () => void doubles.push(...doublesIn(api))
+  api.configure({ pools: poolFactsOf(pools) })
+  options.before?.(api)
+  const log = recordingLog()
+  const system = startSystem({ name: "test", environment: options.environment ?? realEnvironment(), log })
+  const { loadBalancerClass, history: files } = options
+  if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { mostEntries: 10_000, files } })
+  system.spawn({
+    id: "controller",
+    actor: controllerActor,
+    config: omitUndefined({ api, loadBalancerClass, history: files && historyRef }),
+  })
+  const allocator = refTo<ControllerMessage>("/controller/allocator")
+  const ask = async <R>(make: (replyTo: ActorRef<R>) => ControllerMessage): Promise<R> => {
+    for (;;) {
+      const asked = await system.ask<ControllerMessage, R>(allocator, make, 5_000)
+      if (asked.ok) return asked.value
+      await new Promise((resolve) => setImmediate(resolve))
+    }
+  }
+  return {
+    api,
+    system,
+    log,
+    doubles,
+    addresses: (key) => (api.services.get(key)?.ingress ?? []).map(({ ip }) => ip).join(" "),
+    pools: (specs) => api.configure({ pools: poolFactsOf(specs) }),
+    metrics: () => ask<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
+    explain: (key) => ask<Explanation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
+  }
+}
+
+function doublesIn(api: MemoryClusterApi): string[] {
+  const holders = new Map<string, string[]>()
+  for (const { key, ingress, annotations } of api.services.values())
+    for (const { ip } of ingress)
+      if (annotations["metallb.io/allow-shared-ip"] === undefined) holders.set(ip, [...(holders.get(ip) ?? []), key])
+  return [...holders].filter(([, keys]) => keys.length > 1).map(([ip, keys]) => `${ip}: ${keys.join(" ")}`)
+}
+
+/** Writes and their answers take their time, and some fail or come too late. */
+export function troubleWrites(api: MemoryClusterApi, { random, timers }: Environment): void {
+  const pause = () => new Promise<void>((resolve) => void timers.after(random.u32() % 40, resolve))
+  api.beforeWrite = async () => {
+    await pause()
+    const fate = random.u32() % 10
+    return fate === 0 ? { kind: "failed", message: "busy" } : fate === 1 ? { kind: "conflict" } : undefined
+  }
+  api.beforeAnswer = pause
+}

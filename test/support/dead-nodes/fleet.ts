@@ -1,0 +1,235 @@
+import { deadNodesActor } from "../../../actors/dead-nodes/dead-nodes.ts"
+import type { Layer2Command, Layer2NodesHeard } from "../../../actors/layer2/messages.ts"
+import { nodeWatchActor } from "../../../actors/node-watch/node-watch.ts"
+import type { GossipCommand } from "../../../cluster/messages.ts"
+import type { ClusterApi, SilentNodeReport } from "../../../config/cluster-api.ts"
+import type { Actor, Log } from "../../../supervision/actor.ts"
+import type { ActorRef } from "../../../supervision/reference.ts"
+import { simulate } from "../../../supervision/simulator/environment.ts"
+import { startSystem } from "../../../supervision/system.ts"
+import { ip, node as nodeFacts } from "../announcer/facts.ts"
+import { MemoryClusterApi } from "../memory-cluster-api.ts"
+
+const silentLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
+const unreachable = { key: "node.kubernetes.io/unreachable", value: "", effect: "NoSchedule" }
+const leaseEveryMs = 10_000
+const graceMs = 40_000
+const startMs = Date.UTC(2026, 0, 1)
+
+interface Layer2Thread {
+  readonly to: ActorRef<Layer2NodesHeard> | undefined
+  /** By node that has answered: the questions that it left unanswered since. */
+  readonly missed: Map<string, number>
+}
+
+interface Machine {
+  state: "on" | "off" | "hung" | "process-stopped" | "speaker-dead"
+  /** Machines of one side reach each other. The API server and the controller are on side 0. */
+  side: number
+  stateSinceMs: number
+  sideSinceMs: number
+  renewedMs: number
+}
+
+export interface Fence {
+  readonly node: string
+  readonly atMs: number
+  readonly machine: Readonly<Machine>
+}
+
+/**
+ * Nodes on simulated machines, each with the actor that watches others, and the controller's actor that decides. Beside them a
+ * Kubernetes that finds a dead node after 40 s, and takes it back when its kubelet is heard again.
+ */
+export async function fleet(
+  seed: number,
+  size: number,
+  { loss = 0, leading = (): boolean => true, onOneSegment = true, missedUntilSilent = 5 } = {},
+) {
+  const simulator = simulate(seed, { network: { loss }, startMs })
+  const cluster = new MemoryClusterApi()
+  const names = Array.from({ length: size }, (_, i) => `node-${i + 1}`)
+  const machines = new Map<string, Machine>()
+  const fences: Fence[] = []
+  let apiAway = false
+  const now = () => simulator.nowMs()
+
+  const machine = (name: string): Machine => {
+    const found = machines.get(name)
+    if (found === undefined) throw new Error(`no machine ${name}`)
+    return found
+  }
+  const together = (a: string, b: string) => machine(a).side === machine(b).side
+  const reachesApi = (name: string) => machine(name).side === 0 && !apiAway
+  /** The kernel answers. */
+  const answers = ({ state }: Machine) => state !== "off" && state !== "hung"
+
+  const gossip = (self: string): Actor<null, null, GossipCommand> => ({
+    kind: "gossip",
+    start: () => null,
+    receive(state, message, context) {
+      if (message.kind !== "verify") return state
+      const { name } = message
+      const speakerLives = machine(name).state === "on"
+      const through = names.filter((other) => machine(other).state === "on" && together(self, other))
+      if (speakerLives && through.some((other) => together(other, name)))
+        context.send(message.replyTo, { kind: "verified", name, outcome: "alive" })
+      return state
+    },
+  })
+
+  /**
+   * ARP: each node asks all others ten times a second. The real thread finds a leader silent about as fast as this one with
+   * `missedUntilSilent` 2. For other nodes it is slower.
+   */
+  const layer2 = (self: string): Actor<null, Layer2Thread, Layer2Command | { readonly kind: "ask" }> => ({
+    kind: "layer2",
+    start(_, context) {
+      if (onOneSegment) context.timers.every("ask", 100, { kind: "ask" })
+      return { to: undefined, missed: new Map() }
+    },
+    receive({ to, missed }, message, context) {
+      if (message.kind === "tell-nodes-heard") return { to: message.to, missed }
+      if (message.kind !== "ask" || to === undefined) return { to, missed }
+      for (const name of names) {
+        const isHeard = name !== self && answers(machine(name)) && together(self, name)
+        if (isHeard || missed.has(name)) missed.set(name, isHeard ? 0 : (missed.get(name) ?? 0) + 1)
+      }
+      const heard = [...missed.keys()].filter((name) => (missed.get(name) ?? 0) < missedUntilSilent)
+      const silent = [...missed.keys()].filter((name) => !heard.includes(name))
+      context.send(to, { kind: "nodes-heard", heard, silent })
+      return { to, missed }
+    },
+  })
+
+  /** What a speaker cannot report now, it reports when the API server is back. */
+  const pending = new Map<string, SilentNodeReport>()
+  const apiOf = (name: string): ClusterApi =>
+    new Proxy(cluster, {
+      get(target, property) {
+        if (property === "reportSilentNodes")
+          return (report: SilentNodeReport) => {
+            if (reachesApi(name)) target.reportSilentNodes(report)
+            else pending.set(name, report)
+          }
+        const value = Reflect.get(target, property) as unknown
+        return typeof value === "function" ? value.bind(target) : value
+      },
+    })
+
+  function startSpeaker(name: string): void {
+    const environment = simulator.environment(name, { addresses: [`10.0.0.${names.indexOf(name) + 1}`] })
+    const system = startSystem({ name: `${name}-${now()}`, environment, log: silentLog })
+    const ring = system.spawn({ id: "gossip", actor: gossip(name), config: null })
+    const wire = system.spawn({ id: "layer2", actor: layer2(name), config: null })
+    const ports = { quiet: 17_472, others: [7946, 10_250] }
+    system.spawn({
+      id: "watch",
+      actor: nodeWatchActor,
+      config: { nodeName: name, api: apiOf(name), gossip: ring, layer2: wire, ports },
+    })
+  }
+
+  for (const name of names) {
+    machines.set(name, { state: "on", side: 0, stateSinceMs: 0, sideSinceMs: 0, renewedMs: 0 })
+    cluster.putNode(nodeFacts(name, { internalIPs: [ip(`10.0.0.${names.indexOf(name) + 1}`)] }))
+  }
+  for (const name of names) startSpeaker(name)
+  const environment = simulator.environment("controller", { addresses: ["10.0.1.1"] })
+  const wish = cluster.desiredPodReadiness.bind(cluster)
+  cluster.desiredPodReadiness = (node, what) => {
+    if (what === "not-ready") fences.push({ node, atMs: now(), machine: { ...machine(node) } })
+    wish(node, what)
+  }
+  startSystem({ name: "controller", environment, log: silentLog }).spawn({
+    id: "dead-nodes",
+    actor: deadNodesActor,
+    config: { api: cluster, fence: true, limits: { afterMs: 0, atOnce: 1 }, leading },
+  })
+
+  /** What Kubernetes itself does. */
+  function kubernetes(): void {
+    if (apiAway) return
+    for (const [name, machine] of machines) {
+      const alive = machine.side === 0 && (machine.state === "on" || machine.state === "speaker-dead")
+      if (alive && now() - machine.renewedMs >= leaseEveryMs) {
+        machine.renewedMs = now()
+        cluster.kubeletLeases.set(name, String(now()))
+      }
+      const facts = cluster.nodes.get(name)
+      const tainted = facts?.taints !== undefined
+      const lost = now() - machine.renewedMs > graceMs
+      if (facts === undefined || lost === tainted) continue
+      const { taints: _, ...plain } = facts
+      cluster.putNode(lost ? { ...plain, taints: [unreachable] } : plain)
+    }
+  }
+
+  const setState = (name: string, state: Machine["state"]) => {
+    Object.assign(machine(name), { state, stateSinceMs: now() })
+  }
+
+  return {
+    names,
+    cluster,
+    machines,
+    fences,
+    nowMs: now,
+    answers,
+    isAway: () => apiAway,
+    async pass(ms: number, each: () => void = () => {}) {
+      for (const end = now() + ms; now() < end; ) {
+        await simulator.runFor(Math.min(50, end - now()))
+        // Rules are checked first: the controller cannot know yet what Kubernetes changes in this same instant.
+        each()
+        kubernetes()
+      }
+    },
+    powerOff(name: string) {
+      simulator.network.kill(name)
+      setState(name, "off")
+    },
+    /** `machine`: as a virtual machine that is moved. `process`: as after SIGSTOP of all processes. */
+    pause(name: string, what: "machine" | "process") {
+      simulator.network.pause(name, what)
+      setState(name, what === "machine" ? "hung" : "process-stopped")
+    },
+    crashSpeaker(name: string) {
+      simulator.network.killProcess(name)
+      setState(name, "speaker-dead")
+    },
+    recover(name: string) {
+      const { state } = machine(name)
+      if (state === "hung" || state === "process-stopped") simulator.network.resume(name)
+      else if (state !== "on") startSpeaker(name)
+      setState(name, "on")
+    },
+    /** Sides by node; those not named are on side 0, with the API server. */
+    cut(sides: ReadonlyMap<string, number>) {
+      simulator.network.heal()
+      for (const [name, machine] of machines) {
+        const side = sides.get(name) ?? 0
+        if (side !== machine.side) Object.assign(machine, { side, sideSinceMs: now() })
+      }
+      for (const a of names) for (const b of names) if (a < b && !together(a, b)) simulator.network.partition(a, b)
+      for (const name of names) if (machine(name).side !== 0) simulator.network.partition(name, "controller")
+      deliver()
+    },
+    apiServer(is: "away" | "back") {
+      apiAway = is === "away"
+      if (apiAway) cluster.disconnect("connect ECONNREFUSED")
+      else cluster.connect()
+      deliver()
+    },
+  }
+
+  function deliver(): void {
+    for (const [name, report] of pending) {
+      if (!reachesApi(name)) continue
+      pending.delete(name)
+      const laterMs = startMs + now() - report.wallMs
+      const silentForMs = new Map([...report.silentForMs].map(([node, forMs]) => [node, forMs + laterMs]))
+      cluster.reportSilentNodes({ ...report, silentForMs })
+    }
+  }
+}

@@ -1,0 +1,51 @@
+import { spawn } from "node:child_process"
+import { existsSync } from "node:fs"
+import { type FrrFilesHost, frrFilesHost } from "../../../daemon/frr/files-host.ts"
+import { type ReloaderFiles, reloaderFiles } from "../../../daemon/frr/reloader-files.ts"
+import { askFrr } from "../../../daemon/frr/vty.ts"
+import { realTime } from "../../../kubernetes/client/time.ts"
+import { frrReloader } from "../../../lab/frr.ts"
+import { memoryLog } from "../kubernetes/client/fake-api.ts"
+import { until } from "../session/system.ts"
+import type { Site } from "./network.ts"
+
+export interface Beside {
+  readonly host: FrrFilesHost
+  readonly files: ReloaderFiles
+  /** All that host and reloader have said. */
+  readonly said: () => string
+  /** Ends both. FRR goes on. */
+  readonly stop: () => Promise<void>
+}
+
+/** A speaker's side of the FRR of that site, with the reloader between them. No line of a user is read yet. */
+export async function besideFrr(site: Site): Promise<Beside> {
+  const files = reloaderFiles(site.shared)
+  const { command, args } = frrReloader(site.shared, site.frrDirectory)
+  const reloader = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] })
+  const log = memoryLog()
+  let said = ""
+  reloader.stdout.on("data", (data: Buffer) => {
+    said += data.toString()
+  })
+  await until("the reloader is there", () => existsSync(files.lock), 60_000)
+  const host = frrFilesHost({
+    files,
+    hostname: "node-a",
+    logLevel: "informational",
+    debounceMs: 100,
+    ask: (question) => askFrr(site.frrDirectory, "bgpd", question),
+    log,
+    time: realTime,
+  })
+  return {
+    host,
+    files,
+    said: () => [said, ...log.lines].join("\n"),
+    async stop() {
+      host.stop()
+      reloader.kill("SIGTERM")
+      await until("the reloader takes its files away", () => !existsSync(files.pid), 60_000)
+    },
+  }
+}

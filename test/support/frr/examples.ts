@@ -1,0 +1,14 @@
+import type { DesiredPeer } from "../../../actors/session/messages.ts"
+
+/** A peer as `desiredPeers` makes it where FRR speaks BGP. */
+export const exampleRouter: DesiredPeer = {
+  name: "router",
+  session: { myASN: 64512, peerASN: 64600, address: "192.0.2.254", port: 179, holdSeconds: 90 },
+  routes: [{ localPref: 300, communities: ["64512:10"], prefixes: ["198.51.100.7/32"] }],
+  frr: { myASN: 64512, bfdProfiles: [], timers: { holdMs: 90_000, keepaliveMs: 30_000 } },
+}
+
+export const withSession = (peer: DesiredPeer, session: Partial<DesiredPeer["session"]>): DesiredPeer => ({
+  ...peer,
+  session: { ...peer.session, ...session },
+})

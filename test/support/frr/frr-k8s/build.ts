@@ -1,0 +1,25 @@
+import { spawnSync } from "node:child_process"
+import { chmodSync, cpSync } from "node:fs"
+import path from "node:path"
+import { buildIfMain, cheapFlags, go, goEnvironment, goPrograms } from "../../../../dev-cluster/programs/go-build.ts"
+
+/** frr-k8s in the version that MetalLB installs: its programs, its reloader, and in `definitions` those of its kinds. */
+export const frrK8sPrograms = goPrograms({
+  directory: import.meta.dirname,
+  name: "frr-k8s",
+  sources: ["go.mod", "go.sum"],
+  flags: cheapFlags(),
+  packages: ["github.com/metallb/frr-k8s/cmd/frr-k8s-controller", "github.com/metallb/frr-k8s/cmd/status"],
+  finish(directory) {
+    const where = ["list", "-m", "-f", "{{.Dir}}", "github.com/metallb/frr-k8s"]
+    const { stdout } = spawnSync(go(), where, { cwd: import.meta.dirname, env: goEnvironment(), encoding: "utf8" })
+    const copy = (from: string, to: string) =>
+      cpSync(path.join(stdout.trim(), from), path.join(directory, to), { recursive: true })
+    copy("config/crd/bases", "definitions")
+    copy("cmd/reloader/frr-reloader.sh", "frr-reloader.sh")
+    // Go keeps no file of a module executable.
+    chmodSync(path.join(directory, "frr-reloader.sh"), 0o755)
+  },
+})
+
+await buildIfMain(import.meta.url, "frr-k8s", frrK8sPrograms)

@@ -1,0 +1,32 @@
+import type { Time } from "../../../../kubernetes/client/time.ts"
+
+/** A clock that moves when told. */
+export function clock() {
+  let nowMs = 0
+  const timers = new Set<{ atMs: number; run: () => void }>()
+  const time: Time = {
+    wallMs: () => nowMs,
+    monotonicMs: () => nowMs,
+    random: () => 0.5,
+    after(delayMs, run) {
+      const timer = { atMs: nowMs + delayMs, run }
+      timers.add(timer)
+      return () => void timers.delete(timer)
+    },
+  }
+  const turn = () => new Promise((resolve) => setImmediate(resolve))
+  return {
+    time,
+    turn,
+    pass: async (ms: number) => {
+      for (const endMs = nowMs + ms; nowMs < endMs; nowMs = Math.min(nowMs + 50, endMs)) {
+        for (const timer of timers)
+          if (timer.atMs <= nowMs) {
+            timers.delete(timer)
+            timer.run()
+          }
+        await turn()
+      }
+    },
+  }
+}

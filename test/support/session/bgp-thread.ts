@@ -1,0 +1,11 @@
+// The BGP actor's thread as the daemon has it, with a log that says nothing.
+import { bgpActor } from "../../../actors/session/bgp.ts"
+import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { serveThread } from "../../../supervision/thread.ts"
+import { network } from "./network.ts"
+
+const nothing = (): void => {}
+serveThread(bgpActor, {
+  environment: () => realEnvironment({ network }),
+  log: () => ({ debug: nothing, info: nothing, warn: nothing, error: nothing }),
+})

@@ -1,0 +1,63 @@
+import test from "ava"
+import { desiredPeers } from "../../../../actors/peers/sessions.ts"
+import { peerChanges } from "../../../../actors/peers/changes.ts"
+import { SecretText } from "../../../../config/secret-text.ts"
+import type { Peer, PeerSession } from "../../../../config/snapshot.ts"
+import type { DesiredPeer, SessionSettings } from "../../../../actors/session/messages.ts"
+
+const session = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
+const peer: Peer = { name: "p", nodeSelectors: [], session }
+const sessionsOf = (...peers: readonly Peer[]): SessionSettings[] =>
+  desiredPeers({ peers, labels: { rack: "a" }, routes: [], drained: false }, "worker-1").map((one) => one.session)
+
+test("a session has the text of its secrets, and a router id for where there is no IPv4 address", (t) => {
+  const settings: PeerSession = { ...session, vrf: "red", passive: true }
+  const want = { ...settings, fallbackRouterId: "160.112.56.60" }
+  const keys = { algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
+  const withSession = (more: Partial<PeerSession>): Peer => ({ ...peer, session: { ...settings, ...more } })
+  t.deepEqual(
+    sessionsOf(
+      withSession({}),
+      withSession({ password: "inline" }),
+      withSession({ password: new SecretText("from a Secret") }),
+      withSession({ authentication: { ...keys, key: new SecretText("k") } }),
+    ),
+    [
+      want,
+      { ...want, password: "inline" },
+      { ...want, password: "from a Secret" },
+      { ...want, authentication: { ...keys, key: "k" } },
+    ],
+  )
+})
+
+test("a peer whose password was not read gets no session: never unsigned where it should be signed", (t) => {
+  t.deepEqual(sessionsOf({ ...peer, passwordUnread: true }), [])
+})
+
+const desired = (name: string, more: Partial<SessionSettings> = {}): DesiredPeer => ({
+  name,
+  session: { ...session, ...more },
+  routes: [],
+})
+const address = session.address
+const all = new Set(["a", "b"])
+
+test("which sessions begin and end, and why", (t) => {
+  t.deepEqual(peerChanges([], [desired("a")], all), [{ kind: "added", name: "a", address }])
+  t.deepEqual(peerChanges([desired("a")], [], new Set()), [
+    { kind: "removed", name: "a", address, reason: "removedFromConfig" },
+  ])
+  t.deepEqual(peerChanges([desired("a")], [], all), [
+    { kind: "removed", name: "a", address, reason: "filteredByNodeSelector" },
+  ])
+  t.deepEqual(peerChanges([desired("a"), desired("b")], [desired("a"), desired("b", { password: "x" })], all), [
+    { kind: "removed", name: "b", address, reason: "removedFromConfig" },
+    { kind: "added", name: "b", address },
+  ])
+})
+
+test("routes make no difference to it", (t) => {
+  const routes = [{ localPref: 0, communities: [], prefixes: ["192.0.2.0/24"] }]
+  t.deepEqual(peerChanges([desired("a")], [{ ...desired("a"), routes }], all), [])
+})

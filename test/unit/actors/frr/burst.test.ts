@@ -1,0 +1,71 @@
+import test from "ava"
+import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
+import type { Feed, FeedListener } from "../../../../kubernetes/client/feed.ts"
+import { frrK8sHost } from "../../../../kubernetes/client/frr-k8s.ts"
+import { err, ok } from "../../../../common/result.ts"
+import { clock } from "../../../support/kubernetes/client/clock.ts"
+import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
+import { exampleRouter } from "../../../support/frr/examples.ts"
+
+/** An API server that keeps one object, and tells its watchers of each write. */
+function started() {
+  const { time, pass } = clock()
+  const listeners: FeedListener<unknown>[] = []
+  const writtenAtMs: number[] = []
+  let object: unknown
+  const request: Cluster["request"] = async ({ verb, body }) => {
+    if (verb === "create" || verb === "update") {
+      object = body
+      writtenAtMs.push(time.monotonicMs())
+      setImmediate(() => {
+        for (const listener of listeners) listener.changed?.("metallb-node-a", undefined)
+      })
+    }
+    return object === undefined
+      ? err({ kind: "refused", status: 404, reason: "NotFound", message: "not found" })
+      : ok(object)
+  }
+  const feed = <T>(): Feed<T> => ({
+    values: new Map(),
+    listed: true,
+    connection: { kind: "connected" },
+    missing: false,
+    listen: (listener) => void listeners.push(listener),
+    listAgain: async () => undefined,
+    stop: async () => undefined,
+  })
+  const cluster = { request } as unknown as Cluster
+  const host = frrK8sHost({ cluster, namespace: "metallb-system", nodeName: "node-a", feed, log: memoryLog(), time })
+  let services = 0
+  const addService = () => {
+    const prefixes = Array.from({ length: ++services }, (_, i) => `198.51.100.${i}/32`)
+    host.desire(toldToFrr([{ ...exampleRouter, routes: [{ localPref: 0, communities: [], prefixes }] }]).configuration)
+  }
+  return { addService, pass, writtenAtMs, written: () => JSON.stringify(object) }
+}
+
+test("a lone change is written at once; changes that go on are one write when they end, or after three seconds", async (t) => {
+  const { addService, pass, writtenAtMs, written } = started()
+  addService()
+  await pass(200)
+  t.is(writtenAtMs.length, 1)
+  t.true((writtenAtMs[0] ?? 0) <= 100)
+  await pass(10_000)
+
+  for (let i = 0; i < 40; i++) {
+    addService()
+    await pass(40)
+  }
+  await pass(200)
+  t.is(writtenAtMs.length, 2, "1.6 seconds of changes")
+  t.true(written().includes("198.51.100.40/32"))
+
+  for (let i = 0; i < 200; i++) {
+    addService()
+    await pass(40)
+  }
+  await pass(1_000)
+  t.is(writtenAtMs.length, 5, `8 seconds of changes, written at ${writtenAtMs.join(", ")} ms`)
+  t.true(written().includes("198.51.100.240/32"))
+})

@@ -1,0 +1,148 @@
+import { isDeepStrictEqual } from "node:util"
+import test from "ava"
+import { ownAnnotations } from "../../../../config/annotations.ts"
+import type { BGPAdvertisementSpec, BGPPeerSpec } from "../../../../config/facts.ts"
+import { bgpAdvertisement } from "../../../../config/resources/bgp-advertisement.ts"
+import { bgpPeer } from "../../../../config/resources/bgp-peer.ts"
+import { SecretText } from "../../../../config/secret-text.ts"
+import { frrConfigurationSpec } from "../../../../protocols/frr/object.ts"
+import { frrConf } from "../../../../protocols/frr/text.ts"
+import { documented, write, writing } from "../../../support/interop/document.ts"
+import { put, speaker } from "../../../support/speaker/harness.ts"
+import { bgpNamed, peerNamed, poolNamed } from "../../../support/configuration.ts"
+import { speakerWithFrr } from "./speaker.ts"
+
+// Whether each field of a BGPPeer and a BGPAdvertisement changes what the one that speaks BGP is told.
+
+const noLabel = [{ matchLabels: { nobody: "has-it" } }]
+const peer: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" }
+const password = new SecretText("hunter2")
+const passwordSecrets = [{ name: "secret", type: "kubernetes.io/basic-auth", password }]
+
+/** A value of each field that says something else than its absence. */
+const peerFields: { readonly [Field in keyof Required<BGPPeerSpec>]: Partial<BGPPeerSpec> } = {
+  bfdProfile: { bfdProfile: "quick" },
+  connectTime: { connectTime: "7s" },
+  disableMP: { disableMP: true },
+  dualStackAddressFamily: { dualStackAddressFamily: true },
+  dynamicASN: { dynamicASN: "external", peerASN: 0 },
+  ebgpMultiHop: { ebgpMultiHop: true, bfdProfile: "quick" },
+  enableGracefulRestart: { enableGracefulRestart: true },
+  holdTime: { holdTime: "30s" },
+  interface: { interface: "eth1", peerAddress: "" },
+  keepaliveTime: { keepaliveTime: "7s" },
+  localASN: { localASN: 64999 },
+  myASN: { myASN: 64555 },
+  nodeSelectors: { nodeSelectors: noLabel },
+  password: { password: "hunter2" },
+  passwordSecret: { passwordSecret: { name: "secret" } },
+  peerASN: { peerASN: 64666 },
+  peerAddress: { peerAddress: "10.0.0.253" },
+  peerPort: { peerPort: 1790 },
+  routerID: { routerID: "192.0.2.9" },
+  sourceAddress: { sourceAddress: "10.0.0.3" },
+  vrf: { vrf: "red" },
+}
+const advertisementFields: { readonly [Field in keyof Required<BGPAdvertisementSpec>]: Partial<BGPAdvertisementSpec> } =
+  {
+    aggregationLength: { aggregationLength: 24 },
+    aggregationLengthV6: { aggregationLengthV6: 64 },
+    communities: { communities: ["64500:1", "large:1:2:3"] },
+    ipAddressPoolSelectors: { ipAddressPoolSelectors: noLabel },
+    ipAddressPools: { ipAddressPools: ["another"] },
+    localPref: { localPref: 200 },
+    nodeSelectors: { nodeSelectors: noLabel },
+    peers: { peers: ["another"] },
+    serviceSelectors: { serviceSelectors: noLabel },
+  }
+const annotations: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "troupe.dev/med": { "troupe.dev/med": "7" },
+  "troupe.dev/as-path-prepend": { "troupe.dev/as-path-prepend": "2" },
+  "troupe.dev/ttl-security-hops": { "troupe.dev/ttl-security-hops": "1" },
+  "troupe.dev/passive": { "troupe.dev/passive": "true" },
+  "troupe.dev/listen-port": { "troupe.dev/listen-port": "1790" },
+  "troupe.dev/tcp-ao-…": { "troupe.dev/tcp-ao-secret": "secret", "troupe.dev/tcp-ao-key-id": "1" },
+  "troupe.dev/import-…": { "troupe.dev/import-prefixes": "0.0.0.0/0" },
+}
+
+interface Change {
+  readonly peer?: Partial<BGPPeerSpec>
+  readonly advertisement?: Partial<BGPAdvertisementSpec>
+  readonly annotations?: Readonly<Record<string, string>>
+}
+
+/** What is told for a peer and an advertisement with that change. */
+type Told = (change: Change) => Promise<unknown>
+
+async function toldBy(it: Awaited<ReturnType<typeof speaker>>, read: () => unknown): Promise<Told> {
+  const pools = [poolNamed("first", { addresses: ["192.0.2.0/24", "fd00:2::/64"] })]
+  const bfdProfiles = [{ name: "quick", labels: {}, spec: { receiveInterval: 100 } }]
+  await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
+  await it.change((cluster) => put(cluster, "web6", "fd00:2::1"))
+  return async ({ peer: ofPeer, advertisement, annotations }) => {
+    const peers = [{ ...peerNamed("router", { ...peer, ...ofPeer }), ...(annotations && { annotations }) }]
+    const bgpAdvertisements = [{ ...bgpNamed("bgp", advertisement ?? {}), ...(annotations && { annotations }) }]
+    await it.change((cluster) =>
+      cluster.configure({ pools, peers, bgpAdvertisements, l2Advertisements: [], bfdProfiles, passwordSecrets }),
+    )
+    const { faults } = (await it.status()).configuration
+    if (faults.length > 0) throw new Error(faults.join("\n"))
+    return read()
+  }
+}
+
+test("docs/bgp.md says which fields have an effect with whom", async (t) => {
+  const native = await speaker({ gossip: "off" })
+  const beside = await speakerWithFrr({ mode: "frr", secrets: "read-here" })
+  const frrK8s = await speakerWithFrr({ mode: "frr-k8s", secrets: "read-there" })
+  t.teardown(() => Promise.all([native, beside, frrK8s].map(({ system }) => system.stop())))
+  const nothing = { routers: [], bfdProfiles: [] }
+  const options = { hostname: "node", logLevel: "error" }
+  const told: readonly Told[] = [
+    await toldBy(native, () => [native.peers(), native.watched()]),
+    await toldBy(beside, () => frrConf(beside.frrHost.desired.at(-1) ?? nothing, options)),
+    await toldBy(frrK8s, () => frrConfigurationSpec(frrK8s.frrHost.desired.at(-1) ?? nothing, "node")),
+  ]
+
+  const cellOf = async (tell: Told, without: Change, change: Change): Promise<string> => {
+    const [before, after] = [await tell(without), await tell(change)]
+    if (isDeepStrictEqual(before, after)) return "–"
+    // What somebody asks for to be safe must not be left out in silence.
+    return change.annotations && !JSON.stringify(after).includes("10.0.0.254") ? "no session" : "yes"
+  }
+  const rows: string[] = []
+  const row = async (kind: string, field: string, change: Change, without: Change = {}) => {
+    const cells: string[] = []
+    for (const tell of told) cells.push(await cellOf(tell, without, change))
+    rows.push(`| ${[kind, `\`${field}\``, ...cells].join(" | ")} |`)
+  }
+  for (const [field, change] of Object.entries(peerFields)) {
+    // This one counts beside another.
+    const beside = field === "ebgpMultiHop" ? { peer: peerFields.bfdProfile } : {}
+    await row("BGPPeer", field, { peer: change }, beside)
+  }
+  const both = { peer: { dualStackAddressFamily: true } }
+  for (const [field, advertisement] of Object.entries(advertisementFields))
+    await row("BGPAdvertisement", field, { ...both, advertisement }, both)
+  for (const [field, set] of Object.entries(annotations)) await row("annotation", field, { annotations: set })
+
+  const table = [
+    "| resource | field | Troupe | FRR beside the speaker | frr-k8s |",
+    "|---|---|---|---|---|",
+    ...rows,
+  ].join("\n")
+  t.log(table)
+  if (writing) write(table, "fields")
+  t.is(documented("fields"), table, "TROUPE_WRITE_DOCS=1 npm test -- test/unit/actors/frr/fields.test.ts writes it")
+})
+
+test("no field is forgotten", (t) => {
+  t.deepEqual(Object.keys(peerFields), Object.keys(bgpPeer.properties ?? {}))
+  t.deepEqual(Object.keys(advertisementFields).sort(), Object.keys(bgpAdvertisement.properties ?? {}).sort())
+  const shown = Object.keys(annotations).map((name) => name.replace("…", ""))
+  const own = Object.keys({ ...ownAnnotations.BGPPeer, ...ownAnnotations.BGPAdvertisement })
+  t.deepEqual(
+    own.filter((name) => !shown.some((one) => name.startsWith(one))),
+    [],
+  )
+})

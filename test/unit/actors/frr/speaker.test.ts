@@ -1,0 +1,131 @@
+import test, { type ExecutionContext } from "ava"
+import type { SpeakerConfig } from "../../../../actors/speaker.ts"
+import type { Secrets } from "../../../../actors/peers/sessions.ts"
+import type { BGPPeerSpec } from "../../../../config/facts.ts"
+import { SecretText } from "../../../../config/secret-text.ts"
+import { frrConfigurationSpec } from "../../../../protocols/frr/object.ts"
+import { peerNamed } from "../../../support/configuration.ts"
+import { put } from "../../../support/speaker/harness.ts"
+import { speakerWithFrr } from "./speaker.ts"
+
+async function started(t: ExecutionContext, frr: SpeakerConfig["frr"] = { mode: "frr-k8s", secrets: "read-there" }) {
+  const it = await speakerWithFrr(frr)
+  t.teardown(() => it.system.stop())
+  const { frrHost } = it
+  const neighbours = () =>
+    frrConfigurationSpec(frrHost.desired.at(-1) ?? { routers: [], bfdProfiles: [] }, "charlie").bgp.routers?.flatMap(
+      (router) => router.neighbors,
+    ) ?? []
+  return { ...it, neighbours }
+}
+
+const router: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" }
+
+test("FRR is told peer and routes at once; with the last peer first the neighbour goes, then the router", async (t) => {
+  const it = await started(t)
+  await it.change((cluster) => cluster.configure({ peers: [peerNamed("router", router)] }))
+  await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
+  t.deepEqual(it.neighbours(), [
+    { address: "10.0.0.254", asn: 64501, port: 179, toAdvertise: { allowed: { prefixes: ["192.0.2.1/32"] } } },
+  ])
+  await it.change((cluster) => cluster.configure({ peers: [] }))
+  t.deepEqual(it.frrHost.desired.at(-1), { routers: [{ asn: 64500, neighbours: [] }], bfdProfiles: [] })
+  await it.pass(60_000)
+  t.deepEqual(it.frrHost.desired.at(-1), { routers: [], bfdProfiles: [] })
+})
+
+test("sessions of FRR: status, objects, metrics, lost and up again", async (t) => {
+  const it = await started(t)
+  await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
+  await it.pass(200)
+  const sessions = async () => (await it.status()).sessions
+  t.like((await sessions())[0], { name: "router", state: "idle", prefixesWanted: 1, prefixesSent: 0 })
+  it.frrHost.say({
+    sessions: new Map([["10.0.0.254", { state: "established", bfd: "up" }]]),
+    announced: new Set(["192.0.2.1/32"]),
+  })
+  await it.pass(2_000)
+  t.like((await sessions())[0], { state: "established", prefixesSent: 1, ups: 1, downs: 0, bfd: "up" })
+  t.is(it.cluster.sessionStateSets.at(-1)?.sessions.get("router")?.bgpStatus, "Established")
+  t.deepEqual([...(it.cluster.serviceStatuses.get("bgp charlie")?.services ?? [])], [["default/web", ["router"]]])
+  it.frrHost.say({ sessions: new Map([["10.0.0.254", { state: "active" }]]) })
+  await it.pass(2_000)
+  t.like((await sessions())[0], { state: "active", prefixesSent: 0, ups: 1, downs: 1 })
+  t.deepEqual([it.logged("BGP session established").length, it.logged("BGP session down").length], [1, 1])
+})
+
+test("what FRR refuses is told in log, Event and condition, once, and without a password", async (t) => {
+  const it = await started(t, { mode: "frr-k8s", secrets: "read-here" })
+  await it.change((cluster) => cluster.configure({ peers: [peerNamed("router", { ...router, password: "hunter2" })] }))
+  it.frrHost.say({ problem: "multiple passwords: hunter2" })
+  await it.pass(1_000)
+  it.frrHost.say({ problem: "multiple passwords: hunter2", announced: new Set(["192.0.2.9/32"]) })
+  await it.pass(1_000)
+  const problem = "multiple passwords: <redacted>"
+  t.deepEqual(it.logged("FRR does not do what it is told"), [{ actor: "/speaker/peers", op: "reload", error: problem }])
+  t.deepEqual(
+    it.cluster.nodeEvents.map(({ node, reason, message }) => [node, reason, message]),
+    [["charlie", "frrConfigurationRefused", problem]],
+  )
+  const condition = () => it.cluster.configurationReports.get("frr-charlie")?.condition
+  t.deepEqual(condition(), {
+    status: "False",
+    reason: "ConfigurationError",
+    message: `configuration error: ${problem}`,
+  })
+  it.frrHost.say({})
+  await it.pass(1_000)
+  t.is(condition()?.status, "True")
+})
+
+test("what frr-k8s cannot be told is named on the ConfigurationState", async (t) => {
+  const it = await started(t)
+  const spec = { ...router, sourceAddress: "10.0.0.1", localASN: 64999 }
+  const annotations = { "troupe.dev/ttl-security-hops": "1" }
+  await it.change((cluster) => cluster.configure({ peers: [{ ...peerNamed("router", spec), annotations }] }))
+  t.deepEqual(it.cluster.configurationReports.get("speaker-charlie")?.condition, {
+    status: "True",
+    reason: "Reconciled",
+    message: [
+      "BGPPeer router: sourceAddress has no effect with frr-k8s",
+      "BGPPeer router: localASN has no effect with frr-k8s",
+      "BGPPeer router: troupe.dev/ttl-security-hops has no effect with frr-k8s",
+    ].join("\n"),
+  })
+})
+
+test("passwords: as text, from a Secret, or by the name of the Secret", async (t) => {
+  const passwordSecret = { name: "of-router", namespace: "elsewhere" }
+  const secret = { name: "of-router", type: "kubernetes.io/basic-auth", password: new SecretText("hunter2") }
+  const written = async (secrets: Secrets, spec: Partial<BGPPeerSpec>, known = true) => {
+    const it = await started(t, { mode: "frr-k8s", secrets })
+    const peers = [peerNamed("router", { ...router, ...spec })]
+    await it.change((cluster) => cluster.configure({ peers, ...(known && { passwordSecrets: [secret] }) }))
+    const [{ password, passwordSecret } = {}] = it.neighbours()
+    return { password, passwordSecret }
+  }
+  const [byText, byName] = [
+    { password: "hunter2", passwordSecret: undefined },
+    { password: undefined, passwordSecret },
+  ]
+  t.deepEqual(await written("read-there", { password: "hunter2" }), byText)
+  t.deepEqual(await written("read-there", { passwordSecret }), byName, "frr-k8s in our namespace")
+  t.deepEqual(await written("read-here", { passwordSecret }), byText, "frr-k8s elsewhere")
+  t.deepEqual(
+    await written("only-there", { passwordSecret }, false),
+    byName,
+    "elsewhere, with passthrough: no Secret here",
+  )
+})
+
+test("who tells FRR crashes, or the speaker's other actors: FRR is told the same again, never less", async (t) => {
+  const it = await started(t)
+  await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
+  const before = it.neighbours()
+  const from = it.frrHost.desired.length
+  for (const path of ["/speaker/bgp", "/speaker/peers", "/speaker/announcer"]) await it.kill(path)
+  await it.pass(5_000)
+  t.true(it.frrHost.desired.length > from)
+  for (const told of it.frrHost.desired.slice(from)) t.deepEqual(told, it.frrHost.desired[from - 1])
+  t.deepEqual(it.neighbours(), before)
+})

@@ -1,0 +1,18 @@
+import { frrActor } from "../../../../actors/frr/frr.ts"
+import type { BgpCommand } from "../../../../actors/session/messages.ts"
+import type { SpeakerConfig } from "../../../../actors/speaker.ts"
+import type { Actor } from "../../../../supervision/actor.ts"
+import { speaker } from "../../../support/speaker/harness.ts"
+import { memoryHost } from "./memory-host.ts"
+
+/** A speaker on virtual time that leaves BGP to an FRR in memory. */
+export async function speakerWithFrr(frr: NonNullable<SpeakerConfig["frr"]>) {
+  const frrHost = memoryHost()
+  const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
+  const nothing = { kind: "nothing", start: () => undefined, receive: () => undefined }
+  const threads = {
+    layer2: { kind: "inline", actor: nothing, config: undefined },
+    bgp: { kind: "inline", actor, config: { host: frrHost.host } },
+  } as const
+  return { ...(await speaker({ gossip: "off", threads, frr })), frrHost }
+}

@@ -1,0 +1,75 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import path from "node:path"
+import test, { type ExecutionContext } from "ava"
+import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import { frrFilesHost } from "../../../../daemon/frr/files-host.ts"
+import { reloaderFiles } from "../../../../daemon/frr/reloader-files.ts"
+import type { FrrSeen } from "../../../../config/frr-host.ts"
+import { err, ok, type Result } from "../../../../common/result.ts"
+import { clock } from "../../../support/kubernetes/client/clock.ts"
+import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
+import { exampleRouter } from "../../../support/frr/examples.ts"
+
+/** The part of the speaker that talks to an FRR beside it. The test plays FRR and the reloader. */
+function beside(t: ExecutionContext) {
+  const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
+  t.teardown(() => rmSync(directory, { recursive: true }))
+  const files = reloaderFiles(directory)
+  const { time, pass } = clock()
+  const log = memoryLog()
+  const frr: { answer: Result<string, string> } = { answer: err("no such file") }
+  const ask = async () => frr.answer
+  const host = frrFilesHost({ files, hostname: "node-a", logLevel: "error", debounceMs: 100, ask, log, time })
+  t.teardown(() => host.stop())
+  let seen: FrrSeen | undefined
+  host.follow((one) => {
+    seen = one
+  })
+  host.extras("")
+  host.desire(toldToFrr([exampleRouter]).configuration)
+  return { files, frr, log, pass, seen: () => seen }
+}
+
+test("no reloader, or its number belongs to another process: said once, nobody is signalled, tried again", async (t) => {
+  const { files, log, pass, seen } = beside(t)
+  await pass(200)
+  t.true(readFileSync(files.configuration, "utf8").includes("router bgp 64512"))
+  t.regex(seen()?.problem ?? "", /^the reloader is not there: no file /)
+  await pass(20_000)
+  t.is(log.lines.filter((line) => line.includes("FRR is not reloaded")).length, 1)
+  for (const [number, problem] of [
+    ["soon", "holds no process number"],
+    ["999999999", "the reloader is gone: there is no process 999999999"],
+    // A SIGHUP would end this test.
+    [String(process.pid), `the reloader is gone: process ${process.pid} is another program`],
+  ] as const) {
+    writeFileSync(files.pid, number)
+    await pass(6_000)
+    t.true(seen()?.problem?.includes(problem), `${problem}: ${seen()?.problem}`)
+  }
+})
+
+test("a status that cannot be read is an error in the log, and no news", async (t) => {
+  const { files, log, pass, seen } = beside(t)
+  await pass(200)
+  const before = seen()?.problem
+  writeFileSync(files.status, "yesterday\0 perhaps")
+  await pass(6_000)
+  t.is(log.lines.filter((line) => line.includes("the reloader's status cannot be read")).length, 1)
+  t.is(seen()?.problem, before)
+})
+
+test("FRR is down, gives an answer that cannot be read, and is back", async (t) => {
+  const { frr, log, pass, seen } = beside(t)
+  const session = () => seen()?.sessions.get("192.0.2.254")
+  await pass(10_000)
+  t.deepEqual(session(), { state: "idle", lastError: "FRR does not say how it stands: no such file" })
+  t.is(log.lines.filter((line) => line.includes("FRR does not say how its sessions stand")).length, 1)
+  frr.answer = ok("% Unknown command: {]")
+  await pass(4_000)
+  t.is(session(), undefined)
+  frr.answer = ok(JSON.stringify({ default: { "192.0.2.254": { bgpState: "Established" }, vrfId: 0 } }))
+  await pass(4_000)
+  t.is(session()?.state, "established")
+})

@@ -1,0 +1,73 @@
+import fs from "node:fs"
+import test from "ava"
+import { EntryList } from "../../../../actors/history/entry-list.ts"
+import type { Entry } from "../../../../actors/history/entry.ts"
+import type { Fact } from "../../../../actors/history/facts.ts"
+import { replay } from "../../../../actors/history/replay.ts"
+import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+import { troupe } from "../../../support/lab/support.ts"
+import { play } from "../../../support/simulated/play.ts"
+import { storyOf } from "../../../support/simulated/story.ts"
+import { type Disk, disk } from "../../../support/history/disk.ts"
+
+/** The history of each host in the story that this seed chooses. */
+async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
+  const disks = new Map<string, Disk>()
+  await play(storyOf(seed), (host) => {
+    const own = disks.get(host) ?? disk()
+    disks.set(host, own)
+    return own.files
+  })
+  return disks
+}
+
+/** What a history keeps that has room for few entries. */
+function newest(own: Disk): readonly (Entry | Fact)[] {
+  const list = new EntryList(20, "a")
+  for (const one of own.recorded()) list.add(one)
+  return list.read({ about: [], facts: true }).lines.map((line) => JSON.parse(line) as Entry | Fact)
+}
+
+const seeds = Array.from({ length: Number(process.env["SEEDS"] ?? 5) }, (_, i) => i + 1)
+
+test("what simulated speakers have decided comes out the same when it is decided again", async (t) => {
+  t.timeout(600_000)
+  let same = 0
+  for (const seed of seeds) {
+    for (const [host, own] of await recorded(seed)) {
+      const again = replay(own.recorded())
+      t.deepEqual([again.differences, again.unknown], [[], 0], `seed ${seed}, ${host}`)
+      same += again.same
+      t.deepEqual(replay(newest(own)).differences, [], `seed ${seed}, ${host}, without what is long ago`)
+    }
+  }
+  t.log(`${same} decisions`)
+  t.true(same > 10 * seeds.length)
+})
+
+test("`troupe history replay` shows what would come out differently, and why", async (t) => {
+  const [[host, own] = ["", disk()]] = await recorded(1)
+  const lines = own.recorded()
+  const file = `${temporaryDirectory()}/speaker.jsonl`
+  const write = (all: typeof lines) => fs.writeFileSync(file, all.map((line) => `${JSON.stringify(line)}\n`).join(""))
+  const run = (...args: readonly string[]) => troupe(["history", "replay", ...args]).ended
+
+  write(lines)
+  const same = await run(file)
+  t.is(same.code, 0, same.out)
+  t.regex(same.out, /^(\d+) of \1 decisions come out as they did\n$/)
+
+  // The label that excludes a node is added to the facts. So the decision comes out differently, as if another version had made it.
+  const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
+  const excluded = (line: Fact): Fact => ({ ...line, is: { ...(line.is as object), labels } })
+  write(lines.map((line) => (line.what === "fact" && line.about === `node ${host}` ? excluded(line) : line)))
+  const other = await run(file)
+  t.is(other.code, 2, other.out)
+  t.regex(other.out, new RegExp(`${host} +then  announces by BGP 192\\.0\\.2\\.`))
+  t.regex(other.out, / now +changes nothing: this node may not announce: it carries the label node\.kubernetes\.io/)
+
+  t.deepEqual(await run("package.json"), {
+    code: 1,
+    out: "troupe: package.json is no history: no line of it is an entry\n",
+  })
+})

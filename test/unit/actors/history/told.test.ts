@@ -1,0 +1,66 @@
+import test from "ava"
+import type { Entry } from "../../../../actors/history/entry.ts"
+import { historyActor, historyRef } from "../../../../actors/history/history.ts"
+import type { HistoryCommand, Page } from "../../../../actors/history/messages.ts"
+import { describeEntry } from "../../../../actors/history/words.ts"
+import type { SessionReport } from "../../../../actors/session/messages.ts"
+import { poolNamed } from "../../../support/configuration.ts"
+import { plain, put, speaker } from "../../../support/speaker/harness.ts"
+
+const session: SessionReport = {
+  name: "router",
+  address: "10.0.0.254",
+  port: 179,
+  myASN: 64500,
+  peerASN: 64501,
+  state: "established",
+  sinceMs: 1_700_000_010_000,
+  prefixesWanted: 1,
+  prefixesSent: 1,
+  updatesSent: 1,
+  ups: 1,
+  downs: 0,
+  transport: { remote: { address: "10.0.0.254", port: 179 }, authentication: "none" },
+}
+
+test("a speaker's day, in words", async (t) => {
+  const it = await speaker({ history: historyRef })
+  it.system.spawn({
+    id: "history",
+    actor: historyActor,
+    config: { mostEntries: 100 },
+  })
+  await it.members("alpha", "bravo", "charlie")
+  await it.pass(2000)
+  const said = async (): Promise<readonly string[]> => {
+    const asked = it.system.ask<HistoryCommand, Page>(
+      historyRef,
+      (replyTo) => ({ kind: "read", question: { about: [] }, waitMs: 0, replyTo }),
+      1000,
+    )
+    await it.quiet()
+    const page = await asked
+    if (!page.ok) throw new Error(page.error.kind)
+    return page.value.lines.map((line) => describeEntry(JSON.parse(line) as Entry))
+  }
+
+  await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
+  await it.bgpReport({ kind: "bgp-report", sessions: [session] })
+  await it.change((cluster) =>
+    cluster.configure({ ...plain, pools: [...plain.pools, poolNamed("twice", { addresses: ["192.0.2.0/28"] })] }),
+  )
+  await it.bgpReport({
+    kind: "bgp-report",
+    sessions: [{ ...session, state: "idle", sinceMs: 1_700_000_020_000, lastError: "hold timer expired" }],
+  })
+  await it.change((cluster) => cluster.deleteService("default/web"))
+  t.deepEqual(await said(), [
+    "announces by BGP 192.0.2.1 of default/web: 192.0.2.1/32 through bgp",
+    "has a BGP session with router (10.0.0.254)",
+    "has sent router (10.0.0.254) 1 route",
+    'refuses the newest configuration and keeps the one before: configuration error: CIDR "192.0.2.0/28" in pool "twice" overlaps with already defined CIDR "192.0.2.0/24"',
+    "has lost the BGP session with router (10.0.0.254): hold timer expired",
+    "withdraws from BGP 192.0.2.1 of default/web: the Service does not exist",
+  ])
+  await it.system.stop()
+})

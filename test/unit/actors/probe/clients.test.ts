@@ -1,0 +1,81 @@
+// Which hosts have asked for an address: how many the layer 2 thread remembers, and which of them may be clients.
+import test from "ava"
+import { clientsAmong } from "../../../../actors/probe/arrivals.ts"
+import { askersFor } from "../../../../actors/layer2/askers.ts"
+import { type Counts, Ledger, noCounts, sum } from "../../../../actors/layer2/counts.ts"
+import { requestsHeard } from "../../../../actors/layer2/requests-heard.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
+import { ip, node } from "../../../support/announcer/facts.ts"
+
+const web = ip("192.0.2.200")
+const macOf = (last: number): string => `02:00:00:00:00:${last.toString(16).padStart(2, "0")}`
+
+/** Adds the requests of two seconds to those that were known. */
+function after(known: Counts, requests: readonly (readonly [from: string, atMs: number])[]): Counts {
+  const ledger = new Ledger(() => undefined)
+  for (const [from, atMs] of requests) {
+    ledger.add("requestsReceived", web)
+    ledger.asked(web, from as Ip, () => ({ ip: from as Ip, mac: macOf(Number(from.split(".")[3])), atMs }))
+  }
+  return sum(known, ledger.take() ?? noCounts, new Map([[web, true]]))
+}
+
+test("the newest hosts that asked are kept, however many there are", (t) => {
+  const first = after(noCounts, [
+    ["192.0.2.50", 1_000],
+    ["192.0.2.51", 1_500],
+  ])
+  const again = after(first, [["192.0.2.50", 3_000]])
+  t.deepEqual(
+    askersFor(again.askers, [web], 4_000).map(({ ip: from, lastAgoMs }) => [from, lastAgoMs]),
+    [
+      ["192.0.2.51", 2_500],
+      ["192.0.2.50", 1_000],
+    ],
+  )
+  t.is(after(noCounts, [["::", 1_000]]).askers.size, 0, "a host that checks its own new address is no client")
+  const flood = Array.from({ length: 5_000 }, (_, i) => [`198.18.${i >> 8}.${i & 255}`, 5_000] as const)
+  t.is(after(again, flood).askers.get(web)?.length, 8)
+  t.deepEqual(askersFor(again.askers, [ip("192.0.2.201")], 4_000), [])
+})
+
+test("requests for `troupe diagnose` are counted for each sender, and none is forgotten", (t) => {
+  const ask = (known: Counts, from: number, times: number) => {
+    const ledger = new Ledger(() => undefined)
+    ledger.add("requestsReceived", web)
+    const one = { ip: web, mac: macOf(from), interface: "eth0", byBroadcast: 1, toThisNodeAlone: 0, answered: 1 }
+    for (let i = 0; i < times; i++) ledger.inquiry({ ...one, atMs: 1_000 })
+    return sum(known, ledger.take() ?? noCounts, new Map())
+  }
+  const counts = ask(ask(ask(noCounts, 11, 200), 12, 3), 11, 200)
+  const [heard] = requestsHeard(counts, [web], 500_000)
+  t.deepEqual(
+    heard?.probes.map(({ mac, byBroadcast, repliesSent }) => [mac, byBroadcast, repliesSent]),
+    [
+      [macOf(12), 3, 3],
+      [macOf(11), 400, 400],
+    ],
+  )
+})
+
+test("nodes are no clients: neither by their addresses nor by their MACs", (t) => {
+  const asker = (from: string, last: number, lastAgoMs: number) => ({
+    address: web,
+    ip: ip(from),
+    mac: macOf(last),
+    lastAgoMs,
+  })
+  const nodes = new Map([["alpha", node("alpha", { internalIPs: [ip("192.0.2.11")] })]])
+  const bravo = { name: "bravo", address: "192.0.2.12", port: 7946, state: "alive" } as const
+  const members = new Map([["bravo", { ...bravo, mark: { version: 2, macs: [macOf(12)] } }]])
+  const askers = [
+    asker("192.0.2.51", 51, 9_000),
+    asker("192.0.2.50", 50, 2_000),
+    asker("192.0.2.11", 11, 100),
+    asker("10.9.0.12", 12, 100),
+  ]
+  t.deepEqual(clientsAmong(askers, members, nodes), [
+    { address: web, client: "192.0.2.50", lastAgoMs: 2_000 },
+    { address: web, client: "192.0.2.51", lastAgoMs: 9_000 },
+  ])
+})

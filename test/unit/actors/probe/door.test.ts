@@ -1,0 +1,61 @@
+import test from "ava"
+import type { Probed } from "../../../../actors/probe/messages.ts"
+import { ProbeDoor } from "../../../../daemon/probe.ts"
+
+const observations = { service: "default/web", node: "node-1", atMs: 0, tookMs: 1, answers: {} }
+
+function door(answer: Probed | undefined = { kind: "observed", observations }) {
+  const asked: unknown[] = []
+  let nowMs = 0
+  const ask = (...question: unknown[]) => {
+    asked.push(question)
+    return Promise.resolve(answer)
+  }
+  const { handler, metrics } = bound(new ProbeDoor(ask, () => nowMs))
+  return {
+    asked,
+    later: (ms: number) => void (nowMs += ms),
+    post: async (query: string, method = "POST") => {
+      const head = { method, path: "/debug/probe", local: true, header: () => "", body: "" }
+      const said = await handler({ ...head, query: new URLSearchParams(query) })
+      return `${said?.status} ${said?.body.trim()}`
+    },
+    counts: () => {
+      let counts: unknown
+      const nothing = () => undefined
+      metrics({ gauge: nothing, histogram: nothing, counter: (...[, , , samples]) => void (counts = [...samples]) })
+      return counts
+    },
+  }
+}
+const bound = (it: ProbeDoor) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
+
+test("a request names a Service and questions; anything else is refused with what would be right", async (t) => {
+  const { post, asked } = door()
+  t.is(await post("service=default/web&ask=endpoints,wayBack"), `200 ${JSON.stringify(observations)}`)
+  t.deepEqual(asked, [["default/web", ["endpoints", "wayBack"]]])
+  t.is(await post("service=192.0.2.1&ask=endpoints"), "400 service: give NAMESPACE/NAME")
+  t.regex(
+    await post("service=default/web&ask=192.0.2.1:22"),
+    /^400 ask: there is no question "192.0.2.1:22"; there are int/,
+  )
+  t.is(await post("service=default/web&ask=endpoints", "GET"), "405 use POST")
+  t.is(asked.length, 1)
+  t.is(
+    await door({ kind: "unknown-service" }).post("service=a/b&ask=wayIn"),
+    "404 this speaker announces no Service a/b",
+  )
+})
+
+test("ten requests a second are answered; the others are refused and counted", async (t) => {
+  const { post, later, counts, asked } = door()
+  for (let i = 0; i < 12; i++) await post("service=default/web&ask=endpoints")
+  t.is(asked.length, 10)
+  t.regex(await post("service=default/web&ask=endpoints"), /^429 this speaker answers 10 such requests a second/)
+  later(1_000)
+  t.regex(await post("service=default/web&ask=endpoints"), /^200/)
+  t.deepEqual(counts(), [
+    [["answered"], 11],
+    [["too-many"], 3],
+  ])
+})

@@ -1,0 +1,40 @@
+import test from "ava"
+import type { Link } from "../../../../actors/probe/looking.ts"
+import type { Leader } from "../../../../actors/probe/messages.ts"
+import { linksFor } from "../../../../actors/probe/segments.ts"
+import { ip } from "../../../support/announcer/facts.ts"
+
+const link = (name: string, canAnnounce: boolean, ...addresses: readonly string[]): Link => ({
+  name,
+  index: 1,
+  mac: new Uint8Array(6),
+  up: true,
+  broadcast: true,
+  noArp: false,
+  loopback: false,
+  hasMaster: false,
+  canAnnounce,
+  addresses: addresses.map((address) => ({ address, prefixLength: 24, tentative: false })),
+})
+const leader = (over: Partial<Leader> = {}): Leader => ({
+  node: "node-2",
+  isThisNode: false,
+  addresses: ["10.0.0.2"],
+  macs: [],
+  ...over,
+})
+const links = [link("lo", false, "127.0.0.1"), link("eth0", true, "10.0.0.1"), link("eth1", true, "192.0.2.1")]
+const named = (address: string, of: Leader | undefined) => linksFor(ip(address), links, of).map(({ name }) => name)
+
+test("an address is asked for where its clients are, else where the leader is, else everywhere", (t) => {
+  t.deepEqual(named("192.0.2.200", leader()), ["eth1"])
+  t.deepEqual(named("198.51.100.1", leader()), ["eth0"])
+  t.deepEqual(named("198.51.100.1", leader({ addresses: ["203.0.113.9"] })), ["eth0", "eth1"])
+  t.deepEqual(named("198.51.100.1", undefined), ["eth0", "eth1"])
+  t.deepEqual(named("2001:db8::1", leader()), [])
+})
+
+test("only on interfaces on which the leader announces it", (t) => {
+  t.deepEqual(named("198.51.100.1", leader({ interfaces: ["eth1"] })), ["eth1"])
+  t.deepEqual(named("192.0.2.200", leader({ interfaces: ["eth9"] })), [])
+})

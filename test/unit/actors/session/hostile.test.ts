@@ -1,0 +1,115 @@
+import test from "ava"
+import type { DesiredPeer, SessionSettings } from "../../../../actors/session/messages.ts"
+import { encode, type Message } from "../../../../protocols/bgp/packet.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
+import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
+import type { TreeNode } from "../../../../supervision/introspection.ts"
+import { type FakePeer, type Heard, startFakePeer } from "../../../support/session/fake-peer.ts"
+import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
+
+/** A router that means harm, or has gone mad, beside one that behaves. The BGP thread is a real one. */
+
+const own = Array.from({ length: 1000 }, (_, i) => `198.18.${i >> 8}.${i & 255}/32`)
+
+function peer(name: string, { port }: FakePeer, settings: Partial<SessionSettings> = {}): DesiredPeer {
+  return {
+    name,
+    session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, ...settings },
+    routes: [{ localPref: 0, communities: [], prefixes: own }],
+  }
+}
+
+/** Both sessions are up; `bad` is the connection of the one that means harm. */
+async function besideAGoodOne(settings: Partial<SessionSettings>) {
+  const speaker = startSpeaker({ thread: true })
+  const fakes = [
+    await startFakePeer(),
+    await startFakePeer({ offer: { families: ["ipv4", "ipv6"], routeRefresh: true } }),
+  ] as const
+  speaker.want(peer("good", fakes[0]), peer("bad", fakes[1], settings))
+  await speaker.reached("good", "established")
+  await speaker.reached("bad", "established")
+  await until("all routes there", () => fakes[1].routes().length === own.length)
+  const bad = fakes[1].connections.at(-1)
+  if (bad === undefined) throw new Error("no connection")
+  const end = async () => {
+    for (const fake of fakes) fake.close()
+    await speaker.system.stop()
+  }
+  return { speaker, bad, end }
+}
+
+/** As fast as it is taken, until the condition holds. */
+async function flood({ socket }: Heard, messages: readonly Message[], done: () => Promise<boolean>): Promise<void> {
+  const chunk = Buffer.concat(messages.map((message) => encode(message, { fourOctet: true })))
+  while (!(await done())) {
+    if (socket.write(chunk)) await new Promise(setImmediate)
+    else await new Promise((resolve) => socket.once("drain", resolve))
+  }
+}
+
+const prefix = (text: string): Prefix => {
+  const parsed = parsePrefix(text)
+  if (parsed === undefined) throw new Error(text)
+  return parsed
+}
+const attributes = {
+  origin: "igp",
+  asPath: [{ type: "sequence", asns: [64513] }],
+  nextHop: "192.0.2.77" as Ip,
+} as const
+
+/** How many messages wait for the actor of that session. */
+async function waiting(speaker: Speaker, name: string): Promise<number> {
+  const find = (node: TreeNode): TreeNode | undefined =>
+    node.path.endsWith(`/${name}`) ? node : node.children.map(find).find((found) => found !== undefined)
+  return find(await speaker.system.snapshot())?.mailbox.length ?? 0
+}
+
+const routes = Array.from({ length: 20 }, (_, block) =>
+  Array.from({ length: 900 }, (_, i) => prefix(`11.${block * 4 + (i >> 8)}.${i & 255}.0/24`)),
+)
+const announced = routes.map((nlri): Message => ({ kind: "update", withdrawn: [], attributes, nlri }))
+const withdrawn = routes.map((gone): Message => ({ kind: "update", withdrawn: gone, attributes: {}, nlri: [] }))
+
+for (const [title, messages] of [
+  ["far more routes than the maximum", announced],
+  ["routes that come and go", announced.flatMap((message, i) => [message, withdrawn[i] ?? message])],
+] as const) {
+  test.serial(`${title}, as fast as TCP takes them: the peer waits, nothing piles up here`, async (t) => {
+    const settings = { prefixes: ["0.0.0.0/0+"], maximum: 1000, beyondMaximum: "warn", table: 100 } as const
+    const { speaker, bad, end } = await besideAGoodOne({ import: settings })
+    let most = 0
+    const seen = () => {
+      const { imported, messages } = speaker.session("bad") ?? {}
+      most = Math.max(most, imported?.accepted ?? 0)
+      return messages?.received.updates ?? 0
+    }
+    const lengths: number[] = []
+    await flood(bad, messages, async () => {
+      lengths.push(await waiting(speaker, "bad"))
+      return seen() > 2000
+    })
+    t.true(Math.max(...lengths) <= 10, `${Math.max(...lengths)} chunks waited`)
+    t.true(most <= 1000)
+    t.is(speaker.session("good")?.downs, 0)
+    t.is(speaker.session("bad")?.downs, 0)
+    await end()
+  })
+}
+
+test.serial("a peer that asks for its routes without end gets them once a second", async (t) => {
+  const { speaker, bad, end } = await besideAGoodOne({})
+  const tableBytes = bad.bytes
+  const fromMs = performance.now()
+  const asked = Array.from({ length: 1000 }, (): Message => ({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 }))
+  let times = 0
+  await flood(bad, asked, () => Promise.resolve(++times > 100))
+  const marks = () => bad.messages.filter((message) => message.kind === "route-refresh" && message.subtype === 2).length
+  await until("the second answer", () => marks() >= 2)
+  const seconds = (performance.now() - fromMs) / 1000
+  t.true(marks() <= seconds + 1, `${marks()} answers in ${seconds} s`)
+  t.true(bad.bytes <= tableBytes * (seconds + 2), `${bad.bytes} bytes`)
+  t.is(speaker.session("good")?.downs, 0)
+  await end()
+})

@@ -1,0 +1,37 @@
+import test from "ava"
+import { dispatch, query, type Ref, spawn, stop } from "nact"
+import type { SpeakerStatus } from "../../../../actors/announcer/messages.ts"
+import { refTo } from "../../../../supervision/system.ts"
+import { put, speaker } from "../../../support/speaker/harness.ts"
+
+type StatusMessage = { readonly kind: "status"; readonly replyTo: Ref<SpeakerStatus> }
+
+test("nact's own functions ask, disturb and extend the tree of a speaker", async (t) => {
+  const it = await speaker()
+  await it.change((cluster) => put(cluster, "web", "192.0.2.10"))
+  await it.members("alpha", "bravo", "charlie")
+  const root = it.system.nactRef(refTo<StatusMessage>("/speaker"))
+  const services = async () => {
+    const status = await query(
+      root,
+      (replyTo: Ref<SpeakerStatus>): StatusMessage => ({ kind: "status", replyTo }),
+      1000,
+    )
+    return status.services.map(({ key }) => key)
+  }
+  t.deepEqual(await services(), ["default/web"])
+
+  t.deepEqual(it.addresses(), ["192.0.2.10"])
+  stop(it.system.nactRef(refTo("/speaker/announcer")))
+  await it.pass(1000)
+  t.is(it.system.counters().restarts, 1)
+  t.deepEqual(it.addresses(), ["192.0.2.10"])
+  t.deepEqual(await services(), ["default/web"])
+
+  const texts: string[] = []
+  const mine = spawn(root, (_: undefined, text: string) => void texts.push(text), "mine")
+  dispatch(mine, "hello")
+  await it.pass(1000)
+  t.deepEqual(texts, ["hello"])
+  t.true((await it.system.snapshot()).children[0]?.children.some(({ path }) => path === "/speaker/mine"))
+})

@@ -1,0 +1,44 @@
+import test from "ava"
+import type { Probed, ProbeCommand } from "../../../../actors/probe/messages.ts"
+import { endpoints, service } from "../../../support/announcer/facts.ts"
+import { type Speaker, speaker } from "../../../support/speaker/harness.ts"
+
+/** The observer of the harness answers at once, and has seen nothing. */
+const ask = ({ system, root }: Speaker, key: string): Promise<unknown> =>
+  system.ask<ProbeCommand, Probed>(
+    root,
+    (replyTo) => ({ kind: "ask", service: key, questions: ["wayIn"], replyTo }),
+    10_000,
+  )
+
+test("the thread that looks runs while somebody asks, and is told of one Service alone", async (t) => {
+  const it = await speaker()
+  await it.members("alpha", "bravo", "charlie")
+  await it.change((cluster) => {
+    cluster.putService(service())
+    cluster.putEndpoints({ ...endpoints("alpha"), endpoints: [{ addresses: ["10.244.0.1"], tcpPorts: [8080] }] })
+  })
+  t.deepEqual(it.observer, [])
+
+  const first = ask(it, "default/web")
+  await it.quiet()
+  t.is(it.observer.length, 1)
+  t.like(it.observer[0]?.[0], {
+    questions: ["wayIn"],
+    subject: {
+      addresses: ["192.0.2.10"],
+      tcpPorts: [80],
+      endpoints: [{ address: "10.244.0.1", port: 8080, ready: true }],
+    },
+  })
+  t.like(await first, {
+    ok: true,
+    value: { kind: "observed", observations: { service: "default/web", node: "charlie" } },
+  })
+
+  t.like(await ask(it, "default/other"), { ok: true, value: { kind: "unknown-service" } })
+  await it.pass(60_000)
+  void ask(it, "default/web")
+  await it.quiet()
+  t.is(it.observer.length, 2)
+})

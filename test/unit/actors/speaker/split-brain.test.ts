@@ -1,0 +1,120 @@
+// One speaker whose wire watch tells of splits, many at once: what it reports to the controller.
+import test from "ava"
+import { mostFindings, reportLastsMs } from "../../../../config/cluster-api.ts"
+import { splitBrain } from "../../../../decisions/service-conditions.ts"
+import type { Layer2Happened } from "../../../../actors/layer2/messages.ts"
+import type { ActorRef } from "../../../../supervision/reference.ts"
+import { ip } from "../../../support/arp/frames.ts"
+import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
+
+const wire = { liveness: true, strangers: "defend" } as const
+
+async function split(it: Speaker, ...ips: readonly string[]): Promise<void> {
+  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "tell-happenings")?.to as ActorRef<Layer2Happened>
+  for (const address of ips)
+    it.system.send(to, {
+      kind: "layer2-happened",
+      atMs: 0,
+      interface: "eth0",
+      mac: "02:00:00:00:00:0c",
+      happening: { what: "split-brain", ip: ip(address), node: "bravo", mac: "02:00:00:00:00:0b" },
+    })
+  await it.quiet()
+}
+
+async function started(ips: readonly string[]): Promise<Speaker> {
+  const it = await speaker({ wire })
+  await it.change((cluster) => {
+    for (const [i, address] of ips.entries()) put(cluster, `web-${i}`, address)
+  })
+  await it.members(member("alpha", "dead"), member("bravo", "dead"), member("charlie"))
+  return it
+}
+const reports = ({ cluster }: Speaker) => cluster.serviceReports
+const reported = (it: Speaker) => (reports(it).at(-1)?.findings ?? []).map(({ service }) => service)
+
+test("reported at once and again and again while there are signs of it, then once that it is over", async (t) => {
+  const it = await started(["192.0.2.10", "192.0.2.11"])
+  await it.pass(60_000)
+  t.deepEqual(reports(it), [], "nothing is written without a split")
+  await split(it, "192.0.2.10")
+  await it.pass(1000)
+  t.deepEqual(reported(it), ["default/web-0"])
+  await it.pass(25_000)
+  const sofar = reports(it).length
+  t.true(sofar >= 2, "or the controller would take it for the last word of a dead node")
+  t.true(sofar <= 1 + reportLastsMs / 15_000)
+  await it.pass(20_000)
+  t.deepEqual(reported(it), [])
+  const sets = reports(it).length
+  await it.pass(600_000)
+  t.is(reports(it).length, sets)
+})
+
+test("as many Services as a report holds, and how many are left out is in the log once", async (t) => {
+  const addresses = Array.from({ length: mostFindings + 50 }, (_, i) => `192.0.${2 + (i >> 8)}.${i & 255}`)
+  const it = await speaker({ wire })
+  await it.change((cluster) => {
+    const [pool] = cluster.configuration.pools
+    if (pool !== undefined)
+      cluster.configure({ pools: [{ ...pool, spec: { ...pool.spec, addresses: ["192.0.0.0/16"] } }] })
+    for (const [i, address] of addresses.entries()) put(cluster, `web-${i}`, address)
+  })
+  await it.members(member("alpha", "dead"), member("bravo", "dead"), member("charlie"))
+  await it.pass(60_000)
+  await split(it, ...addresses)
+  await it.pass(12_000)
+  t.is(reported(it).length, mostFindings)
+  const fields = it.lines.map((line) => line.fields).filter(({ event }) => event === "serviceReport")
+  t.deepEqual(
+    fields.map((each) => [each["reported"], each["left"]]),
+    [[mostFindings, 50]],
+  )
+})
+
+test("while this node has left the address to the other one it lasts, also across a restart of the announcer", async (t) => {
+  const it = await started(["192.0.2.10", "192.0.2.11"])
+  const yielded = { ...noCounts, taken: [], yielded: ["192.0.2.10"] }
+  await it.layer2Report({ wire: yielded })
+  await split(it, "192.0.2.10", "192.0.2.11")
+  await it.pass(120_000)
+  t.deepEqual(reported(it), ["default/web-0"])
+  const message = reports(it).at(-1)?.findings[0]?.message ?? ""
+  // What the controller makes of it.
+  const condition = { status: "True", reason: "GossipSplit", message } as const
+  it.cluster.changeService("default/web-0", { conditions: { [splitBrain.type]: condition } })
+  await it.kill("/speaker/announcer")
+  await it.members(member("alpha", "dead"), member("bravo", "dead"), member("charlie"))
+  await it.layer2Report({ wire: yielded })
+  const before = reports(it).length
+  await it.pass(120_000)
+  t.true(reports(it).length > before)
+  t.is(reports(it).at(-1)?.findings[0]?.message, message)
+  await it.layer2Report({ wire: { ...yielded, yielded: [] } })
+  await it.pass(60_000)
+  t.deepEqual(reported(it), [])
+})
+
+const noCounts = {
+  counts: {
+    takeovers: {},
+    yields: 0,
+    contests: 0,
+    conflicts: 0,
+    splits: 0,
+    remembered: 0,
+    pauses: 0,
+    probesSent: 0,
+    probesMissed: 0,
+  },
+}
+
+test("reported in time while there is a new sign every few milliseconds", async (t) => {
+  const it = await started(["192.0.2.10", "192.0.2.11"])
+  await it.pass(60_000)
+  for (let i = 0; i < 150; i++) {
+    await split(it, i % 2 === 0 ? "192.0.2.10" : "192.0.2.11")
+    await it.pass(20)
+  }
+  t.deepEqual(reported(it), ["default/web-0", "default/web-1"])
+})

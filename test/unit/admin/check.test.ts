@@ -1,0 +1,52 @@
+import test from "ava"
+import { beforeInstall } from "../../../cli/check/before-install.ts"
+import { describeFindings } from "../../../cli/commands/check.ts"
+import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { installedMetalLB } from "../../support/cli/installed-metallb.ts"
+
+const machine = (name: string, operatingSystem = "linux", architecture = "amd64") => ({
+  kind: "Node",
+  metadata: { name },
+  status: { nodeInfo: { operatingSystem, architecture } },
+})
+const named = (kind: string, name: string, more: JsonObject = {}) => ({
+  kind,
+  metadata: { name, namespace: "x" },
+  ...more,
+})
+const check = (objects: readonly JsonObject[], minor = 34, forbidden: readonly string[] = []) => [
+  ...beforeInstall({ objects, version: { major: 1, minor }, forbidden }),
+]
+const told = (...objects: readonly JsonObject[]) => check(objects).map(({ fate, what }) => `${fate} ${what}`)
+
+test("nothing stands in the way", (t) => {
+  t.deepEqual(told(machine("n1"), machine("n2", "linux", "arm64")), [])
+  t.is(describeFindings([]), "Troupe would work in this cluster")
+})
+
+test("what has to be done first", (t) => {
+  const pod = named("Pod", "proxy", { spec: { hostNetwork: true, containers: [{ ports: [{ containerPort: 7946 }] }] } })
+  const proxy = named("ConfigMap", "kube-proxy", { data: { "config.conf": "mode: ipvs\n" } })
+  t.deepEqual(told({ ...pod, status: { phase: "Succeeded" } }), [])
+  t.deepEqual(told(pod, proxy), ["first kube-proxy", "first port 7946"])
+  const labels = { "pod-security.kubernetes.io/enforce": "baseline" }
+  t.deepEqual(told({ kind: "Namespace", metadata: { name: "metallb-system", labels } }), [
+    "first Namespace metallb-system",
+  ])
+  const old = check([], 20, ["create daemonsets"])
+  t.deepEqual(
+    old.map(({ what }) => what),
+    ["Kubernetes 1.20", "your rights"],
+  )
+  t.regex(
+    describeFindings(old),
+    /^Troupe would not work.*\n\nDO THIS FIRST\n {2}Kubernetes 1\.20: Troupe needs 1\.25 or newer\n/,
+  )
+})
+
+test("what is good to know", (t) => {
+  t.deepEqual(told(machine("w1", "windows")), ["different Node w1"])
+  t.deepEqual(told(named("DaemonSet", "calico-node")), ["different Calico"])
+  t.deepEqual(told(named("CustomResourceDefinition", "ciliumbgpclusterconfigs.cilium.io")), ["different Cilium"])
+  t.deepEqual(told(...installedMetalLB()), ["different a load balancer in metallb-system"])
+})

@@ -1,0 +1,80 @@
+import fs from "node:fs"
+import path from "node:path"
+import test, { type ExecutionContext } from "ava"
+import { UserError } from "../../../common/user-error.ts"
+import { placeOf } from "../../../admin/connect/cluster.ts"
+import { withDaemons } from "../../../admin/connect/daemons.ts"
+import { lock, unlock } from "../../../lab/lock.ts"
+import { layout } from "../../../lab/layout.ts"
+import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
+
+process.env["HOME"] = "/nowhere"
+delete process.env["KUBECONFIG"]
+
+/** A lab as far as other programs see it: its directory, and a process that has its name. */
+async function pretendLab(t: ExecutionContext, name: string): Promise<string> {
+  const lab = layout(name, 2)
+  await lock(lab)
+  t.teardown(() => unlock(lab))
+  for (const file of ["controller.debug.sock", "node-1.debug.sock", "node-2.debug.sock", "kubeconfig", "api.sock"])
+    fs.writeFileSync(`${lab.directory}/${file}`, "")
+  return lab.directory
+}
+
+const refused = async (run: Promise<unknown>): Promise<string> =>
+  run.then(
+    () => "not refused",
+    (thrown: unknown) => (thrown instanceof UserError ? thrown.message : String(thrown)),
+  )
+
+const can = process.platform === "linux" && process.getuid?.() === 0
+const inRun = can ? test.serial : test.serial.skip
+
+inRun("a lab is named by --lab or by its kubeconfig, its speakers by their node (needs root)", async (t) => {
+  const [one, two] = [`reach-a${process.pid}`, `reach-b${process.pid}`]
+  const directories = [await pretendLab(t, one), await pretendLab(t, two)]
+  const names = (options: Parameters<typeof withDaemons>[0]) =>
+    withDaemons(options, async ({ lab, daemons }) => [lab, ...daemons.map(({ at }) => at)])
+  t.deepEqual(await names({ lab: two, node: "node-2" }), [two, `${directories[1]}/node-2.debug.sock`])
+  t.deepEqual(await names({ kubeconfig: `${directories[0]}/kubeconfig`, node: "node-2" }), [
+    one,
+    `${directories[0]}/node-2.debug.sock`,
+  ])
+  process.env["KUBECONFIG"] = `${directories[1]}/kubeconfig`
+  t.teardown(() => delete process.env["KUBECONFIG"])
+  t.is((await placeOf({})).lab, two)
+  t.is((await placeOf({ lab: one })).lab, one)
+  t.is(
+    await refused(names({ lab: one, node: "node-9" })),
+    `there is no speaker on a node node-9 in lab ${one}; there is node-1, node-2`,
+  )
+  // A real cluster on this machine has the same places, and no sockets.
+  fs.rmSync(`${directories[1]}/api.sock`)
+  t.deepEqual(await placeOf({ lab: two }), { kubeconfig: `${directories[1]}/kubeconfig` })
+  t.deepEqual(await placeOf({}), { kubeconfig: `${directories[1]}/kubeconfig` })
+  t.regex(await refused(placeOf({ lab: "none-such" })), /^--lab none-such: no lab of that name runs on this machine; /)
+  t.regex(await refused(placeOf({ lab: one, context: "x" })), /give one of them$/)
+
+  // Both run, and nobody says which is meant: the wrong one is not drained.
+  delete process.env["KUBECONFIG"]
+  t.regex(await refused(names({ node: "node-2" })), new RegExp(`^which lab\\? Name one with --lab: .*${one}.*${two}`))
+})
+
+test.serial("a health port is named by its host and port, also by an IPv6 address", async (t) => {
+  const at = (address: string) => withDaemons({ address }, async ({ daemons: [one] }) => one?.at)
+  t.deepEqual(await at("192.0.2.1:17472"), { host: "192.0.2.1", port: 17472 })
+  t.deepEqual(await at(":17472"), { host: "127.0.0.1", port: 17472 })
+  t.deepEqual(await at("[2001:db8::1]:17472"), { host: "2001:db8::1", port: 17472 })
+  t.deepEqual(await at("2001:db8::1:17472"), { host: "2001:db8::1", port: 17472 })
+  for (const wrong of ["192.0.2.1", "192.0.2.1:0", "192.0.2.1:99999"])
+    t.is(await refused(at(wrong)), `--address ${wrong}: give host:port`)
+})
+
+test.serial("a kubeconfig that is no lab's names a cluster", async (t) => {
+  const file = path.join(temporaryDirectory(), "kubeconfig")
+  t.deepEqual(await placeOf({ kubeconfig: file, context: "prod" }), { kubeconfig: file, context: "prod" })
+  t.regex(
+    await refused(withDaemons({ socket: "/x", node: "a" }, async () => undefined)),
+    /they name a speaker already$/,
+  )
+})

@@ -1,0 +1,99 @@
+// What is left of Troupe after going back to MetalLB.
+import test from "ava"
+import { execFile } from "node:child_process"
+import { isObject, listOf, objectAt } from "../../../kubernetes/client/json.ts"
+import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
+import { embeddedCluster, ours } from "../../support/kubernetes/client/embedded-cluster.ts"
+import fs from "node:fs"
+import path from "node:path"
+
+const since = "2026-01-01T00:00:00Z"
+const condition = (type: string) => ({
+  type,
+  status: "True",
+  reason: "Because",
+  message: "",
+  lastTransitionTime: since,
+})
+const lease = (holderIdentity: string, renewTime: string) => ({
+  apiVersion: "coordination.k8s.io/v1",
+  kind: "Lease",
+  metadata: { name: "troupe-controller", namespace: ours },
+  spec: { holderIdentity, renewTime },
+})
+
+test("cleanup lists what is left, removes it with --yes, and leaves what others wrote", async (t) => {
+  const { server } = await embeddedCluster(t)
+  const file = path.join(temporaryDirectory(), "config")
+  fs.writeFileSync(file, kubeconfig(server.url))
+  const cleanup = (...args: readonly string[]) =>
+    new Promise<{ readonly code: number; readonly out: string; readonly error: string }>((resolve) =>
+      execFile(process.execPath, ["bin/troupe.mjs", "cleanup", "--kubeconfig", file, ...args], (error, out, said) =>
+        resolve({ code: error ? Number(error.code) : 0, out, error: said }),
+      ),
+    )
+  const ingress = [{ ip: "192.0.2.1" }]
+  server.objects.put({
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: { name: "web", namespace: "default" },
+    spec: { type: "LoadBalancer", ports: [{ port: 80 }] },
+    status: {
+      loadBalancer: { ingress },
+      conditions: [
+        condition("troupe.dev/AddressAssigned"),
+        condition("example.org/Ready"),
+        condition("troupe.dev/SplitBrain"),
+      ],
+    },
+  })
+  const other = { key: "example.org/kept", effect: "NoSchedule" }
+  server.objects.put({
+    apiVersion: "v1",
+    kind: "Node",
+    metadata: { name: "node-1" },
+    spec: { taints: [{ key: "troupe.dev/drain", effect: "NoSchedule" }, other] },
+  })
+
+  server.objects.put(lease("controller-1", new Date().toISOString().replace("Z", "000Z")))
+  const early = await cleanup("--yes")
+  t.is(early.code, 1)
+  t.regex(early.error, /controller-1 still runs/)
+  server.objects.put(lease("", "2026-01-01T00:00:00.000000Z"))
+
+  const containers = [{ name: "speaker", image: "troupe.dev/troupe:0.1.0" }]
+  const speakers = {
+    apiVersion: "apps/v1",
+    kind: "DaemonSet",
+    metadata: { name: "speaker", namespace: ours },
+    spec: { template: { spec: { containers } } },
+  }
+  server.objects.put(speakers)
+  t.regex((await cleanup("--yes")).error, /speakers still run in metallb-system/)
+  server.objects.delete("apps/v1", "DaemonSet", "speaker", ours)
+
+  const all = [
+    "Service default/web: condition troupe.dev/AddressAssigned, troupe.dev/SplitBrain",
+    "Node node-1: taint troupe.dev/drain",
+    "Lease troupe-controller",
+    "CustomResourceDefinition bgpsessionstates.troupe.dev",
+    "CustomResourceDefinition servicereports.troupe.dev",
+    "CustomResourceDefinition silentnodereports.troupe.dev",
+  ]
+  const listed = await cleanup()
+  t.is(listed.code, 2, listed.error)
+  t.is(listed.out, `${all.join("\n")}\n\nNothing was changed. With --yes all of this is removed.\n`)
+  const removed = await cleanup("--yes")
+  t.deepEqual(removed, { code: 0, out: all.map((one) => `removed: ${one}\n`).join(""), error: "" })
+  t.deepEqual(await cleanup(), { code: 0, out: "nothing of Troupe is left in this cluster\n", error: "" })
+
+  const status = objectAt(server.objects.get("v1", "Service", "web", "default"), "status")
+  t.like(objectAt(status, "loadBalancer"), { ingress: [{ ip: "192.0.2.1" }] })
+  t.deepEqual(
+    listOf(status["conditions"])
+      .filter(isObject)
+      .map(({ type }) => type),
+    ["example.org/Ready"],
+  )
+  t.like(server.objects.get("v1", "Node", "node-1"), { spec: { taints: [other] } })
+})

@@ -1,0 +1,122 @@
+import { type ChildProcess, spawn } from "node:child_process"
+import { once } from "node:events"
+import fs from "node:fs"
+import test from "ava"
+import type { TroupeCommand } from "../../../cli/command.ts"
+import { completions } from "../../../cli/complete.ts"
+import { troupeProgram } from "../../../cli/program.ts"
+
+/** What a shell does with the program: pipes that are slow, full or gone. */
+const start = (args: readonly string[], stdout: "pipe" | number = "pipe"): ChildProcess =>
+  spawn(process.execPath, ["cli/main.ts", ...args], {
+    stdio: ["pipe", stdout, "pipe"],
+    env: { PATH: process.env["PATH"], HOME: "/nowhere" },
+  })
+
+async function ended(child: ChildProcess) {
+  let [out, error] = ["", ""]
+  child.stdout?.on("data", (text) => void (out += text))
+  child.stderr?.on("data", (text) => void (error += text))
+  const [code] = await once(child, "close")
+  return { code, out, error }
+}
+
+const pool = `apiVersion: metallb.io/v1beta1
+kind: IPAddressPool
+metadata: {name: a}
+spec: {addresses: [192.0.2.0/24]}
+status: {}
+`
+
+test("standard input comes when its writer gets to it", async (t) => {
+  const child = start(["config", "check", "-f", "-"])
+  const end = ended(child)
+  // More than a pipe holds: it is written once the program has begun to read, and has read all of it but a rest.
+  await new Promise<void>((resolve) => child.stdin?.write(`#${" ".repeat(600_000)}\n`, () => resolve()))
+  child.stdin?.end(pool)
+  const { code, out, error } = await end
+  t.is(error, "")
+  t.regex(out, /1 resource, mode native: valid/)
+  t.is(code, 0)
+})
+
+const converted = ["migrate", "configmap", "--only-data", "-f", "-"]
+const old = "address-pools: [{name: a, protocol: layer2, addresses: [192.0.2.0/24]}]"
+
+test("a reader that has left, as `head` does, is no fault", async (t) => {
+  const child = start(converted)
+  child.stdout?.destroy()
+  child.stdin?.end(old)
+  t.deepEqual(await ended(child), { code: 0, out: "", error: "" })
+})
+
+test("a full disk is said, and nothing counts as done", async (t) => {
+  const full = fs.openSync("/dev/full", "w")
+  const child = start(converted, full)
+  fs.closeSync(full)
+  child.stdin?.end(old)
+  const { code, error } = await ended(child)
+  t.is(error, "troupe: standard output cannot be written: no space is left on the device\n")
+  t.is(code, 1)
+  const file = start([...converted, "--out", "/nowhere/x"])
+  file.stdin?.end(old)
+  t.deepEqual(await ended(file), {
+    code: 1,
+    out: "",
+    error: "troupe: /nowhere/x cannot be written: no such file or directory\n",
+  })
+})
+
+test("without a command: the help, on standard output, and exit code 0", async (t) => {
+  for (const args of [[], ["config"]]) {
+    const { code, out, error } = await ended(start(args))
+    t.is(error, "")
+    t.regex(out, /^Usage: troupe /)
+    t.is(code, 0)
+  }
+})
+
+const all = (command: TroupeCommand): readonly TroupeCommand[] => [
+  command,
+  ...command.commands.flatMap((one) => all(one as TroupeCommand)),
+]
+const program = troupeProgram(() => undefined)
+
+test("every help fits a terminal of 80 columns, and every command of ours says its exit codes", (t) => {
+  for (const command of all(program)) {
+    let said = ""
+    command.configureOutput({ writeOut: (text) => void (said += text), getOutHelpWidth: () => 80 })
+    command.outputHelp()
+    for (const line of said.split("\n")) t.true(line.length <= 80, `${command.name()}: ${line}`)
+    if (command.options.some(({ long }) => long === "--output")) t.regex(said, /Exit code: 0 /, command.name())
+  }
+})
+
+/** `lab` is told how many nodes to build, `capture` which ones to ask. A namespace is the Service's, or ours. */
+const twofold: readonly unknown[] = ["--nodes", "--namespace", "-n"]
+
+test("the same thing has the same name in every command", (t) => {
+  const meanings = new Map<string, string>()
+  for (const { options } of all(program))
+    for (const { long, short, flags } of options) {
+      for (const name of [long, short]) {
+        if (name === undefined || name === null || twofold.includes(name)) continue
+        // `-f` takes one file or several, `--socket` one daemon or several.
+        const meaning = flags.replace("...", "")
+        t.is(meanings.get(name) ?? meaning, meaning, name)
+        meanings.set(name, meaning)
+      }
+    }
+})
+
+test("what the Tab key offers", (t) => {
+  const offered = (line: string) => completions(program, line.split(" ")).join(" ")
+  t.is(offered("st"), "status")
+  t.is(offered("status "), "layer2 bgp")
+  t.is(offered("status -o "), "text json")
+  t.is(offered("status --lab x b"), "bgp")
+  t.is(offered("config check --mo"), "--mode")
+  t.is(offered("config check --mode frr"), "frr frr-k8s")
+  t.is(offered("config check -f "), "", "files are the shell's")
+  t.regex(offered("status bgp --"), /--routes .*--kubeconfig|--kubeconfig .*--routes/)
+})

@@ -1,0 +1,188 @@
+import test from "ava"
+import { randomBytes } from "node:crypto"
+import { streamRoom } from "../../../../cluster/crowding.ts"
+import { KnownRing } from "../../../../cluster/known-ring.ts"
+import type { State } from "../../../../cluster/swim/state.ts"
+import { SpokenKeys } from "../../../../cluster/spoken-keys.ts"
+import { Streams } from "../../../../cluster/streams.ts"
+import type { StreamMessage } from "../../../../protocols/memberlist/message.ts"
+import { encodeStream } from "../../../../protocols/memberlist/stream.ts"
+import type { TcpHandlers } from "../../../../supervision/environment.ts"
+import { aliveAt, Desk } from "./desk.ts"
+
+const label = new Uint8Array()
+const key = new Uint8Array(32)
+const member = "10.0.0.2"
+
+/** The server side alone: strangers are objects, so nothing depends on time or on a socket. */
+function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
+  const requests: { exchange: string; message: StreamMessage }[] = []
+  const faults: Record<string, number> = {}
+  const ring = new KnownRing()
+  ring.update(machineWith(nodes), true)
+  const streams = new Streams({
+    network: { openUdp: never, listenTcp: never, connectTcp: never },
+    security: { keys: encrypted ? [key] : [], label },
+    compress: false,
+    sourceAddress: undefined,
+    spoken: new SpokenKeys([]),
+    sealing: () => undefined,
+    inboundTimeoutMs: 10_000,
+    ring,
+    on: {
+      request: (exchange, message) => void requests.push({ exchange, message }),
+      reply() {},
+      noReply() {},
+      fault: (kind) => void (faults[kind] = (faults[kind] ?? 0) + 1),
+      deadline() {},
+      settled() {},
+    },
+  })
+  /** `fetches`: whether it takes what it is sent. */
+  const connect = (address: string, fetches = true) => {
+    const stranger = { open: true, sent: 0 }
+    const handlers: TcpHandlers = streams.accept({
+      local: undefined,
+      remote: { address, port: 1 },
+      send(bytes) {
+        stranger.sent += bytes.length
+        return fetches
+      },
+      end() {},
+      destroy: () => void (stranger.open = false),
+    })
+    return {
+      isOpen: () => stranger.open,
+      say(bytes: Uint8Array) {
+        if (stranger.open) handlers.data(bytes)
+      },
+    }
+  }
+  return { streams, requests, faults, connect }
+}
+/** One that should have so many members, one of them where we know. */
+function machineWith(count: number): State {
+  const others = Array.from({ length: count - 1 }, (_, i) => ({ address: `10.9.${i >> 8}.${i & 255}`, port: 7946 }))
+  return new Desk().put({ kind: "peers", peers: [{ address: member, port: 7946 }, ...others] }).state
+}
+const never = (): never => {
+  throw new Error("nobody asks for this")
+}
+
+const ping: StreamMessage = {
+  kind: "ping",
+  seqNo: 1,
+  node: "",
+  sourceAddr: undefined,
+  sourcePort: 0,
+  sourceNode: "",
+}
+const encoded = (encrypted: boolean): Uint8Array =>
+  encodeStream(ping, {
+    direction: "request",
+    label,
+    compress: true,
+    ...(encrypted ? { sealing: { key, nonce: new Uint8Array(12) } } : {}),
+  })
+const encodedPing = encoded(false)
+const frameHead = (length: number): Uint8Array => {
+  const head = Buffer.alloc(5, 0x0a)
+  head.writeUInt32BE(length, 1)
+  return head
+}
+
+test("unfinished encrypted frames share one budget, and a member is heard all the same", (t) => {
+  const { connect, requests, faults } = server({ nodes: 5000, encrypted: true })
+  const frameBytes = 8 << 20
+  const early = connect(member)
+  early.say(encoded(true).subarray(0, 20))
+  const strangers = Array.from({ length: 20 }, (_, i) => {
+    const stranger = connect(`10.1.0.${i}`)
+    stranger.say(frameHead(frameBytes))
+    for (let at = 0; at < frameBytes - 1; at += 1 << 20) stranger.say(new Uint8Array((1 << 20) - 1))
+    return stranger
+  })
+  const open = strangers.filter((stranger) => stranger.isOpen())
+  t.true(open.length * frameBytes <= streamRoom.bytes, `${open.length} are open`)
+  t.true((faults["streams-too-large"] ?? 0) >= 16)
+  early.say(encoded(true).subarray(20))
+  t.is(requests.length, 1)
+})
+
+test("a frame is as large as the ring may need it, no larger", (t) => {
+  const three = server({ nodes: 3, encrypted: true })
+  three.connect("10.1.0.1").say(frameHead(1 << 20))
+  t.deepEqual(three.faults, { "stream-too-long": 1 })
+  const many = server({ nodes: 5000, encrypted: true })
+  many.connect("10.1.0.1").say(frameHead(3 << 20))
+  t.deepEqual(many.faults, {})
+})
+
+test("who says nothing keeps nobody out: the newest always has a place", (t) => {
+  const { connect, requests, faults } = server({ nodes: 3, encrypted: false })
+  const idle = Array.from({ length: 1000 }, (_, i) => connect(`10.1.${i >> 8}.${i & 255}`))
+  t.is(idle.filter((stranger) => stranger.isOpen()).length, streamRoom.streams)
+  connect("10.2.0.1").say(encoded(false))
+  t.is(requests.length, 1)
+  t.is(faults["too-many-streams"], 1000 + 1 - streamRoom.streams)
+})
+
+test("one address has few streams, and loses its own oldest", (t) => {
+  const { connect, faults } = server({ nodes: 3, encrypted: false })
+  const other = connect("10.1.0.2")
+  const greedy = Array.from({ length: 100 }, () => connect("10.1.0.1"))
+  t.deepEqual(
+    greedy.map((stranger) => stranger.isOpen()),
+    greedy.map((_, i) => i >= 100 - streamRoom.ofOneAddress),
+  )
+  t.true(other.isOpen())
+  t.is(faults["streams-of-one-address"], 100 - streamRoom.ofOneAddress)
+})
+
+test("answers that nobody fetches count, too", (t) => {
+  const { connect, streams, requests, faults } = server({ nodes: 5000, encrypted: false })
+  const answer: StreamMessage = { kind: "user", payload: randomBytes(1 << 20) }
+  const strangers = Array.from({ length: 100 }, (_, i) => {
+    const stranger = connect(`10.1.0.${i}`, false)
+    stranger.say(encoded(false))
+    const { exchange = "" } = requests.at(-1) ?? {}
+    streams.answer(exchange, answer)
+    return stranger
+  })
+  t.true(strangers.filter((stranger) => stranger.isOpen()).length <= 32)
+  t.true((faults["streams-too-large"] ?? 0) > 0)
+})
+
+test("who goes on talking after the message is cut off", (t) => {
+  const { connect } = server({ nodes: 3, encrypted: false })
+  const stranger = connect("10.1.0.1")
+  stranger.say(encoded(false))
+  for (let i = 0; i < 100; i++) stranger.say(new Uint8Array(65_536))
+  t.false(stranger.isOpen())
+})
+
+test("whoever asks for our table again and again gets the one that is encoded already, until it changes", (t) => {
+  const { connect, streams, requests } = server({ nodes: 3, encrypted: false })
+  const desk = new Desk().with("b", "c")
+  let encoded = 0
+  const answer = (): number => {
+    connect("10.1.0.1").say(encodedPing)
+    desk.request({ kind: "push-pull", join: false, nodes: [], userState: new Uint8Array() })
+    const table = desk.of("answer")[0]?.message
+    if (table?.kind !== "push-pull") throw new Error("no table")
+    // Reading the user state is part of encoding.
+    const watched = Object.defineProperty({ ...table }, "userState", {
+      get() {
+        encoded++
+        return table.userState
+      },
+    })
+    streams.answer(requests.at(-1)?.exchange ?? "", watched)
+    return encoded
+  }
+  const first = answer()
+  t.true(first > 0)
+  for (let i = 0; i < 100; i++) t.is(answer(), first)
+  desk.hear(aliveAt("d", 1))
+  t.true(answer() > first)
+})

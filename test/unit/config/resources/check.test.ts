@@ -1,0 +1,78 @@
+import test from "ava"
+import fc from "fast-check"
+import { typed, valid } from "../../../../config/resources/check.ts"
+import { choice, flag, integer, labels, list, object, type Schema, text } from "../../../../config/resources/schema.ts"
+import { specs } from "../../../../config/resources/specs.ts"
+
+const against = (schema: Schema, value: unknown): readonly string[] => {
+  const read = valid(schema, value, "spec")
+  return read.ok ? [] : read.error.map(({ path, rule }) => `${path} ${rule}`)
+}
+
+test("a good pool is read as it is; a bad one is told each field and its rule", (t) => {
+  const { IPAddressPool: pool } = specs
+  const good = { addresses: ["192.168.1.0/24"], serviceAllocation: { priority: -1 } }
+  t.deepEqual(valid(pool, good, "spec"), { ok: true, value: good })
+  t.deepEqual(against(pool, { addresses: ["192.168.1.0/24", 4], autoAssign: "yes" }), [
+    "spec.addresses[1] must be a string",
+    "spec.autoAssign must be true or false",
+  ])
+  t.deepEqual(against(pool, {}), ["spec.addresses is required"])
+  t.deepEqual(against(pool, undefined), ["spec must be an object"])
+  t.is(against(pool, { addresses: Array(100_000).fill(0) }).length, 10, "the first few are enough")
+})
+
+test("null is absent", (t) => {
+  const { BGPPeer: peer } = specs
+  const selector = { matchLabels: { a: null, b: "c" }, matchExpressions: null }
+  t.deepEqual(valid(peer, { myASN: 64512, peerPort: null, nodeSelectors: [selector] }, "spec"), {
+    ok: true,
+    value: { myASN: 64512, nodeSelectors: [{ matchLabels: { b: "c" } }] },
+  })
+  t.deepEqual(against(peer, { myASN: null }), ["spec.myASN is required"])
+})
+
+test("a BigInt becomes a number", (t) => {
+  t.deepEqual(valid(integer(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
+})
+
+for (const [schema, value, rule] of [
+  [text(), 1, "must be a string"],
+  [flag(), "true", "must be true or false"],
+  [integer(), 1.5, "must be a whole number"],
+  [list(text()), "a", "must be a list"],
+  [labels(), [], "must be an object"],
+] as const satisfies readonly (readonly [Schema, unknown, string])[])
+  test(`a wrong type: ${rule}`, (t) => {
+    t.deepEqual(against(schema, value), [`spec ${rule}`])
+    t.false(typed<unknown>(schema, value, "spec").ok)
+  })
+
+for (const [schema, good, bad, rule] of [
+  [integer({ minimum: 1 }), 1, 0, "must be at least 1"],
+  [integer({ maximum: 4_294_967_295 }), 4_294_967_295, 4_294_967_296, "must be at most 4294967295"],
+  [integer({ format: "int32" }), 2 ** 31 - 1, 2 ** 31, "must be at most 2147483647"],
+  [text({ minLength: 2 }), "ab", "a", "must have at least 2 characters"],
+  [text({ maxLength: 1 }), "😀", "ab", "must have at most 1 characters"],
+  [text({ pattern: "^a+$" }), "aa", "ab", "must match ^a+$"],
+  [text({ format: "date-time" }), "2026-01-02T03:04:05.000000Z", "soon", "must be a time (RFC 3339)"],
+  [choice({ enum: ["internal", "external"] }), "internal", "any", "must be internal or external"],
+  [list(text(), { minItems: 1 }), ["a"], [], "must have at least 1 items"],
+  [list(text(), { maxItems: 1 }), ["a"], ["a", "b"], "must have at most 1 items"],
+] as const satisfies readonly (readonly [Schema, unknown, unknown, string])[])
+  test(`a limit: ${rule}`, (t) => {
+    t.deepEqual(against(schema, good), [])
+    t.deepEqual(against(schema, bad), [`spec ${rule}`])
+    t.true(typed<unknown>(schema, bad, "spec").ok)
+  })
+
+test("anything at all gets an answer, and what passes once passes again", (t) => {
+  const field = object("", { a: text(), b: list(labels()), ["__proto__"]: integer() }, ["a"])
+  fc.assert(
+    fc.property(fc.anything(), fc.constantFrom<Schema>(field, ...Object.values(specs)), (value, schema) => {
+      const read = valid(schema, value, "spec")
+      if (read.ok) t.deepEqual(valid(schema, read.value, "spec"), read)
+    }),
+  )
+  t.pass()
+})

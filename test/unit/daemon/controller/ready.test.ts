@@ -1,0 +1,46 @@
+import test from "ava"
+import { until } from "../../../support/supervision/help.ts"
+import { startDaemon } from "../../../support/controller/daemon.ts"
+import { addresses, namespace, pool, service, type Stage, stage } from "../../../support/controller/processes.ts"
+
+let at: Stage
+test.before(async () => {
+  at = await stage()
+})
+test.after.always(() => at.close())
+
+const invalid = pool("p", "10.0.0.0/33")
+
+test.serial(
+  "a controller that starts with an invalid configuration is ready, and works once that is repaired",
+  async (t) => {
+    at.api.objects.put(invalid)
+    at.api.objects.put(service("a"))
+    const controller = at.controller("one")
+    await until(async () => (await controller.ask("/readyz")) === "ok\n", 30_000)
+    const fault = () => controller.lines().find(({ msg }) => msg === "failed to parse the configuration")
+    await until(() => fault() !== undefined)
+    t.regex(String(fault()?.["error"]), /10\.0\.0\.0\/33/)
+    t.is(addresses(at.api).get("a"), "")
+    at.api.objects.put(pool("p", "10.0.0.0/24"))
+    await until(async () => addresses(at.api).get("a") === "10.0.0.0", 30_000)
+    t.is(await controller.ask("/readyz"), "ok\n")
+    controller.child.kill("SIGTERM")
+    t.is(await controller.ended, 0)
+  },
+)
+
+test.serial("a speaker is ready when it has a valid configuration: a rolling update waits for it", async (t) => {
+  at.api.objects.put(invalid)
+  const args = [`--kubeconfig=${at.kubeconfig()}`, `--namespace=${namespace}`, "--node-name=a"]
+  const speaker = startDaemon({ directory: at.directory, name: "speaker", program: "speaker", args })
+  t.teardown(() => speaker.child.kill("SIGKILL"))
+  await until(async () => /the configuration is invalid/.test((await speaker.ask("/readyz")) ?? ""), 60_000)
+  at.api.objects.put(pool("p", "10.0.0.0/24"))
+  await until(async () => (await speaker.ask("/readyz")) === "ok\n", 30_000)
+  at.api.objects.put(invalid)
+  await until(() => speaker.lines().some(({ level }) => level === "error"), 30_000)
+  t.is(await speaker.ask("/readyz"), "ok\n", "it goes on with the valid one")
+  speaker.child.kill("SIGTERM")
+  t.is(await speaker.ended, 0)
+})

@@ -1,0 +1,24 @@
+import test from "ava"
+import { until } from "../../../support/supervision/help.ts"
+import { addresses, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
+
+test.serial("the memberlist Secret waits for its Deployment, and nothing else waits for the Secret", async (t) => {
+  const { api, controller, close } = await stage()
+  t.teardown(close)
+  api.objects.put(pool("p", "10.0.0.0/24"))
+  api.objects.put(service("a"))
+  const daemon = controller("one", "--ml-secret-name=memberlist", "--deployment=controller")
+  const failures = () => daemon.lines().filter(({ msg }) => msg === "failed to create memberlist secret")
+  await until(() => failures().length > 0, 30_000)
+  t.regex(String(failures()[0]?.["error"]), /^cannot read Deployment metallb-system\/controller: /)
+  await until(() => addresses(api).get("a") === "10.0.0.0", 30_000)
+  const labels = { app: "metallb" }
+  api.objects.put({
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata: { name: "controller", namespace },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers: [] } } },
+  })
+  await until(() => api.objects.get("v1", "Secret", "memberlist", namespace) !== undefined, 30_000)
+  t.is(failures().length, 1, "said once")
+})

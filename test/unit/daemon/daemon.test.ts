@@ -1,0 +1,329 @@
+import { type ChildProcess, spawn, spawnSync } from "node:child_process"
+import { once } from "node:events"
+import fs from "node:fs"
+import { type AddressInfo, createServer } from "node:net"
+import os from "node:os"
+import path from "node:path"
+import { fileURLToPath } from "node:url"
+import test from "ava"
+import { actorTree } from "../../../admin/connect/debug-client.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { definitions } from "../../../kubernetes/resources/definitions.ts"
+import { kube } from "../../../lab/kube.ts"
+import * as objects from "../../../lab/objects.ts"
+import { until } from "../../../lab/wait.ts"
+import { frrK8sDefinitions } from "../../support/frr/kinds.ts"
+import { get } from "../../support/cli/get.ts"
+
+const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-daemon-"))
+test.after.always(() => fs.rmSync(directory, { recursive: true }))
+
+const children = new Set<ChildProcess>()
+test.afterEach.always(() => {
+  for (const child of children) child.kill("SIGKILL")
+})
+
+function daemon(...args: readonly string[]) {
+  const child = spawn(process.execPath, [main, ...args], {
+    stdio: ["pipe", "pipe", "pipe"],
+    env: { PATH: process.env["PATH"] },
+  })
+  children.add(child)
+  let out = ""
+  let error = ""
+  child.stdout.on("data", (data) => {
+    out += String(data)
+  })
+  child.stderr.on("data", (data) => {
+    error += String(data)
+  })
+  const ended = new Promise<{ code: number | null; out: string; error: string }>((resolve) =>
+    child.on("close", (code) => resolve({ code, out, error })),
+  )
+  return {
+    child,
+    ended,
+    lines: () =>
+      out
+        .trim()
+        .split("\n")
+        .filter(Boolean)
+        .map((line) => JSON.parse(line) as Line),
+  }
+}
+type Line = Readonly<Record<string, unknown>>
+
+function kubeconfig(server: string): string {
+  const file = path.join(directory, `${server.replaceAll(/\W/g, "-")}.kubeconfig`)
+  fs.writeFileSync(
+    file,
+    JSON.stringify({
+      clusters: [{ name: "c", cluster: { server } }],
+      users: [{ name: "u", user: {} }],
+      contexts: [{ name: "x", context: { cluster: "c", user: "u" } }],
+      "current-context": "x",
+    }),
+  )
+  return file
+}
+
+const quiet = ["--namespace=metallb-system", "--port=0", "--health-probe-port=0"]
+const alone = [...quiet, "--webhook-mode=disabled"]
+
+for (const [what, args, sentence] of [
+  ["an unknown flag", ["controller", "--nope"], /^troupe: controller: flag provided but not defined: -nope \(/],
+  [
+    "an unknown log level",
+    ["controller", "--log-level=loud"],
+    /^troupe: failed to initialize logging: failed to parse log level: loud\n$/,
+  ],
+  [
+    "no namespace",
+    ["controller"],
+    /^troupe: Unable to get namespace from pod service account data, please specify --namespace or METALLB_NAMESPACE: there is no \/var\/run\//,
+  ],
+  [
+    "a kubeconfig that is not there",
+    ["controller", ...quiet, "--kubeconfig=/nowhere"],
+    /^troupe: failed to create k8s client: kubeconfig \/nowhere does not exist\n$/,
+  ],
+  [
+    "an unknown webhook mode",
+    ["controller", ...quiet, "--webhook-mode=maybe"],
+    /^troupe: invalid webhookmode value "maybe": /,
+  ],
+  [
+    "cipher suites without TLS 1.2",
+    ["controller", ...quiet, "--tls-cipher-suites=TLS_RSA_WITH_AES_128_CBC_SHA"],
+    /^troupe: failed to parse TLS configuration: cipher suites cannot be configured with TLS 1.3\n$/,
+  ],
+  [
+    "a profiling address that is none",
+    ["controller", ...alone, "--pprof-bind-address=6060", "--kubeconfig", kubeconfig("http://127.0.0.1:9")],
+    /^troupe: pprof-bind-address: "6060" is no host:port\n$/,
+  ],
+  ["no node name", ["speaker", ...quiet], /^troupe: must specify --node-name or METALLB_NODE_NAME\n$/],
+  [
+    "a gossip port that is none",
+    ["speaker", ...quiet, "--node-name=a", "--ml-bindaddr=127.0.0.1", "--ml-labels=a=b", "--ml-bindport=x"],
+    /^troupe: unable to parse ml-bindport: "x" is no port\n$/,
+  ],
+  ["an unknown command", ["juggle"], /unknown command 'juggle'/],
+  ["nobody to ask", ["actors", "--socket=/nowhere.sock"], /^troupe: nobody answers at \/nowhere.sock: /],
+] as const) {
+  test.serial(`${what}: one sentence on standard error, exit code 1, no stack`, async (t) => {
+    const { code, error } = await daemon(...args).ended
+    t.is(code, 1)
+    t.regex(error, sentence)
+    t.notRegex(error, /\n\s+at /)
+  })
+}
+
+test.serial("what ends a start is in the log too, in the words that people search for", async (t) => {
+  for (const [args, msg, error] of [
+    [["--kubeconfig=/nowhere"], "failed to create k8s client", "kubeconfig /nowhere does not exist"],
+    [["--tls-min-version=x"], "failed to parse TLS configuration", 'parsing tls-min-version: unknown tls version "x"'],
+    [
+      ["--webhook-mode=maybe"],
+      "failed to start",
+      'invalid webhookmode value "maybe": must be enabled, disabled or onlywebhook',
+    ],
+  ] as const) {
+    const controller = daemon("controller", ...quiet, ...args)
+    t.is((await controller.ended).code, 1)
+    t.like(controller.lines().at(-1), { level: "error", op: "startup", msg, error })
+  }
+})
+
+test.serial("METALLB_BGP_TYPE as MetalLB has it, with its errors", (t) => {
+  const run = (backend: string, ...more: string[]) => {
+    const args = [main, "speaker", ...quiet, "--node-name=a", "--kubeconfig=/nowhere", ...more]
+    return spawnSync(process.execPath, args, { encoding: "utf8", env: { METALLB_BGP_TYPE: backend } }).stdout
+  }
+  for (const backend of ["native", "frr", "frr-k8s"])
+    t.true(run(backend).includes("failed to create k8s client"), `${backend}: the start goes on`)
+  for (const backend of ["", "bird"]) t.true(run(backend).includes(`unsupported BGP implementation type: ${backend}`))
+  const passthrough = "--frrk8s-secret-passthrough"
+  t.true(run("native", passthrough).includes(`${passthrough} requires METALLB_BGP_TYPE=frr-k8s`))
+  t.true(run("frr-k8s", passthrough).includes(`${passthrough} requires --frrk8s-namespace to be set`))
+})
+
+test.serial("a speaker that speaks BGP itself again takes back what its node has told frr-k8s", async (t) => {
+  const api = await startEmbeddedApi({ listen: [{}], definitions: [...definitions, ...frrK8sDefinitions] })
+  t.teardown(() => api.close())
+  const namespace = "frr-k8s-system"
+  const [apiVersion, kind] = ["frrk8s.metallb.io/v1beta1", "FRRConfiguration"]
+  api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
+  for (const name of ["metallb-a", "metallb-b", "mine"])
+    api.objects.put({ apiVersion, kind, metadata: { name, namespace }, spec: {} })
+  daemon("speaker", ...quiet, "--node-name=a", `--frrk8s-namespace=${namespace}`, `--kubeconfig=${kubeconfig(api.url)}`)
+  const names = () => api.objects.list(apiVersion, kind, namespace).map(({ metadata }) => metadata.name)
+  await until("the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
+  t.deepEqual(names(), ["metallb-b", "mine"])
+})
+
+test.serial("--help names the flags and exits 0", async (t) => {
+  const { code, out } = await daemon("speaker", "--help").ended
+  t.is(code, 0)
+  t.regex(out, /--ml-bindaddr text/)
+})
+
+test.serial("an API server that is down at start is waited for; SIGTERM ends it in order", async (t) => {
+  t.timeout(60_000)
+  // A port that is free now; the API server comes up on it later.
+  const placeholder = await startEmbeddedApi({ listen: [{ host: "127.0.0.1", port: 0 }], definitions })
+  const port = Number(new URL(placeholder.url).port)
+  await placeholder.close()
+  const socket = path.join(directory, "late.sock")
+  const controller = daemon(
+    "controller",
+    ...alone,
+    `--kubeconfig=${kubeconfig(placeholder.url)}`,
+    `--debug-socket=${socket}`,
+  )
+  await until("the controller to say that the API server is away", 20_000, async () =>
+    controller.lines().some((line) => JSON.stringify(line).includes("connection refused")) ? true : undefined,
+  )
+  const disabled = controller.lines().find(({ msg }) => String(msg).startsWith("webhooks are disabled"))
+  t.regex(String(disabled?.["msg"]), /the API server checks each object by its schema and CEL rules alone/)
+  const before = await get({ socketPath: socket }, "/readyz")
+  t.is(before.status, 503)
+  t.like(await get({ socketPath: socket }, "/healthz"), { status: 200 }, "alive all the same")
+
+  const api = await startEmbeddedApi({ listen: [{ host: "127.0.0.1", port }], definitions })
+  const cluster = kube(api.url)
+  for (const name of ["default", objects.systemNamespace]) await cluster.apply(objects.namespace(name))
+  await cluster.apply({
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    metadata: { name: "p", namespace: objects.systemNamespace },
+    spec: { addresses: ["192.0.2.0/30"] },
+  })
+  await until("readiness", 45_000, async () =>
+    (await get({ socketPath: socket }, "/readyz")).status === 200 ? true : undefined,
+  )
+  await cluster.apply(objects.service("web"))
+  await until("an address", 10_000, async () => {
+    const { body } = await get({ socketPath: socket }, "/metrics")
+    return body.includes('metallb_allocator_addresses_in_use_total{pool="p"} 1') ? true : undefined
+  })
+  const { body } = await get({ socketPath: socket }, "/metrics")
+  for (const line of [
+    'metallb_allocator_addresses_total{pool="p"} 4',
+    "metallb_k8s_client_config_loaded_bool 1",
+    "metallb_k8s_client_config_stale_bool 0",
+  ])
+    t.true(body.includes(line), line)
+  const { tree } = await actorTree(socket)
+  t.true(JSON.stringify(tree).includes('"/controller/allocator/pools/p"'))
+
+  controller.child.kill("SIGTERM")
+  const { code, error } = await controller.ended
+  t.is(code, 0, error)
+  t.like(controller.lines().at(-1), { level: "info", op: "shutdown", msg: "done" })
+  for (const line of controller.lines()) {
+    for (const key of ["ts", "level", "caller", "msg"]) t.is(typeof line[key], "string", JSON.stringify(line))
+  }
+  await api.close()
+})
+
+test.serial("with --exit-with-stdin it ends when standard input does", async (t) => {
+  const controller = daemon(
+    "controller",
+    ...alone,
+    `--kubeconfig=${kubeconfig("http://127.0.0.1:65123")}`,
+    "--exit-with-stdin",
+  )
+  await until("the first line", 20_000, async () => (controller.lines().length > 1 ? true : undefined))
+  controller.child.stdin.end()
+  t.is((await controller.ended).code, 0)
+})
+
+test.serial(
+  "ports for those who watch are in nobody's way: each is named, counted, and opened when it can be",
+  async (t) => {
+    t.timeout(90_000)
+    const api = await startEmbeddedApi({ listen: [{}], definitions })
+    t.teardown(() => api.close())
+    const blocker = createServer().listen(0, "0.0.0.0")
+    t.teardown(() => void blocker.close())
+    await once(blocker, "listening")
+    const { port } = blocker.address() as AddressInfo
+    const certificates = path.join(directory, "metrics-certificates")
+    const socket = path.join(directory, "ports.sock")
+    const controller = daemon(
+      "controller",
+      `--kubeconfig=${kubeconfig(api.url)}`,
+      "--namespace=metallb-system",
+      "--webhook-mode=disabled",
+      `--debug-socket=${socket}`,
+      `--health-probe-port=${port}`,
+      "--port=21234",
+      `--metrics-cert-dir=${certificates}`,
+    )
+    const ask = (at: string) => get({ socketPath: socket }, at).catch(() => undefined)
+    await until("readiness", 45_000, async () => ((await ask("/readyz"))?.status === 200 ? true : undefined))
+    const said = controller.lines().map(({ msg }) => msg)
+    t.true(
+      said.includes(
+        `the health port is closed: cannot listen on 0.0.0.0:${port}: the address is in use; it is tried again`,
+      ),
+    )
+    t.true(
+      said.includes(
+        `the metrics port is closed: ${certificates}/tls.crt cannot be read: no such file or directory; it is tried again`,
+      ),
+    )
+    const open = async () => [
+      ...((await ask("/metrics"))?.body ?? "").matchAll(/^troupe_port_open.port="(\w+)". (\d)/gm),
+    ]
+    t.deepEqual(
+      (await open()).map(([, name, value]) => [name, value]),
+      [
+        ["health", "0"],
+        ["metrics", "0"],
+        ["debug", "1"],
+      ],
+    )
+    blocker.close()
+    await until("the health port", 30_000, async () =>
+      (await open()).some(([, name, value]) => name === "health" && value === "1") ? true : undefined,
+    )
+    t.like(await get({ host: "127.0.0.1", port }, "/readyz"), { status: 200 })
+    t.like(await get({ host: "127.0.0.1", port }, "/debug/actors"), { status: 200 })
+    const other = Object.values(os.networkInterfaces())
+      .flat()
+      .find((address) => address?.family === "IPv4" && !address.internal)?.address
+    if (other === undefined) t.log("this host has no other address: asking from elsewhere is not tried")
+    else {
+      t.like(await get({ host: other, port }, "/readyz"), { status: 200 })
+      for (const at of ["/debug/actors", "/metrics"]) t.like(await get({ host: other, port }, at), { status: 404 }, at)
+    }
+    controller.child.kill("SIGTERM")
+    t.is((await controller.ended).code, 0)
+  },
+)
+
+test.serial("the health port answers while the rest of the start takes its time", async (t) => {
+  // Credentials come from a program that waits until it may go on.
+  const go = path.join(directory, "go")
+  const file = kubeconfig("http://127.0.0.1:9")
+  const config = JSON.parse(fs.readFileSync(file, "utf8")) as { users: object[] }
+  const exec = {
+    apiVersion: "client.authentication.k8s.io/v1",
+    interactiveMode: "Never",
+    command: "sh",
+    args: ["-c", `while [ ! -e ${go} ]; do sleep 0.1; done; exit 1`],
+  }
+  config.users = [{ name: "u", user: { exec } }]
+  fs.writeFileSync(file, JSON.stringify(config))
+  const port = 30_000 + (process.pid % 1000)
+  const args = ["--namespace=metallb-system", "--port=0", `--health-probe-port=${port}`, `--kubeconfig=${file}`]
+  const speaker = daemon("speaker", "--node-name=a", ...args)
+  const at = { host: "127.0.0.1", port }
+  await until("the health port", 30_000, async () => get(at, "/healthz").catch(() => undefined))
+  t.deepEqual(await get(at, "/readyz"), { status: 503, body: "not ready: it is starting\n" })
+  fs.writeFileSync(go, "")
+  t.is((await speaker.ended).code, 1)
+})

@@ -1,0 +1,79 @@
+import { once } from "node:events"
+import fs from "node:fs"
+import { connect } from "node:net"
+import path from "node:path"
+import test from "ava"
+import { gossipSecret } from "../../../daemon/gossip-secret.ts"
+import { startDaemon } from "../../support/controller/daemon.ts"
+import { namespace, type Stage, stage } from "../../support/controller/processes.ts"
+import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../support/supervision/help.ts"
+
+let at: Stage
+test.before(async () => {
+  at = await stage()
+})
+test.after.always(() => at.close())
+
+test("a key that is mounted is read from its file, to the byte", async (t) => {
+  fs.writeFileSync(path.join(at.directory, "secretkey"), Buffer.from([0x61, 0xff, 0x0a]))
+  const flagsOf = (directory: string) => ({
+    text: (name: string) => (name === "ml-secret-key-path" ? directory : "memberlist"),
+    number: () => 0,
+    boolean: () => false,
+    warnings: [],
+  })
+  const request = () => Promise.reject(new Error("nobody should ask"))
+  const secret = gossipSecret({ request }, { flags: flagsOf(at.directory), namespace, log: memoryLog() })
+  t.deepEqual([...((await secret?.key) ?? [])], [0x61, 0xff, 0x0a])
+  t.is(secret?.missing(), undefined)
+  t.is(gossipSecret({ request }, { flags: flagsOf(""), namespace, log: memoryLog() }), undefined)
+})
+
+/** Below the range that the kernel gives out by itself, so that nobody gets it in between. */
+const gossipPort = 31_000 + (process.pid % 1000)
+async function listens(): Promise<boolean> {
+  const socket = connect({ host: "127.0.0.1", port: gossipPort })
+  const connected = once(socket, "connect").then(
+    () => true,
+    () => false,
+  )
+  return connected.finally(() => socket.destroy())
+}
+
+test("a speaker starts before there is a gossip key, says what it waits for, and joins with the key alone", async (t) => {
+  const speaker = startDaemon({
+    directory: at.directory,
+    name: "speaker",
+    program: "speaker",
+    args: [
+      `--kubeconfig=${at.kubeconfig()}`,
+      `--namespace=${namespace}`,
+      "--node-name=a",
+      "--ml-labels=a=b",
+      "--ml-bindaddr=127.0.0.1",
+      `--ml-bindport=${gossipPort}`,
+      "--ml-secret-key-path=/nowhere",
+    ],
+  })
+  t.teardown(() => speaker.child.kill("SIGKILL"))
+  await until(async () => /no gossip key/.test((await speaker.ask("/readyz")) ?? ""), 60_000)
+  t.regex(
+    (await speaker.ask("/readyz")) ?? "",
+    /^not ready: no gossip key: \/nowhere\/secretkey cannot be read: ENOENT; the Secret metallb-system\/memberlist cannot be read: .*not found/,
+  )
+  t.regex((await speaker.ask("/debug/status")) ?? "", /"gossip":"unknown"/)
+  t.false(await listens())
+  const secretkey = Buffer.from("a".repeat(22)).toString("base64")
+  at.api.objects.put({
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { name: "memberlist", namespace },
+    data: { secretkey },
+  })
+  await until(async () => (await speaker.ask("/readyz")) === "ok\n", 30_000)
+  await until(listens, 30_000)
+  t.false(speaker.lines().some(({ msg }) => /will not be encrypted/.test(String(msg))))
+  speaker.child.kill("SIGTERM")
+  t.is(await speaker.ended, 0)
+})

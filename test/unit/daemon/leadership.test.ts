@@ -1,0 +1,47 @@
+// Which of several controllers is at work.
+import test from "ava"
+import { leadership } from "../../../daemon/leadership.ts"
+import { connectTo, fakeApi, memoryLog, type Request, status, until } from "../../support/kubernetes/client/fake-api.ts"
+
+const flags = {
+  text: (name: string) => (name === "pod-name" ? "controller-1" : "15s"),
+  number: () => 0,
+  boolean: () => true,
+}
+const namespace = "metallb-system"
+const isLease = ({ url }: Request) => url.pathname.includes("/leases")
+
+test("a Lease that was forbidden for a moment decides after all: two controllers do not both stay at work", async (t) => {
+  const api = await fakeApi()
+  // As an API server answers that has not read its roles yet.
+  api.intercept(isLease, status(403, "Forbidden", "leases.coordination.k8s.io is forbidden: role not found"))
+  const cluster = await connectTo(api)
+  const lead = leadership(cluster, { flags, namespace, log: memoryLog() })
+  const said: string[] = []
+  lead.start({
+    started: () => void said.push(`at work, lease: ${lead.lease()}`),
+    stopped: async () => void said.push("at rest"),
+  })
+  await until(() => said.length === 3, "it is at work by the Lease")
+  t.deepEqual(said, ["at work, lease: undefined", "at rest", "at work, lease: troupe-controller"])
+  t.true(lead.leading())
+  await lead.stop()
+  t.is(said.at(-1), "at rest")
+  t.false(lead.leading())
+  await cluster.close()
+  await api.close()
+})
+
+test("who is not known to the API server is not told what the role allows, and asks again", async (t) => {
+  const api = await fakeApi()
+  api.intercept(isLease, status(401, "Unauthorized", "Unauthorized"))
+  const cluster = await connectTo(api)
+  const lead = leadership(cluster, { flags, namespace, log: memoryLog() })
+  const leases: (string | undefined)[] = []
+  lead.start({ started: () => void leases.push(lead.lease()), stopped: async () => undefined })
+  await until(() => leases.length === 1, "it is at work")
+  t.deepEqual(leases, ["troupe-controller"])
+  await lead.stop()
+  await cluster.close()
+  await api.close()
+})

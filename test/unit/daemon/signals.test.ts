@@ -1,0 +1,47 @@
+import { spawn } from "node:child_process"
+import path from "node:path"
+import { fileURLToPath } from "node:url"
+import test from "ava"
+import { until } from "../../support/supervision/help.ts"
+import { namespace, type Stage, stage } from "../../support/controller/processes.ts"
+
+const program = fileURLToPath(new URL("../../../bin/troupe.mjs", import.meta.url))
+let at: Stage
+test.before(async () => {
+  at = await stage()
+})
+test.after.always(() => at.close())
+
+interface Lease {
+  readonly spec: { readonly holderIdentity?: string }
+}
+const holder = () =>
+  (at.api.objects.get("coordination.k8s.io/v1", "Lease", "troupe-controller", namespace) as Lease | undefined)?.spec
+    .holderIdentity
+
+for (const [what, options] of [
+  ["this Node", []],
+  ["a Node without process.execve", ["--import=data:text/javascript,process.execve=undefined"]],
+] as const) {
+  test.serial(`by ${what}: signals to the whole process group, twice, end a controller in order`, async (t) => {
+    const flags = [`--namespace=${namespace}`, `--kubeconfig=${at.kubeconfig()}`, "--webhook-mode=disabled"]
+    const ports = ["--port=0", "--health-probe-port=0", `--debug-socket=${path.join(at.directory, "group.sock")}`]
+    const child = spawn(process.execPath, [...options, program, "controller", ...flags, ...ports], {
+      // A process group of its own, as a shell or systemd makes it.
+      detached: true,
+      stdio: ["ignore", "pipe", "inherit"],
+      env: { PATH: process.env["PATH"] },
+    })
+    t.teardown(() => child.kill("SIGKILL"))
+    const group = -(child.pid ?? 0)
+    child.stdout.on("data", (data) => {
+      // It has still to give up its Lease: the API server is in this process, which is busy with this line.
+      if (String(data).includes("starting shutdown")) process.kill(group, "SIGTERM")
+    })
+    const ended = new Promise((resolve) => child.on("close", (code, signal) => resolve(code ?? signal)))
+    await until(() => (holder() ?? "") !== "", 60_000)
+    process.kill(group, "SIGTERM")
+    t.is(await ended, 0)
+    t.is(holder() ?? "", "", "the next controller need not wait for the Lease to run out")
+  })
+}

@@ -1,0 +1,73 @@
+// Whether a node counts as dead. Each row is one more doubt that speaks for the node.
+import test from "ava"
+import { judgeNode, type NodeEvidence, type NodeReason, reasonText } from "../../../decisions/dead-node.ts"
+import type { Silence } from "../../../cluster/node-watch/watch.ts"
+
+const says = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): Silence => ({
+  silentForMs: new Map(Object.entries(silent)),
+  answered,
+})
+const fine = { notReady: false, cordoned: false }
+const nodes = new Map(["alpha", "bravo", "charlie", "delta", "echo", "foxtrot"].map((name) => [name, fine]))
+/** delta is dead, and two speakers say so. */
+const evidence: NodeEvidence = {
+  node: "delta",
+  reports: new Map([
+    ["alpha", says({ delta: 300 }, "bravo", "charlie")],
+    ["bravo", says({ delta: 400 }, "alpha", "charlie")],
+  ]),
+  late: new Set(),
+  nodes,
+  dead: new Set(),
+  answersController: "no",
+  leaseRenewed: false,
+  connectedForMs: 60_000,
+  limits: { afterMs: 0, atOnce: 1 },
+}
+const with_ = (name: string, is: Partial<typeof fine>) => new Map([...nodes, [name, { ...fine, ...is }]])
+const reports = (...all: readonly (readonly [string, Silence])[]) => new Map(all)
+
+type Row = readonly [string, Partial<NodeEvidence>, NodeReason["rule"] | "dead"]
+const rows: readonly Row[] = [
+  ["two speakers agree", {}, "dead"],
+  ["one speaker alone", { reports: reports(["alpha", says({ delta: 300 }, "bravo")]) }, "one-witness"],
+  [
+    "two speakers, but one of them hears nobody: its own link is cut",
+    { reports: reports(["alpha", says({ delta: 300 }, "bravo")], ["bravo", says({ delta: 300 })]) },
+    "one-witness",
+  ],
+  [
+    "a third speaker hears it",
+    { reports: new Map([...evidence.reports, ["charlie", says({}, "alpha", "bravo", "delta")]]) },
+    "answers",
+  ],
+  [
+    "another node is silent too: a cut network looks like this",
+    { reports: new Map([...evidence.reports, ["charlie", says({ delta: 300, echo: 300 }, "alpha")]]) },
+    "others-silent",
+  ],
+  ["one of them could not reach the API server until now", { late: new Set(["bravo"]) }, "reported-late"],
+  ["it answers the controller", { answersController: "yes" }, "answers-controller"],
+  ["the controller has just begun to ask it", { answersController: "not-known-yet" }, "being-asked"],
+  ["its kubelet renews its Lease", { leaseRenewed: true }, "lease-renewed"],
+  ["somebody is at work on it", { nodes: with_("delta", { cordoned: true }) }, "cordoned"],
+  ["Kubernetes has found out", { nodes: with_("delta", { notReady: true }) }, "kubernetes-knows"],
+  ["the controller has just come back to the API server", { connectedForMs: 2_000 }, "api-server-was-away"],
+  ["another node is dead already", { dead: new Set(["alpha"]) }, "too-many-dead"],
+  ["two nodes may be dead at a time", { dead: new Set(["alpha"]), limits: { afterMs: 0, atOnce: 2 } }, "dead"],
+  [
+    "never more than a third of the cluster",
+    { nodes: new Map([...nodes].slice(2, 4)), limits: { afterMs: 0, atOnce: 9 } },
+    "too-many-dead",
+  ],
+  ["it has to be silent for longer", { limits: { afterMs: 5_000, atOnce: 1 } }, "too-short"],
+  ["it is dead already, and its witnesses start anew", { dead: new Set(["delta"]), reports: new Map() }, "dead"],
+  ["nobody says anything", { reports: new Map() }, "nobody-complains"],
+]
+for (const [name, change, expected] of rows) {
+  test(name, (t) => {
+    const { decision, because } = judgeNode({ ...evidence, ...change })
+    t.is(decision === "dead" ? "dead" : because.at(-1)?.rule, expected)
+    for (const reason of because) t.notRegex(reasonText(reason), /undefined|NaN|Infinity/)
+  })
+}

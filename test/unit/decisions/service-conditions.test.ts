@@ -1,0 +1,62 @@
+// When a Service says that two nodes have an address of it, and when that it is over.
+import test from "ava"
+import { splitBrain, type Claim, conditionToWrite, reachable } from "../../../decisions/service-conditions.ts"
+import type { ServiceCondition } from "../../../config/facts.ts"
+
+const byAlpha = 'split brain: gossip of node "alpha" calls "bravo" dead'
+const byBravo = 'split brain: gossip of node "bravo" calls "alpha" dead'
+const claim = (message: string, fresh = true): Claim => ({ reason: "GossipSplit", message, fresh })
+const says = (message: string): ServiceCondition => ({ status: "True", reason: "GossipSplit", message })
+const healed: ServiceCondition = { status: "False", reason: "Healed", message: "over" }
+
+type Row = readonly [string, ServiceCondition | undefined, readonly Claim[], string | undefined]
+const rows: readonly Row[] = [
+  ["nobody says anything", undefined, [], undefined],
+  ["one says it", undefined, [claim(byAlpha)], byAlpha],
+  ["again after one that was over", healed, [claim(byAlpha)], byAlpha],
+  ["the Service has these words already", says(byAlpha), [claim(byAlpha)], undefined],
+  ["the other node says it too: the first words stay", says(byAlpha), [claim(byBravo), claim(byAlpha)], undefined],
+  ["only the other node says it now", says(byAlpha), [claim(byBravo)], byBravo],
+  ["nobody says it any more", says(byAlpha), [], "Healed"],
+  ["it was over already", healed, [], undefined],
+  ["old words make no condition", healed, [claim(byAlpha, false)], undefined],
+  ["old words keep a condition", says(byBravo), [claim(byAlpha, false)], undefined],
+]
+for (const [name, present, claims, expected] of rows) {
+  test(name, (t) => {
+    const written = conditionToWrite(splitBrain, present, claims)
+    if (expected === "Healed") t.like(written, { status: "False", reason: "Healed" })
+    else t.deepEqual(written, expected === undefined ? undefined : says(expected))
+    // What was written is not written again.
+    if (written !== undefined) t.is(conditionToWrite(splitBrain, written, claims), undefined)
+  })
+}
+
+test("a condition that is good when it is True says False while something is wrong", (t) => {
+  const message = "default/web does not answer at 192.0.2.10: the ARP replies of bravo are probably lost on the way"
+  const wrong = conditionToWrite(reachable, undefined, [{ reason: "NoReply", message, fresh: true }])
+  t.deepEqual(wrong, { status: "False", reason: "NoReply", message })
+  t.like(conditionToWrite(reachable, wrong, []), { status: "True" })
+  // The word of the node itself is better, and proves nothing alone.
+  const own: Claim = { reason: "RequestsLost", message: "the ARP requests are lost", fresh: true }
+  const both: readonly Claim[] = [{ reason: "NoReply", message, fresh: true }, own]
+  t.like(conditionToWrite(reachable, wrong, both), { status: "False", reason: "RequestsLost" })
+  t.like(conditionToWrite(reachable, wrong, [own]), { status: "True" })
+})
+
+test("a thousand speakers that report the same are counted in one go, not once for each of them", (t) => {
+  let looks = 0
+  const report: Claim = {
+    get reason() {
+      looks++
+      return "NoSession" as const
+    },
+    message: "default/web does not answer at 192.0.2.10: no BGP session with router",
+    nodes: 1000,
+    fresh: true,
+  }
+  const reports = Array.from({ length: 1000 }, () => report)
+  t.like(conditionToWrite(reachable, undefined, reports), { status: "False" })
+  t.true(looks < 10_000, `${looks} looks`)
+  t.is(conditionToWrite(reachable, undefined, reports.slice(1)), undefined, "one node may have a session")
+})

@@ -1,0 +1,296 @@
+import test from "ava"
+import fc from "fast-check"
+import { objectAt } from "../../../../kubernetes/client/json.ts"
+import { type Election, elect, type ElectionOptions } from "../../../../kubernetes/client/lease.ts"
+import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
+import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
+import { memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { LeaseWorld, type Machine } from "./lease-world.ts"
+
+const lease = { namespace: ours, name: "troupe-controller" }
+
+interface Candidate {
+  readonly id: string
+  readonly machine: Machine
+  readonly election: Election
+  /** By what it was told. */
+  atWork: boolean
+  crashed: boolean
+  readonly terms: number[]
+  readonly reasons: string[]
+}
+
+function candidate(environment: LeaseWorld, id: string, drainMs = 0): Candidate {
+  const machine = environment.machine()
+  const log = memoryLog()
+  const options = { ...lease, identity: id }
+  const made = elect(
+    machine.cluster,
+    options,
+    {
+      started(term) {
+        one.atWork = true
+        one.terms.push(term)
+      },
+      stopped(reason) {
+        one.reasons.push(reason)
+        const over = () => {
+          one.atWork = false
+        }
+        if (drainMs === 0 || reason !== "stopped") return over()
+        return new Promise<void>((resolve) => machine.after(drainMs, resolve)).then(over)
+      },
+    },
+    log,
+    machine,
+  )
+  if (!made.ok) throw new Error(made.error)
+  const one: Candidate = {
+    id,
+    machine,
+    election: made.value,
+    atWork: false,
+    crashed: false,
+    terms: [],
+    reasons: [],
+  }
+  return one
+}
+
+const leaders = (all: readonly Candidate[]) =>
+  all.filter(({ machine, election, crashed }) => !crashed && !machine.paused && election.leading())
+const working = (all: readonly Candidate[]) =>
+  all.filter(({ machine, atWork, crashed }) => !crashed && !machine.paused && atWork)
+
+test("never two at work, whatever happens to requests, clocks and processes; one leads once the trouble is over", async (t) => {
+  let starts = 0
+  let losses = 0
+  await fc.assert(
+    fc.asyncProperty(fc.integer(), fc.integer({ min: 2, max: 5 }), async (seed, count) => {
+      const environment = new LeaseWorld(seed)
+      const all = Array.from({ length: count }, (_, i) => candidate(environment, `c${i}`))
+      const check = () => {
+        const [first, second] = leaders(all).length > 1 ? leaders(all) : working(all)
+        if (second) throw new Error(`at ${environment.nowMs} ms both ${first?.id} and ${second.id} lead`)
+      }
+      const any = () => all[Math.floor(environment.random() * count)]
+      let trouble = true
+      const mischief = () => {
+        if (!trouble) return
+        const one = any()
+        const what = environment.random()
+        if (one === undefined) return
+        if (what < 0.3) one.machine.pauseFor(40_000 * environment.random() ** 2)
+        else if (what < 0.6) one.machine.cutOffUntilMs = environment.nowMs + 30_000 * environment.random()
+        else if (what < 0.8) one.machine.jump()
+        // Calm and storm.
+        else environment.troubles = environment.random() < 0.5 ? 0.05 : 1.5 * environment.random()
+        environment.at(8_000 * environment.random(), mischief)
+      }
+      mischief()
+      await environment.runUntil(200_000, check)
+      trouble = false
+      environment.troubles = 0
+      for (const { terms, reasons } of all) {
+        t.deepEqual(
+          terms,
+          [...new Set(terms)].sort((a, b) => a - b),
+          "terms grow",
+        )
+        starts += terms.length
+        losses += reasons.length
+      }
+      await environment.runUntil(300_000, check)
+      t.is(working(all).length, 1, `nobody leads in the end, seed ${seed}`)
+    }),
+    { numRuns: 200 },
+  )
+  // Or else nothing was tried.
+  t.true(starts > 500, `${starts} starts`)
+  t.true(losses > 200, `${losses} losses`)
+})
+
+test("a leader that crashes is followed after the lease has run out, one that stops in order at once", async (t) => {
+  const environment = new LeaseWorld(7)
+  environment.troubles = 0
+  const all = ["a", "b", "c"].map((id) => candidate(environment, id))
+  const check = () => t.true(leaders(all).length <= 1 && working(all).length <= 1)
+  const someone = () => working(all).length === 1
+  await environment.runUntil(60_000, check, someone)
+  const [first] = working(all)
+  t.truthy(first)
+  if (first === undefined) return
+  first.machine.crash()
+  first.crashed = true
+  const crashedMs = environment.nowMs
+  await environment.runUntil(120_000, check, someone)
+  const [second] = working(all)
+  t.true(
+    environment.nowMs - crashedMs > 12_000 && environment.nowMs - crashedMs < 22_000,
+    `${environment.nowMs - crashedMs} ms`,
+  )
+  t.true((second?.terms[0] ?? 0) > (first.terms[0] ?? 0))
+
+  const stoppedMs = environment.nowMs
+  let stopped = false
+  void second?.election.stop().then(() => (stopped = true))
+  t.false(second?.election.leading())
+  await environment.runUntil(120_000, check, () => working(all).some((one) => one !== second))
+  t.true(stopped)
+  t.true(environment.nowMs - stoppedMs < 5_500, `${environment.nowMs - stoppedMs} ms`)
+  t.deepEqual(second?.reasons, ["stopped"])
+})
+
+test("the lease is kept for as long as the work takes to end", async (t) => {
+  const environment = new LeaseWorld(3)
+  environment.troubles = 0
+  const a = candidate(environment, "a", 60_000)
+  await environment.runUntil(
+    10_000,
+    () => {},
+    () => a.atWork,
+  )
+  const b = candidate(environment, "b")
+  const check = () => t.true(working([a, b]).length <= 1)
+  await environment.runUntil(20_000, check)
+  void a.election.stop()
+  t.false(a.election.leading())
+  await environment.runUntil(75_000, check)
+  t.true(a.atWork)
+  await environment.runUntil(95_000, check, () => b.atWork)
+  t.true(b.atWork)
+  t.false(a.atWork)
+})
+
+test("a leader that wakes from a long pause knows at once that it leads no more", async (t) => {
+  const environment = new LeaseWorld(11)
+  environment.troubles = 0
+  const a = candidate(environment, "a")
+  await environment.runUntil(
+    10_000,
+    () => {},
+    () => a.atWork,
+  )
+  const b = candidate(environment, "b")
+  await environment.runUntil(15_000, () => {})
+  a.machine.pauseFor(60_000)
+  await environment.runUntil(
+    40_000,
+    () => {},
+    () => b.atWork,
+  )
+  t.true(b.atWork)
+  t.false(a.election.leading())
+  await environment.runUntil(80_000, () => t.true(leaders([a, b]).length <= 1))
+  t.false(a.atWork)
+  t.regex(a.reasons[0] ?? "", /^could not renew the lease .* for 10 s$|is held by b$/)
+})
+
+test("a Lease that somebody else wrote, or deleted, ends it with a reason", async (t) => {
+  const environment = new LeaseWorld(5)
+  environment.troubles = 0
+  const a = candidate(environment, "a")
+  await environment.runUntil(
+    10_000,
+    () => {},
+    () => a.atWork,
+  )
+  const spec = { ...objectAt(environment.lease, "spec"), holderIdentity: "intruder" }
+  environment.serve({ verb: "update", path: "", resource: "", body: { ...environment.lease, spec } })
+  await environment.runUntil(
+    20_000,
+    () => {},
+    () => !a.atWork,
+  )
+  t.regex(a.reasons[0] ?? "", /is held by intruder$/)
+  t.is(a.election.holder(), "intruder")
+  // The intruder does nothing more, so its lease runs out.
+  await environment.runUntil(
+    60_000,
+    () => {},
+    () => a.atWork,
+  )
+  t.deepEqual(a.terms, [0, 1])
+  environment.lease = undefined
+  await environment.runUntil(90_000, () => {})
+  t.true(a.atWork)
+  t.deepEqual(a.terms, [0, 1])
+  t.is(objectAt(environment.lease, "spec")["holderIdentity"], "a")
+})
+
+test("once it has stopped no timer is left that would keep the process", async (t) => {
+  const environment = new LeaseWorld(5)
+  const pending = new Set<object>()
+  const time: Time = {
+    ...realTime,
+    after(delayMs, run) {
+      const timer = {}
+      pending.add(timer)
+      const cancel = realTime.after(delayMs, () => {
+        pending.delete(timer)
+        run()
+      })
+      return () => {
+        pending.delete(timer)
+        cancel()
+      }
+    },
+  }
+  const options = { namespace: "ours", name: "controller", identity: "a" }
+  const begun = await new Promise<Election>((resolve) => {
+    const started = () => setImmediate(() => election.ok && resolve(election.value))
+    const election = elect(
+      { request: async (request) => environment.serve(request) },
+      options,
+      { started, stopped: async () => undefined },
+      memoryLog(),
+      time,
+    )
+  })
+  await begun.stop()
+  t.is(pending.size, 0)
+})
+
+test("options that cannot work are refused in words", (t) => {
+  const environment = new LeaseWorld(1)
+  const fault = (more: Partial<ElectionOptions>) => {
+    const options = { ...lease, identity: "a", ...more }
+    const made = elect(
+      environment.machine().cluster,
+      options,
+      { started() {}, stopped() {} },
+      memoryLog(),
+      environment.machine(),
+    )
+    return made.ok ? undefined : made.error
+  }
+  t.is(fault({ identity: "" }), "leader election: the identity is empty")
+  t.is(fault({ name: "" }), "leader election: the Lease needs a namespace and a name")
+  t.is(fault({ leaseDurationMs: 10_000 }), "leader election: leaseDuration must exceed renewDeadline")
+  t.is(fault({ renewDeadlineMs: 2_000 }), "leader election: renewDeadline must exceed retryPeriod × 1.2")
+  t.is(fault({ retryPeriodMs: 0 }), "leader election: retryPeriod must be greater than zero")
+})
+
+test("against the lab's API server: two clients, one leads, and hands over", async (t) => {
+  const { server, log, client } = await embeddedCluster(t)
+  const at = new Map<string, number>()
+  const one = async (identity: string) => {
+    const { cluster } = await client()
+    const on = { started: (term: number) => void at.set(identity, term), stopped: () => void at.delete(identity) }
+    const election = elect(cluster, { ...lease, identity, retryPeriodMs: 200 }, on, log)
+    if (!election.ok) throw new Error(election.error)
+    t.teardown(() => election.value.stop())
+    return election.value
+  }
+  const a = await one("a")
+  await until(() => at.has("a"), "the first leads")
+  const b = await one("b")
+  await until(() => b.holder() === "a", "the second knows")
+  t.true(a.leading())
+  await a.stop()
+  await until(() => at.has("b"), "the second leads")
+  t.deepEqual([...at], [["b", 1]])
+  const stored = server.objects.get("coordination.k8s.io/v1", "Lease", lease.name, ours)
+  t.like(objectAt(stored, "spec"), { holderIdentity: "b", leaseDurationSeconds: 15, leaseTransitions: 1 })
+  t.regex(String(objectAt(stored, "spec")["renewTime"]), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/)
+})

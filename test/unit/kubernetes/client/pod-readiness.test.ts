@@ -1,0 +1,75 @@
+import test, { type ExecutionContext } from "ava"
+import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
+import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
+
+const pod = (name: string, app: string, ...conditions: readonly object[]) => ({
+  metadata: { name, namespace: "shop", labels: { app } },
+  status: { conditions: [{ type: "ContainersReady", status: "True" }, ...conditions] },
+})
+const service = (name: string, type: string, app: string) => ({
+  metadata: { name, namespace: "shop" },
+  spec: { type, selector: { app } },
+})
+
+/** A node with four Pods. `web-1` is behind a Service of type LoadBalancer. */
+async function nodeWithPods(t: ExecutionContext, time: Time) {
+  const fake = await fakeApi()
+  const isReady = { type: "Ready", status: "True" }
+  for (const [name, app] of [
+    ["cache-1", "cache"],
+    ["web-1", "web"],
+    ["cache-2", "cache"],
+  ] as const)
+    fake.put("/api/v1/pods", pod(name, app, isReady))
+  fake.put("/api/v1/pods", pod("starting", "web", { type: "Ready", status: "False", reason: "ContainersNotReady" }))
+  fake.put("/api/v1/services", service("inside", "ClusterIP", "cache"))
+  fake.put("/api/v1/services", service("outside", "LoadBalancer", "web"))
+  const cluster = await connectTo(fake)
+  const api = kubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
+  t.teardown(async () => {
+    await api.stop()
+    await cluster.close()
+    await fake.close()
+  })
+  const synced = Promise.withResolvers<void>()
+  api.watch({ services: true }, { synced: synced.resolve })
+  await synced.promise
+
+  const writes = () => fake.requests.filter(({ method }) => method === "PATCH")
+  const podsOf = (requests: ReturnType<typeof writes>) => requests.map(({ url }) => url.pathname.split("/").at(-2))
+  return { fake, api, writes, podsOf }
+}
+
+test("of a dead node's Pods those behind a LoadBalancer Service go first, and all come back", async (t) => {
+  const { fake, api, writes, podsOf } = await nodeWithPods(t, realTime)
+  api.desiredPodReadiness("node-1", "not-ready")
+  await until(() => writes().length === 3, "three Pods are not ready")
+  t.is(podsOf(writes())[0], "web-1")
+  t.is(new Set(podsOf(writes())).size, 3)
+
+  const [written] = JSON.parse(writes()[0]?.body ?? "").status.conditions
+  t.like(written, { type: "Ready", status: "False", reason: "TroupeNodeIsDead" })
+  for (const name of ["cache-1", "web-1", "cache-2"]) fake.put("/api/v1/pods", pod(name, "any", written))
+  api.desiredPodReadiness("node-1", "as-they-are")
+  await until(() => writes().length === 6, "three Pods are ready")
+  t.is(new Set(podsOf(writes().slice(3))).size, 3)
+  t.like(JSON.parse(writes()[3]?.body ?? "").status.conditions[0], { type: "Ready", status: "True", reason: null })
+})
+
+test("the other Pods wait, also after another controller's write; a node that is back by then keeps them", async (t) => {
+  const pauses: (() => void)[] = []
+  const after: Time["after"] = (delayMs, run) => {
+    if (delayMs !== 250) return realTime.after(delayMs, run)
+    pauses.push(run)
+    return () => undefined
+  }
+  const { fake, api, writes, podsOf } = await nodeWithPods(t, { ...realTime, after })
+  fake.put("/api/v1/pods", pod("web-1", "web", { type: "Ready", status: "False", reason: "TroupeNodeIsDead" }))
+  api.desiredPodReadiness("node-1", "not-ready")
+  await until(() => pauses.length > 0 || writes().length > 0, "the Pods are read")
+  api.desiredPodReadiness("node-1", "as-they-are")
+  pauses[0]?.()
+  await until(() => writes().length > 0, "a Pod is ready again")
+  t.deepEqual(podsOf(writes()), ["web-1"])
+})

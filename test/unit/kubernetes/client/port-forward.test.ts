@@ -1,0 +1,16 @@
+import test from "ava"
+import { podGateway } from "../../../support/cli/pod-gateway.ts"
+import { connectTo, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+
+test("a port on which nothing listens yet is an error in the answer, and no crash", async (t) => {
+  const gateway = await podGateway("http://127.0.0.1:1", "secret")
+  t.teardown(gateway.close)
+  gateway.forwards.set("speaker", `${temporaryDirectory()}/nobody.sock`)
+  const cluster = await connectTo(gateway, { user: { token: "secret" } })
+  t.teardown(() => cluster.close())
+  const forwarded = await cluster.forward({ namespace: "metallb-system", pod: "speaker", port: 17472 })
+  const { message } = forwarded.ok
+    ? await new Promise<Error>((resolve) => forwarded.value.once("error", resolve))
+    : forwarded.error
+  t.regex(message, /ENOENT/)
+})

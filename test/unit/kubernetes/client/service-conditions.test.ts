@@ -1,0 +1,100 @@
+// Single conditions in Services, beside the addresses and conditions of others.
+import test from "ava"
+import type { DesiredServiceConditions } from "../../../../config/cluster-api.ts"
+import type { ServiceCondition, ServiceFacts } from "../../../../config/facts.ts"
+import { isObject, type JsonObject, listOf, objectAt } from "../../../../kubernetes/client/json.ts"
+import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
+import { until } from "../../../support/kubernetes/client/fake-api.ts"
+
+const type = "troupe.dev/SplitBrain"
+const split: ServiceCondition = { status: "True", reason: "GossipSplit", message: "two have it" }
+const healed: ServiceCondition = { status: "False", reason: "Healed", message: "one has it" }
+const desired = (services: Record<string, readonly [string, ServiceCondition]>): DesiredServiceConditions => ({
+  type,
+  services: new Map(Object.entries(services).map(([key, [uid, condition]]) => [key, { uid, condition }])),
+})
+
+async function withService(t: Parameters<typeof embeddedCluster>[0]) {
+  const it = await embeddedCluster(t)
+  const make = () =>
+    it.server.objects.create({
+      apiVersion: "v1",
+      kind: "Service",
+      metadata: { name: "web", namespace: "default" },
+      spec: { type: "LoadBalancer", ports: [{ port: 80 }] },
+    })
+  const made = make()
+  const find = () => it.server.objects.list("v1", "Service", "default").find(({ metadata }) => metadata.name === "web")
+  const conditions = (): readonly JsonObject[] => listOf(objectAt(find(), "status")["conditions"]).filter(isObject)
+  const { api } = await it.client()
+  const seen: { facts?: ServiceFacts | undefined } = {}
+  await new Promise<void>((resolve) =>
+    api.watch(
+      { services: true },
+      {
+        service: (key, facts) => {
+          if (key === "default/web") seen.facts = facts
+        },
+        synced: resolve,
+      },
+    ),
+  )
+  return { ...it, api, uid: made.metadata.uid ?? "", make, find, conditions, facts: () => seen.facts }
+}
+
+test("set and changed beside the addresses and the conditions of others, who change theirs meanwhile", async (t) => {
+  const { api, uid, find, conditions, facts } = await withService(t)
+  const controller = (ingress: readonly string[], condition: ServiceCondition) =>
+    api.writeServiceStatus({
+      key: "default/web",
+      uid,
+      resourceVersion: facts()?.resourceVersion ?? "",
+      ingress,
+      annotations: {},
+      conditions: { "troupe.dev/AddressAssigned": condition },
+    })
+  const assigned: ServiceCondition = { status: "True", reason: "AutomaticPool", message: "from first" }
+  await until(() => facts() !== undefined, "the Service")
+  t.is((await controller(["192.0.2.10"], assigned)).kind, "written")
+  await until(() => facts()?.ingress.length === 1, "the address")
+
+  api.desiredServiceConditions(desired({ "default/web": [uid, split] }))
+  await until(() => facts()?.conditions?.[type] !== undefined, "the condition")
+  t.deepEqual(facts()?.conditions, { "troupe.dev/AddressAssigned": assigned, [type]: split })
+  t.deepEqual(facts()?.ingress, [{ ip: "192.0.2.10" }])
+  const since = conditions().find((each) => each["type"] === type)?.["lastTransitionTime"]
+  t.regex(String(since), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/)
+
+  // Words alone are no transition; the controller's own write leaves it.
+  const moved: ServiceCondition = { ...split, message: "two others have it" }
+  api.desiredServiceConditions(desired({ "default/web": [uid, moved] }))
+  await until(() => facts()?.conditions?.[type]?.message === moved.message, "other words")
+  t.is(conditions().find((each) => each["type"] === type)?.["lastTransitionTime"], since)
+  const kept: ServiceCondition = { ...assigned, reason: "KeptAddress" }
+  t.is((await controller(["192.0.2.10"], kept)).kind, "written")
+  api.desiredServiceConditions(desired({ "default/web": [uid, healed] }))
+  await until(() => facts()?.conditions?.[type]?.status === "False", "the end")
+  t.deepEqual(facts()?.conditions, { "troupe.dev/AddressAssigned": kept, [type]: healed })
+
+  // What a set does not name stays, and what is so already is not written.
+  const version = find()?.metadata.resourceVersion
+  const { rounds, writes } = api.writeCounts()["services/status"]
+  api.desiredServiceConditions(desired({}))
+  api.desiredServiceConditions(desired({ "default/web": [uid, healed] }))
+  await until(() => api.writeCounts()["services/status"].rounds > rounds, "looked at")
+  t.is(api.writeCounts()["services/status"].writes, writes)
+  t.is(find()?.metadata.resourceVersion, version)
+})
+
+test("a Service that is gone, or another one of its name, is left alone", async (t) => {
+  const { api, uid, server, make, conditions, facts } = await withService(t)
+  await until(() => facts() !== undefined, "the Service")
+  server.objects.delete("v1", "Service", "web", "default")
+  make()
+  await until(() => facts()?.uid !== uid && facts() !== undefined, "the new one")
+  api.desiredServiceConditions(desired({ "default/web": [uid, split], "default/none": ["uid-none", split] }))
+  const counts = () => api.writeCounts()["services/status"]
+  await until(() => counts().rounds >= 2 && counts().active === 0, "looked at")
+  t.like(counts(), { writes: 0, retries: 0, delayed: 0 })
+  t.false(conditions().some((each) => each["type"] === type))
+})

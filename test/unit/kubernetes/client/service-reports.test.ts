@@ -1,0 +1,51 @@
+// From a speaker to the controller, by an object of the speaker's own.
+import test from "ava"
+import type { ServiceReport, HeardServiceReport } from "../../../../config/cluster-api.ts"
+import { heardServiceReport } from "../../../../kubernetes/client/service-reports.ts"
+import { objectAt } from "../../../../kubernetes/client/json.ts"
+import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
+import { until } from "../../../support/kubernetes/client/fake-api.ts"
+
+const finding = { uid: "uid-1", reason: "GossipSplit", message: "two have it" } as const
+const report = (...keys: readonly string[]): ServiceReport => ({
+  nodeName: "node-1",
+  findings: keys.map((service) => ({ service, ...finding })),
+})
+
+test("what a speaker reports is heard, each time; it belongs to the speaker's Pod", async (t) => {
+  const { server, client, pod } = await embeddedCluster(t)
+  pod("speaker-1")
+  const speaker = await client("speaker-1")
+  const controller = await client()
+  const heard: HeardServiceReport[] = []
+  controller.api.watch(
+    { serviceReports: true },
+    { synced() {}, serviceReports: (reports) => void heard.push(...reports) },
+  )
+  speaker.api.reportServices(report("shop/web", "shop/api"))
+  await until(() => heard.length === 1, "the first")
+  t.like(heard[0], report("shop/web", "shop/api"))
+  speaker.api.reportServices(report("shop/web", "shop/api"))
+  await until(() => heard.length === 2, "the same again")
+  t.not(heard[0]?.renewed, heard[1]?.renewed)
+  speaker.api.reportServices(report())
+  await until(() => heard.length === 3, "that it is over")
+  t.is(heard[2]?.findings.length, 0)
+  const [object] = server.objects.list("troupe.dev/v1beta1", "ServiceReport", ours)
+  t.is(object?.metadata.name, "node-1")
+  const [owner] = (object?.metadata.ownerReferences ?? []) as readonly unknown[]
+  t.like(objectAt(owner), { kind: "Pod", name: "speaker-1" })
+})
+
+test("what is no report is not heard", (t) => {
+  const service = { namespace: "shop", name: "web", ...finding }
+  const object = (spec: object) => ({ apiVersion: "troupe.dev/v1beta1", kind: "ServiceReport", spec })
+  const renewTime = "2026-01-02T03:04:05.000000Z"
+  t.is(heardServiceReport(object({ node: "node-1", renewTime, findings: [service] }))?.findings.length, 1)
+  t.is(
+    heardServiceReport(object({ node: "node-1", renewTime, findings: [{ ...service, reason: "Because" }] })),
+    undefined,
+  )
+  t.is(heardServiceReport(object({})), undefined)
+  t.is(heardServiceReport({}), undefined)
+})

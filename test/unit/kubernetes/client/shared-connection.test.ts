@@ -1,0 +1,237 @@
+// One connection for all requests to an API server, and what happens when it is gone.
+import test from "ava"
+import { spawnSync } from "node:child_process"
+import { once } from "node:events"
+import type { Http2ServerResponse } from "node:http2"
+import net, { type AddressInfo, type Socket } from "node:net"
+import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
+import { clock } from "../../../support/kubernetes/client/clock.ts"
+import {
+  certificate,
+  connectTo,
+  type FakeApi,
+  fakeApi,
+  hurried,
+  until,
+} from "../../../support/kubernetes/client/fake-api.ts"
+
+const withTls = spawnSync("openssl", ["version"]).status === 0 ? test : test.skip
+
+const trusting = (cert: string) => ({
+  cluster: { "certificate-authority-data": Buffer.from(cert).toString("base64") },
+})
+const list = (cluster: Cluster, signal?: AbortSignal) =>
+  cluster.request({ verb: "list", path: "/api/v1/services", resource: "services", ...(signal && { signal }) })
+
+const watch = (cluster: Cluster) =>
+  cluster.open({ verb: "watch", path: "/api/v1/services", resource: "services", query: { watch: true } })
+
+withTls("watches and requests at the same time share one connection (needs openssl)", async (t) => {
+  const pair = certificate()
+  const api = await fakeApi(pair)
+  const cluster = await connectTo(api, trusting(pair.cert))
+  const watches = await Promise.all(Array.from({ length: 30 }, () => watch(cluster)))
+  t.true(watches.every(({ ok }) => ok))
+  await until(() => api.watches() === 30, "30 watches")
+  t.true((await Promise.all(Array.from({ length: 100 }, () => list(cluster)))).every(({ ok }) => ok))
+  t.is(api.connections, 1)
+
+  // By default a server waits for a confirmation after 64 kB. This answer is longer.
+  const text = "x".repeat(3_000_000)
+  api.putUnseen("/api/v1/services", { metadata: { name: "large" }, text })
+  const large = await list(cluster)
+  t.is(large.ok && (large.value as { items: { text: string }[] }).items[0]?.text.length, text.length)
+
+  const stop = new AbortController()
+  stop.abort()
+  t.like(await list(cluster, stop.signal), { ok: false, error: { message: "stopped" } })
+  t.true((await list(cluster)).ok)
+  await cluster.close()
+  await api.close()
+})
+
+withTls("a server that speaks HTTP/1.1 alone is served, too (needs openssl)", async (t) => {
+  const pair = certificate()
+  const api = await fakeApi({ ...pair, ALPNProtocols: ["http/1.1"] })
+  const cluster = await connectTo(api, trusting(pair.cert))
+  for (let i = 0; i < 20; i++) t.true((await list(cluster)).ok)
+  // The first one only asked for HTTP/2.
+  t.true(api.connections <= 2, `${api.connections} connections`)
+  await cluster.close()
+  await api.close()
+})
+
+withTls("a request that the server says goodbye to without taking it is sent once more (needs openssl)", async (t) => {
+  const pair = certificate()
+  const api = await fakeApi(pair)
+  const cluster = await connectTo(api, trusting(pair.cert))
+  const opened = await watch(cluster)
+  const write = () =>
+    cluster.request({ verb: "create", path: "/api/v1/events", resource: "events", body: { metadata: { name: "a" } } })
+  // GOAWAY with the last request before this one, as an API server does that shuts down or has `--goaway-chance`.
+  api.intercept(
+    ({ method }) => method === "POST",
+    (response) => {
+      const { stream } = response as unknown as Http2ServerResponse
+      stream.session?.goaway(0, (stream.id ?? 0) - 2)
+    },
+  )
+  t.deepEqual(await write(), { ok: true, value: { metadata: { name: "a" } } })
+  t.is(api.connections, 2)
+  t.is(api.watches(), 1, "what it has taken goes on")
+
+  // The server refuses each attempt. The client gives up after a few.
+  const before = api.requests.length
+  for (let i = 0; i < 10; i++)
+    api.intercept(
+      ({ method }) => method === "POST",
+      (response) => (response as unknown as Http2ServerResponse).stream.close(7),
+    )
+  t.like(await write(), { ok: false, error: { kind: "unreachable" } })
+  t.is(api.requests.length - before, 4)
+  t.true(opened.ok)
+  await cluster.close()
+  await api.close()
+})
+
+interface Gate {
+  readonly url: string
+  readonly connections: number
+  /** Clients connected now. */
+  readonly open: number
+  /** The open connections carry nothing until `resume`. */
+  pause(): void
+  resume(): void
+  /** From now on the open connections carry nothing, and stay open. */
+  silence(): void
+  end(): void
+  close(): void
+}
+
+/** A network between client and server that can fail. */
+async function gateBefore(api: FakeApi): Promise<Gate> {
+  const sockets = new Set<Socket>()
+  const clients = new Set<Socket>()
+  let connections = 0
+  const server = net.createServer((client) => {
+    connections++
+    clients.add(client)
+    client.on("close", () => clients.delete(client))
+    const onward = net.connect(Number(new URL(api.url).port), "127.0.0.1")
+    for (const [from, to] of [
+      [client, onward],
+      [onward, client],
+    ] as const) {
+      sockets.add(from)
+      from.on("error", () => undefined)
+      from.on("close", () => to.destroy())
+      from.pipe(to)
+    }
+  })
+  server.listen(0, "127.0.0.1")
+  await once(server, "listening")
+  const each = (act: (socket: Socket) => void) => {
+    for (const socket of sockets) act(socket)
+    sockets.clear()
+  }
+  return {
+    url: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    get connections() {
+      return connections
+    },
+    get open() {
+      return clients.size
+    },
+    pause: () => sockets.forEach((socket) => socket.pause()),
+    resume: () => sockets.forEach((socket) => socket.resume()),
+    silence: () => each((socket) => void socket.unpipe().pause()),
+    end: () => each((socket) => void socket.end()),
+    close: () => void server.close(),
+  }
+}
+
+withTls("after a connection broke or fell silent the next request has a new one (needs openssl)", async (t) => {
+  const pair = certificate()
+  const api = await fakeApi(pair)
+  const gate = await gateBefore(api)
+  const cluster = await connectTo(gate, { ...trusting(pair.cert), time: hurried(100) })
+  const endOf = async (opened: Awaited<ReturnType<typeof watch>>) => {
+    if (!opened.ok) return opened.error.message
+    try {
+      for await (const _ of opened.value);
+      return "ended"
+    } catch (error) {
+      return (error as NodeJS.ErrnoException).code
+    }
+  }
+
+  const broken = endOf(await watch(cluster))
+  gate.end()
+  t.is(await broken, "ECONNRESET")
+  t.true((await list(cluster)).ok)
+  t.is(gate.connections, 2)
+
+  // Pings every 10 s, here 100 ms, find out.
+  const silent = endOf(await watch(cluster))
+  gate.silence()
+  t.is(await silent, "ETIMEDOUT")
+  t.true((await list(cluster)).ok)
+  t.is(gate.connections, 3)
+  await cluster.close()
+  gate.close()
+  await api.close()
+})
+
+withTls("after a request without an answer the next one has a new connection (needs openssl)", async (t) => {
+  const pair = certificate()
+  const api = await fakeApi(pair)
+  const gate = await gateBefore(api)
+  const cluster = await connectTo(gate, trusting(pair.cert))
+  const renew = (timeoutMs: number) =>
+    cluster.request({ verb: "get", path: "/apis/coordination.k8s.io/v1/leases", resource: "leases", timeoutMs })
+  t.true((await renew(30_000)).ok)
+  gate.silence()
+  t.false((await renew(200)).ok)
+  t.true((await renew(9_000)).ok, "before pings could tell that the server is gone")
+  t.is(gate.connections, 2)
+  await cluster.close()
+  gate.close()
+  await api.close()
+})
+
+withTls("a connection whose server was slow ends with its last request (needs openssl)", async (t) => {
+  const pair = certificate()
+  const api = await fakeApi(pair)
+  const gate = await gateBefore(api)
+  const { time, pass } = clock()
+  const cluster = await connectTo(gate, { ...trusting(pair.cert), time })
+  const opened = await watch(cluster)
+  gate.pause()
+  await pass(21_000)
+  t.true((await list(cluster)).ok, "by a new connection")
+  t.is(gate.open, 2)
+  gate.resume()
+  api.endWatches("/api/v1/services", "end")
+  if (opened.ok) for await (const _ of opened.value);
+  await until(() => gate.open === 1, "the old connection is closed")
+  t.true((await list(cluster)).ok)
+  t.is(gate.connections, 2)
+  await cluster.close()
+  gate.close()
+  await api.close()
+})
+
+test("a request that still waits for its connection fails at once when all are closed", async (t) => {
+  const sockets: Socket[] = []
+  const server = net.createServer((socket) => void sockets.push(socket.on("error", () => undefined)))
+  server.listen(0, "127.0.0.1")
+  await once(server, "listening")
+  const { time } = clock()
+  const cluster = await connectTo({ url: `https://127.0.0.1:${(server.address() as AddressInfo).port}` }, { time })
+  const answer = list(cluster)
+  await until(() => sockets.length === 1, "a connection")
+  await cluster.close()
+  t.false((await answer).ok)
+  for (const socket of sockets) socket.destroy()
+  server.close()
+})

@@ -1,0 +1,163 @@
+import test from "ava"
+import fc from "fast-check"
+import { describeCapability } from "../../../../protocols/bgp/capability-text.ts"
+import { takeFrames } from "../../../../protocols/bgp/framing.ts"
+import { acceptOpen } from "../../../../protocols/bgp/negotiation.ts"
+import { describeNotification } from "../../../../protocols/bgp/notification.ts"
+import { decode, encode, headerLength, maximumLength, type Received } from "../../../../protocols/bgp/packet.ts"
+import { type Event, newSession, type Session, step } from "../../../../protocols/bgp/session.ts"
+import { routesIn } from "../../../../protocols/bgp/update.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
+import { captured, hex, metallb, recorded, toHex } from "./goldens.ts"
+import { Mutations } from "./mutations.ts"
+
+/** Total: whatever comes, a value that can be used or a described NOTIFICATION that can itself be sent. */
+function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
+  const decoded = decode(bytes, { fourOctet })
+  if (decoded.ok) return usable(decoded.value)
+  const { code, subcode, data, because } = decoded.error
+  const answer = encode({ kind: "notification", code, subcode, data }, { fourOctet })
+  return because.length > 0 && answer.length <= maximumLength && decode(answer, { fourOctet }).ok
+}
+
+const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "192.0.2.1" as Ip } as const
+
+/** What is done with it does not throw either, and what people see is printable. */
+function usable(message: Received): boolean {
+  switch (message.kind) {
+    case "open": {
+      const verdict = acceptOpen(message, ours)
+      return message.capabilities.every((one) => printable(describeCapability(one))) && typeof verdict.ok === "boolean"
+    }
+    case "notification":
+      return printable(describeNotification(message))
+    case "update": {
+      const { announced, withdrawn } = routesIn(message)
+      return [...announced, ...withdrawn].every(({ text }) => text.includes("/"))
+    }
+    case "keepalive":
+    case "route-refresh":
+      return true
+  }
+}
+
+const printable = (text: string): boolean => text !== "" && !/\p{Cc}/u.test(text)
+
+const framed = (type: number, body: Uint8Array): Uint8Array => {
+  const bytes = new Uint8Array(headerLength + body.length).fill(0xff, 0, 16)
+  bytes[16] = bytes.length >> 8
+  bytes[17] = bytes.length & 0xff
+  bytes[18] = type
+  bytes.set(body, headerLength)
+  return bytes
+}
+
+test("any bytes", (t) => {
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 5000 }), fc.boolean(), survives))
+  t.pass()
+})
+
+test("any body behind a good header", (t) => {
+  fc.assert(
+    fc.property(
+      fc.integer({ min: 0, max: 6 }),
+      fc.uint8Array({ maxLength: maximumLength - headerLength }),
+      fc.boolean(),
+      (type, body, fourOctet) => survives(framed(type, body), fourOctet),
+    ),
+    { numRuns: 1000 },
+  )
+  t.pass()
+})
+
+const goldens = [
+  ...[...metallb, ...recorded].map((golden) => hex(golden.hex)),
+  ...captured.map((golden) => hex("ff".repeat(16) + golden.hex)),
+]
+
+const opens = goldens.filter((message) => message[18] === 1)
+const keepalives = [framed(4, new Uint8Array(0))]
+
+/** `TROUPE_FUZZ_RUNS=5000000 npm test -- test/unit/protocols/bgp/fuzz.test.ts` by night; the seed of a failure finds it again. */
+const runs = Number(process.env["TROUPE_FUZZ_RUNS"] ?? 200_000)
+const seed = Number(process.env["TROUPE_FUZZ_SEED"] ?? Date.now() % 2 ** 32)
+
+test(`${runs} messages that are nearly right: each decoded or answered, none thrown at`, (t) => {
+  t.timeout(3_600_000)
+  const mutations = new Mutations(seed, goldens)
+  let good = 0
+  for (let run = 0; run < runs; run++) {
+    const bytes = mutations.next()
+    const fourOctet = (run & 1) === 0
+    try {
+      if (!survives(bytes, fourOctet)) return t.fail(`seed ${seed}, run ${run}: ${toHex(bytes)}`)
+    } catch (error) {
+      return t.fail(`seed ${seed}, run ${run}: ${String(error)}: ${toHex(bytes)}`)
+    }
+    if (decode(bytes, { fourOctet }).ok) good++
+  }
+  t.log(`seed ${seed}: ${good} of ${runs} decoded`)
+  t.true(good > runs / 20 && good < runs, "some are good, some are not")
+})
+
+test(`${runs / 10} of them as a stream in pieces, into a session: it is up, or on its way, or waits; nothing piles up`, (t) => {
+  t.timeout(3_600_000)
+  const mutations = new Mutations(seed ^ 0x5bd1e995, goldens)
+  let session: Session = newSession({
+    myASN: 65000,
+    peerASN: "external",
+    holdSeconds: 90,
+    retry: { firstMs: 1, maxMs: 1 },
+  })
+  let rest: Uint8Array = new Uint8Array(0)
+  // What comes after the end of a connection is heard by nobody.
+  const connection = { open: false }
+  let mostWaiting = 0
+  const states = new Set<string>()
+  const feed = (event: Event): void => {
+    const [next, effects] = step(session, event, mutations.below(2 ** 32))
+    session = next
+    states.add(next.state)
+    if (effects.some(({ kind }) => kind === "close")) [rest, connection.open] = [new Uint8Array(0), false]
+  }
+  feed({ kind: "start" })
+  for (let run = 0; run < runs / 10; run++) {
+    if (session.state === "connect" || session.state === "active")
+      feed({ kind: "tcp-opened", local: "192.0.2.1" as Ip })
+    if (session.state === "idle") feed({ kind: "retry-timer" })
+    // Often something good, so that the later states are reached.
+    const good = session.state === "open-sent" ? opens : session.state === "open-confirm" ? keepalives : goldens
+    const chosen = mutations.below(100) < 50 ? good[mutations.below(good.length)] : undefined
+    const message = chosen ?? mutations.next()
+    connection.open = true
+    for (let at = 0; connection.open && at < message.length; ) {
+      const size = 1 + mutations.below(message.length)
+      const frames = takeFrames(rest, message.subarray(at, at + size))
+      at += size
+      rest = frames.rest
+      for (const frame of frames.messages) {
+        if (!connection.open) break
+        const decoded = decode(frame, { fourOctet: true })
+        feed(decoded.ok ? eventOf(decoded.value) : { kind: "fault", fault: decoded.error })
+      }
+      if (connection.open && frames.fault !== undefined) feed({ kind: "fault", fault: frames.fault })
+    }
+    mostWaiting = Math.max(mostWaiting, rest.length)
+  }
+  t.true(mostWaiting < 65_535, `${mostWaiting} octets waited`)
+  t.true(states.has("established") && states.has("idle"), [...states].join())
+})
+
+function eventOf(message: Received): Event {
+  switch (message.kind) {
+    case "open":
+      return { kind: "open", open: message }
+    case "notification":
+      return { kind: "notification", notification: message }
+    case "route-refresh":
+      return { kind: "route-refresh", refresh: message }
+    case "update":
+    case "keepalive":
+      return { kind: message.kind }
+  }
+}

@@ -1,0 +1,118 @@
+import test from "ava"
+import fc from "fast-check"
+import { internetChecksum } from "../../../../protocols/checksum.ts"
+import { encodeFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
+import { type Ip, ipFromBytes, ipToBytes } from "../../../../protocols/ip.ts"
+import { decodeAnswer } from "../../../../protocols/tcp/answer.ts"
+import { type Segment, segmentFrame } from "../../../../protocols/tcp/packet.ts"
+import { outcomeOf } from "../../../../actors/probe/handshakes.ts"
+
+const [us, them] = [Uint8Array.of(2, 0, 0, 0, 0, 1), Uint8Array.of(2, 0, 0, 0, 0, 2)]
+const port = fc.nat({ max: 65_535 })
+const number = fc.nat({ max: 2 ** 32 - 1 })
+const addresses = fc
+  .constantFrom(4, 16)
+  .chain((length) => fc.tuple(...[0, 1].map(() => fc.uint8Array({ minLength: length, maxLength: length }))))
+  .map((pair) => pair.map((bytes) => ipFromBytes(bytes) as Ip))
+  .filter(([a = "", b = ""]) => a.includes(":") === b.includes(":"))
+const segments: fc.Arbitrary<Segment> = fc
+  .record({
+    addresses,
+    sourcePort: port,
+    destinationPort: port,
+    sequence: number,
+    acknowledgement: number,
+    syn: fc.boolean(),
+    ack: fc.boolean(),
+    rst: fc.boolean(),
+  })
+  .map(({ addresses: [source, destination], ...rest }) => ({
+    source: source as Ip,
+    destination: destination as Ip,
+    ...rest,
+  }))
+
+const syn = (over: Partial<Segment> = {}): Segment => ({
+  source: "192.0.2.11" as Ip,
+  destination: "192.0.2.200" as Ip,
+  sourcePort: 61_440,
+  destinationPort: 80,
+  sequence: 0xffff_ffff,
+  acknowledgement: 0,
+  syn: true,
+  ack: false,
+  rst: false,
+  ...over,
+})
+
+test("a segment comes out as it went in, with right checksums", (t) => {
+  fc.assert(
+    fc.property(segments, (segment) => {
+      const frame = segmentFrame(them, us, segment)
+      const answer = decodeAnswer(frame)
+      t.deepEqual(answer, { ok: true, value: { kind: "segment", segment, mac: us } })
+      const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
+      const headerLength = source.length === 4 ? 20 : 40
+      const tcp = frame.subarray(14 + headerLength, 14 + headerLength + 20)
+      t.is(internetChecksum(6 + 20, source, destination, tcp), 0)
+      if (headerLength === 20) t.is(internetChecksum(0, frame.subarray(14, 34)), 0)
+    }),
+  )
+})
+
+test("any bytes give an answer or a reason; a frame that is cut off gives a reason", (t) => {
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => typeof decodeAnswer(bytes).ok === "boolean"))
+  const etherType = fc.constantFrom(etherTypes.ipv4, etherTypes.ipv6)
+  fc.assert(
+    fc.property(etherType, fc.uint8Array({ maxLength: 120 }), (type, payload) => {
+      payload[0] = type === etherTypes.ipv4 ? 0x45 : 0x60
+      const frame = encodeFrame({ destination: us, source: them, etherType: type, payload })
+      return typeof decodeAnswer(frame).ok === "boolean"
+    }),
+  )
+  const whole = segmentFrame(them, us, syn())
+  for (let length = 0; length < 54; length++) t.false(decodeAnswer(whole.subarray(0, length)).ok, `${length} bytes`)
+})
+
+/** What a router sends back: RFC 792, RFC 4443 §3.1. */
+function icmp(by: Ip, type: number, code: number, about: Segment): Uint8Array {
+  const six = by.includes(":")
+  const original = segmentFrame(them, us, about).subarray(14, 14 + (six ? 40 : 20) + 8)
+  const frame = segmentFrame(us, them, { ...syn(), source: by, destination: about.source })
+  const head = frame.slice(0, 14 + (six ? 40 : 20))
+  head[14 + (six ? 6 : 9)] = six ? 58 : 1
+  return Uint8Array.from([...head, type, code, 0, 0, 0, 0, 0, 0, ...original])
+}
+
+test("what comes back says what became of the attempt; what belongs to another one says nothing", (t) => {
+  const asked = syn()
+  const back = {
+    ...asked,
+    source: asked.destination,
+    destination: asked.source,
+    sourcePort: 80,
+    destinationPort: 61_440,
+  }
+  const outcome = (frame: Uint8Array, of = asked) => {
+    const answer = decodeAnswer(frame)
+    return answer.ok ? outcomeOf(of, answer.value) : answer.error
+  }
+  // The number after the last is the first.
+  const answer = { ...back, acknowledgement: 0, ack: true }
+  const mac = "02:00:00:00:00:02"
+  t.deepEqual(outcome(segmentFrame(us, them, answer)), { outcome: "accepted", mac })
+  t.deepEqual(outcome(segmentFrame(us, them, { ...answer, syn: false, rst: true })), { outcome: "refused", mac })
+  t.is(outcome(segmentFrame(us, them, { ...answer, acknowledgement: 5 })), undefined)
+  t.is(outcome(segmentFrame(us, them, { ...answer, destinationPort: 61_441 })), undefined)
+  t.deepEqual(outcome(segmentFrame(us, them, asked)), { outcome: "came-back", mac })
+  t.deepEqual(outcome(icmp("192.0.2.1" as Ip, 3, 0, asked)), {
+    outcome: "unreachable",
+    unreachable: { by: "192.0.2.1", why: "no route to the network" },
+  })
+  t.is(outcome(icmp("192.0.2.1" as Ip, 3, 0, syn({ destinationPort: 81 }))), undefined)
+  const six = syn({ source: "2001:db8::1" as Ip, destination: "2001:db8::2" as Ip })
+  t.deepEqual(outcome(icmp("2001:db8::3" as Ip, 1, 1, six), six), {
+    outcome: "unreachable",
+    unreachable: { by: "2001:db8::3", why: "forbidden by a firewall" },
+  })
+})

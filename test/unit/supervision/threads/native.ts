@@ -1,0 +1,17 @@
+import type { Actor } from "../../../../supervision/actor.ts"
+import { realEnvironment } from "../../../../supervision/real-environment.ts"
+import { serveThread } from "../../../../supervision/thread.ts"
+import type { ThreadBirth } from "../../../../supervision/thread-host.ts"
+import { workerData } from "node:worker_threads"
+
+/** Says when it begins to load native code. */
+const { loading } = (workerData as ThreadBirth).config as { readonly loading: SharedArrayBuffer }
+Atomics.store(new Int32Array(loading), 0, 1)
+await import("../../../../io/system-calls.ts")
+
+const idle: Actor<unknown, undefined, never> = { kind: "idle", start: () => undefined, receive: (state) => state }
+const silent = () => {}
+serveThread(idle, {
+  environment: () => realEnvironment(),
+  log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
+})

@@ -1,0 +1,49 @@
+import test from "ava"
+import type { Told } from "../../../actors/history/merge.ts"
+import { fullInMs } from "../../../ui/model/forecast.ts"
+
+const dayMs = 86_400_000
+
+const told = (days: number, what: "address-given" | "address-freed", ip: string): Told => ({
+  atMs: days * dayMs,
+  what,
+  service: `default/of-${ip}`,
+  ips: [ip],
+  component: "controller",
+  by: "controller-1",
+})
+
+const pool = {
+  name: "office",
+  autoAssign: true,
+  notes: [],
+  ranges: [
+    {
+      text: "192.0.2.0/28",
+      first: "192.0.2.0",
+      length: 16,
+      size: 16,
+      taken: [1, 2, 3, 4].map((offset) => ({ offset, ip: `192.0.2.${offset}` })),
+    },
+  ],
+}
+
+test("a pool that has lost one address and got three in four days is full after twenty-four", (t) => {
+  const past = [
+    told(0, "address-freed", "192.0.2.9"),
+    told(1, "address-given", "192.0.2.2"),
+    told(2, "address-given", "198.51.100.7"),
+    told(3, "address-given", "192.0.2.3"),
+    told(3, "address-given", "192.0.2.4"),
+  ]
+  // Two more in four days, and twelve are free.
+  t.is(fullInMs(pool, past, 4 * dayMs), 24 * dayMs)
+})
+
+test("a pool that does not grow has no such day, and a short past tells nothing", (t) => {
+  t.is(
+    fullInMs(pool, [told(0, "address-given", "192.0.2.2"), told(1, "address-freed", "192.0.2.9")], 4 * dayMs),
+    undefined,
+  )
+  t.is(fullInMs(pool, [told(0, "address-given", "192.0.2.2")], dayMs / 2), undefined)
+})

@@ -1,0 +1,21 @@
+import test from "ava"
+import type { SeenService } from "../../../../ui/model/picture.ts"
+
+// As much of a browser as the modules of the page look for when they are loaded.
+const place = { hash: "" }
+Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => null } })
+const { sizeText } = await import("../../../../ui/web/page/pools.ts")
+const { arrowKeys } = await import("../../../../ui/web/page/services.ts")
+
+test("the size of a pool is one that it has", (t) => {
+  t.is(sizeText(254), "254")
+  t.is(sizeText(2 ** 64), "2·10^19")
+  t.is(sizeText(2 ** 80), "10^24")
+})
+
+test("the arrow keys go through what was searched for, and keep the search", (t) => {
+  const found = ["a", "b"].map((name): SeenService => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }))
+  const press = arrowKeys(found, "default/a", "is:problem")
+  press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
+  t.is(place.hash, "#/services/default/b?is%3Aproblem")
+})

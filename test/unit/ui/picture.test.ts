@@ -1,0 +1,127 @@
+import test from "ava"
+import { objectSet } from "../../../admin/manifests/objects.ts"
+import { ChangedHands } from "../../../ui/model/answering.ts"
+import type { Answering } from "../../../ui/model/answering.ts"
+import { pictureOf } from "../../../ui/model/picture-of.ts"
+import type { JsonObject } from "../../../kubernetes/client/json.ts"
+
+const home = "metallb-system"
+
+const node = (name: string): JsonObject => ({ apiVersion: "v1", kind: "Node", metadata: { name } })
+const speaker = (nodeName: string, ready: boolean): JsonObject => ({
+  apiVersion: "v1",
+  kind: "Pod",
+  metadata: { name: `speaker-${nodeName}`, namespace: home, labels: { component: "speaker" } },
+  spec: { nodeName },
+  status: { conditions: [{ type: "Ready", status: ready ? "True" : "False" }] },
+})
+const web = (status: JsonObject): JsonObject => ({
+  apiVersion: "v1",
+  kind: "Service",
+  metadata: { name: "web", namespace: "default" },
+  spec: { type: "LoadBalancer" },
+  status,
+})
+const addressed = web({ loadBalancer: { ingress: [{ ip: "192.0.2.200" }] } })
+const status = (kind: string, said: JsonObject): JsonObject => ({
+  apiVersion: "metallb.io/v1beta1",
+  kind,
+  metadata: { name: `${kind}-1`, namespace: home },
+  status: { serviceNamespace: "default", serviceName: "web", ...said },
+})
+const session = (bgpStatus: string): JsonObject => ({
+  apiVersion: "troupe.dev/v1beta1",
+  kind: "BGPSessionState",
+  metadata: { name: "one", namespace: home },
+  status: { node: "node-1", peerName: "router", bgpStatus },
+})
+
+const rules = { cluster: "test", home, loadBalancerClass: "", atMs: 0, unread: [], subnets: new Map() }
+
+function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Answering> = new Map()) {
+  const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
+  return pictureOf(objectSet(all, home), { ...rules, answering }).services[0]
+}
+
+test("the picture says why a Service is not reached", (t) => {
+  const [up, down] = [speaker("node-1", true), speaker("node-1", false)]
+  const layer2 = status("ServiceL2Status", { node: "node-1" })
+  const bgp = status("ServiceBGPStatus", { node: "node-1", peers: ["router"] })
+  const waits = { conditions: [{ type: "troupe.dev/AddressAssigned", status: "False", message: "the pool is full" }] }
+  const problem = (...objects: readonly JsonObject[]) => seen(objects)?.problem
+  t.is(problem(web(waits)), "the pool is full")
+  t.is(problem(up, addressed), "no node announces it")
+  t.is(problem(up, addressed, layer2), undefined)
+  t.is(problem(down, addressed, layer2), "node-1 announced it last, and its speaker is not ready")
+  t.is(problem(up, addressed, bgp, session("Established")), undefined)
+  t.is(problem(up, addressed, bgp, session("Active")), "no router has a BGP session with a node that announces it")
+  // Where nobody writes down how sessions are, nothing is known to be wrong.
+  t.is(problem(up, addressed, bgp), undefined)
+})
+
+test("an address that was taken over is seen there before that is written down", (t) => {
+  const moves = new ChangedHands(() => undefined)
+  const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
+  const by = { component: "speaker", by: "node-2" } as const
+  moves.happened([{ ...by, atMs: 1, what: "taken-over", ips: ["192.0.2.200"], from: "node-1", because: "it died" }])
+  t.like(seen(objects, moves.answering), { layer2: ["node-2"], takenOverBecause: "it died", problem: undefined })
+  moves.happened([{ ...by, atMs: 2, what: "given-back", ips: ["192.0.2.200"], to: "node-1" }])
+  t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])
+  moves.written(["192.0.2.200"])
+  t.is(moves.answering.size, 0)
+})
+
+test("nodes with their address in one subnet are on one segment, whatever other interfaces they have", (t) => {
+  const at = (name: string, address: string): JsonObject => ({
+    ...node(name),
+    status: { addresses: [{ type: "InternalIP", address }] },
+  })
+  const objects = [
+    at("node-1", "10.0.1.1"),
+    at("node-2", "10.0.1.2"),
+    at("node-3", "10.0.2.1"),
+    at("node-4", "10.0.3.1"),
+  ]
+  const subnets = new Map([
+    ["node-1", ["10.244.0.0/16", "10.0.1.0/24"]],
+    ["node-2", ["10.0.1.0/24", "10.244.0.0/16"]],
+    ["node-3", ["10.0.2.0/24"]],
+    ["node-4", ["10.0.3.1/32"]],
+  ])
+  const { nodes } = pictureOf(objectSet(objects, home), { ...rules, answering: new Map(), subnets })
+  t.deepEqual(
+    nodes.map(({ segment }) => segment),
+    ["10.0.1.0/24", "10.0.1.0/24", "10.0.2.0/24", undefined],
+  )
+})
+
+test("a node without power is seen to be gone while Kubernetes still calls it ready", (t) => {
+  const report = (
+    name: string,
+    silent: readonly string[],
+    answered: readonly string[],
+    renewTime = "1970-01-01T00:00:10.000000Z",
+  ): JsonObject => ({
+    apiVersion: "troupe.dev/v1beta1",
+    kind: "SilentNodeReport",
+    metadata: { name, namespace: home },
+    spec: {
+      node: name,
+      renewTime,
+      silent: silent.map((node) => ({ node, forMilliseconds: 2000 })),
+      answered,
+    },
+  })
+  const names = ["node-1", "node-2", "node-3"]
+  const cluster = names.flatMap((name) => [node(name), speaker(name, true)])
+  const speakers = (...reports: readonly JsonObject[]) =>
+    pictureOf(objectSet([...cluster, ...reports], home), { ...rules, answering: new Map() }).nodes.map(
+      (one) => one.speaker,
+    )
+  // The last report of node-1 is from before it lost its power, and does not count.
+  const gone = [report("node-1", ["node-3"], ["node-2"]), report("node-2", ["node-1"], ["node-3"])]
+  t.deepEqual(speakers(...gone), ["silent", "ready", "ready"])
+  t.deepEqual(speakers(report("node-1", ["node-2", "node-3"], [])), ["ready", "ready", "ready"], "its own link is cut")
+  const old = report("node-2", ["node-1"], ["node-3"], "1970-01-01T00:05:00.000000Z")
+  t.deepEqual(speakers(old), ["ready", "ready", "ready"], "nobody has said so for minutes")
+})

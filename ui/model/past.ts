@@ -1,0 +1,173 @@
+import { isAbout } from "../../actors/history/entry.ts"
+import { merge, type Told } from "../../actors/history/merge.ts"
+import { momentAt } from "../../actors/history/moment.ts"
+import { describeEntry, tellerOf } from "../../actors/history/words.ts"
+import { addressesToo, askOne, type HeardHistory, ofService } from "../../admin/history.ts"
+import type { Daemon, Found } from "../../admin/connect/daemons.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { fullInMs } from "./forecast.ts"
+import type { Happening, Past, Picture, SessionPast } from "./picture.ts"
+import { pictureThen } from "./picture-then.ts"
+
+export interface FollowedPast {
+  /** The oldest first. */
+  readonly newest: (count: number) => readonly Told[]
+  /** `about`: an address, a Service, a node or a router. Empty: everything. */
+  readonly about: (name: string) => Past
+  /** The cluster as it was. */
+  readonly picture: (atMs: number, now: Picture) => Picture
+  readonly sessions: () => readonly SessionPast[]
+  /** By node, the subnets of its interfaces. */
+  readonly subnets: ReadonlyMap<string, readonly string[]>
+  /** In how many milliseconds each pool is full; without those that do not fill up. */
+  readonly fullInMs: (now: Picture) => Readonly<Record<string, number>>
+  readonly stop: () => void
+}
+
+/** So many entries are kept here, the newest. Each process keeps its own number of them. */
+const mostKept = 300_000
+const mostShown = 1_000
+/** Each is a connection of its own through the API server. */
+const mostFollowed = 200
+const waitSeconds = 20
+/** What happens on several nodes at the same time is put into order. */
+const gatherMs = 50
+/** There may be new nodes. */
+const lookAgainMs = 30_000
+/** A Pod that does not answer may have been replaced by another one. */
+const lookSoonMs = 2_000
+
+/** Follows what all controllers and speakers write down. `heard` is told what happens from now on. */
+export function followPast(find: () => Promise<Found>, heard: (news: readonly Told[]) => void): FollowedPast {
+  const beganMs = Date.now()
+  const following = new Set<string>()
+  /** By the name of a process, the `next` of its last answer. */
+  const next = new Map<string, string>()
+  const silent = new Map<string, string>()
+  const subnets = new Map<string, readonly string[]>()
+  let missing: readonly string[] = []
+  let told: readonly Told[] = []
+  let news: HeardHistory[] = []
+  let timer: NodeJS.Timeout | undefined
+  /** Ends the questions as well: one that waits for an answer keeps the program running. */
+  const stopped = new AbortController()
+
+  function lookIn(delayMs: number): void {
+    clearTimeout(timer)
+    timer = setTimeout(() => void look(), delayMs).unref()
+  }
+
+  async function look(): Promise<void> {
+    const found = await find().catch((thrown: Error): Found => ({ daemons: [], missing: [thrown.message] }))
+    if (stopped.signal.aborted) return
+    missing = found.missing
+    lookIn(found.daemons.length === 0 ? lookSoonMs : lookAgainMs)
+    for (const daemon of found.daemons.slice(0, mostFollowed)) if (!following.has(daemon.name)) void follow(daemon)
+  }
+
+  async function follow(daemon: Daemon): Promise<void> {
+    const { name } = daemon
+    following.add(name)
+    while (!stopped.signal.aborted) {
+      const after = next.get(name)
+      const answer = await askOne(
+        daemon,
+        omitUndefined({ about: [], after, waitSeconds: after === undefined ? 0 : waitSeconds, signal: stopped.signal }),
+      )
+      if (stopped.signal.aborted) break
+      if (typeof answer === "string") {
+        silent.set(name, answer)
+        lookIn(lookSoonMs)
+        break
+      }
+      silent.delete(name)
+      next.set(name, answer.history.next)
+      subnets.set(name, answer.history.subnets ?? [])
+      if (answer.history.entries.length === 0) continue
+      if (news.length === 0) setTimeout(take, gatherMs)
+      news.push(answer)
+    }
+    following.delete(name)
+  }
+
+  function take(): void {
+    const merged = merge(news)
+    news = []
+    told = [...told, ...merged].toSorted((a, b) => a.atMs - b.atMs).slice(-mostKept)
+    heard(merged.filter(({ atMs }) => atMs > beganMs))
+  }
+
+  void look()
+  return {
+    newest: (count) => told.slice(-count),
+    about(name) {
+      const found = name === "" ? told : toldAbout(name, told)
+      return {
+        happenings: found.slice(-mostShown).toReversed().map(happeningOf),
+        count: found.length,
+        unheard: [...missing, ...silent.values()],
+      }
+    },
+    picture: (atMs, now) => pictureThen(momentAt(told, atMs), atMs, now),
+    sessions: () => sessionsIn(told),
+    subnets,
+    fullInMs: ({ pools, atMs }) =>
+      omitUndefined(Object.fromEntries(pools.map((pool) => [pool.name, fullInMs(pool, told, atMs)]))),
+    stop() {
+      stopped.abort()
+      clearTimeout(timer)
+    },
+  }
+}
+
+function toldAbout(name: string, told: readonly Told[]): readonly Told[] {
+  const names = addressesToo(name, told)
+  return ofService(name, told).filter((entry) => entry.by === name || isAbout(entry, names))
+}
+
+function sessionsIn(told: readonly Told[]): readonly SessionPast[] {
+  const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
+  for (const { atMs, by: node, ...entry } of told) {
+    if (entry.what === "session-up" || entry.what === "session-down") {
+      const key = `${node} ${entry.peer}`
+      const session = sessions.get(key) ?? { node, router: entry.peer, changes: [] }
+      session.changes.push({ atMs, up: entry.what === "session-up" })
+      sessions.set(key, session)
+    } else if (entry.what === "started")
+      // With the speaker before this one its sessions went, and nobody could write that down.
+      for (const session of sessions.values())
+        if (session.node === node && session.changes.at(-1)?.up === true) session.changes.push({ atMs, up: false })
+  }
+  return [...sessions.values()]
+}
+
+/** Everything else is neither. */
+const good = new Set<Told["what"]>([
+  "address-given",
+  "announcement-begun",
+  "session-up",
+  "path-up",
+  "configuration-adopted",
+])
+const bad = new Set<Told["what"]>([
+  "address-refused",
+  "conflict",
+  "split-brain",
+  "session-down",
+  "path-down",
+  "configuration-refused",
+  "actor-crashed",
+])
+
+function happeningOf({ because, ...entry }: Told): Happening {
+  const { atMs, what } = entry
+  const service = "service" in entry ? entry.service : undefined
+  const mood = good.has(what) ? "good" : bad.has(what) ? "bad" : "plain"
+  return omitUndefined({
+    atMs,
+    mood,
+    text: `${tellerOf(entry)} ${describeEntry(entry)}`,
+    because: because || undefined,
+    service,
+  })
+}

@@ -1,0 +1,40 @@
+import type { Moment } from "../../actors/history/moment.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { Picture, SeenService } from "./picture.ts"
+
+/** The picture of a moment in the past. Nodes and routers are those of now: nobody writes down how they come and go. */
+export function pictureThen({ addresses, sessions }: Moment, atMs: number, now: Picture): Picture {
+  const services = new Map<string, SeenService>()
+  const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
+  for (const [ip, { services: keys, layer2, bgp }] of addresses)
+    for (const key of keys) {
+      const known = services.get(key)
+      const answering = [...new Set([...(known?.layer2 ?? []), ...(layer2 === undefined ? [] : [layer2])])]
+      services.set(
+        key,
+        omitUndefined({
+          key,
+          addresses: [...(known?.addresses ?? []), ip],
+          pool: pools.get(key),
+          layer2: answering,
+          bgp,
+          problem: answering.length + bgp.length === 0 ? "no node announced it" : undefined,
+        }),
+      )
+    }
+  return {
+    ...now,
+    atMs,
+    nodes: now.nodes.map(({ name, addresses, segment }) =>
+      omitUndefined({ name, addresses, segment, speaker: "not-known" as const }),
+    ),
+    services: [...services.values()].sort((a, b) => (a.key < b.key ? -1 : 1)),
+    sessions: sessions.map(({ node, peer: router, isUp: up }) => ({
+      node,
+      router,
+      up,
+      state: up ? "Established" : "down",
+      bfd: "",
+    })),
+  }
+}

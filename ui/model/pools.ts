@@ -1,0 +1,67 @@
+import { capacityOf } from "../../decisions/allocation/capacity.ts"
+import { doubts } from "../../admin/manifests/doubts.ts"
+import type { ConfigurationFacts } from "../../config/facts.ts"
+import type { ConfigurationFault } from "../../config/fault.ts"
+import { type PoolDraft, readPools } from "../../config/pools.ts"
+import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
+import { boundsOf } from "../../protocols/ip-range.ts"
+import type { Prefix } from "../../protocols/prefix.ts"
+import type { SeenPool, SeenRange, SeenService } from "./picture.ts"
+
+/** Each pool with the addresses that Services have of it. */
+export function poolsSeen(configuration: ConfigurationFacts, services: readonly SeenService[]): readonly SeenPool[] {
+  const faults: ConfigurationFault[] = []
+  const drafts = [...readPools(configuration.pools, configuration.namespaces, faults).values()]
+  const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => filling(entry, draft)))
+  for (const ip of new Set(services.flatMap(({ addresses }) => addresses))) {
+    const address = parseIp(ip)
+    if (address !== undefined) take(ranges, address)
+  }
+  const invalid = Map.groupBy(faults, ({ object }) => object.name)
+  const probable = Map.groupBy(
+    [...doubts(configuration)].filter(({ object }) => object.kind === "IPAddressPool"),
+    ({ object }) => object.name,
+  )
+  const names = [...new Set([...drafts.map(({ name }) => name), ...invalid.keys()])].sort()
+  return names.map((name) => ({
+    name,
+    autoAssign: drafts.find((draft) => draft.name === name)?.autoAssign ?? true,
+    ranges: ranges.filter(({ pool }) => pool === name).map(({ seen }) => seen),
+    notes: [...(invalid.get(name) ?? []), ...(probable.get(name) ?? [])].map(({ text }) => text),
+  }))
+}
+
+interface Filling {
+  readonly pool: string
+  readonly first: bigint
+  readonly last: bigint
+  readonly family: Prefix["family"]
+  readonly seen: SeenRange & { readonly taken: { ip: string; offset: number }[] }
+}
+
+function filling({ text, blocks }: PoolDraft["entries"][number], { name, avoidBuggyIPs }: PoolDraft): Filling {
+  const bounds = blocks.map(boundsOf)
+  const [first, last] = [bounds[0]?.first ?? 0n, bounds.at(-1)?.last ?? -1n]
+  const capacity = capacityOf({ blocks, avoidBuggyIPs })
+  const [block] = blocks
+  return {
+    pool: name,
+    first,
+    last,
+    family: block?.family ?? "ipv4",
+    seen: {
+      text,
+      first: block?.address ?? "",
+      length: Number(last - first + 1n),
+      size: Number(capacity.ipv4 + capacity.ipv6),
+      taken: [],
+    },
+  }
+}
+
+function take(ranges: readonly Filling[], ip: Ip): void {
+  const number = ipToNumber(ip)
+  const family = ip.includes(":") ? "ipv6" : "ipv4"
+  const range = ranges.find((one) => one.family === family && one.first <= number && number <= one.last)
+  range?.seen.taken.push({ ip, offset: Number(number - range.first) })
+}

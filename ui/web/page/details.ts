@@ -1,0 +1,176 @@
+import { html } from "htm/preact"
+import { useState } from "preact/hooks"
+import type { Explanation } from "../../../admin/planning/explain.ts"
+import type { Advice, Diagnosis, Step } from "../../../diagnosis/diagnosis.ts"
+import type { Past, SeenService } from "../../model/picture.ts"
+
+import { useAsked } from "./asked.ts"
+import { addressOf } from "./place.ts"
+import { clock, date } from "./words.ts"
+
+type Explained = Explanation & {
+  /** Nodes that could answer for it, the one that does first. */
+  readonly order: readonly string[]
+}
+
+/** Why the Service is as it is; asked again when it changes. */
+export function useExplanation(seen: SeenService | undefined): Explained | undefined {
+  const path = seen && `explanation?service=${encodeURIComponent(seen.key)}`
+  const { answer: explained } = useAsked<Explanation | null>(path, { state: JSON.stringify(seen) })
+  if (seen === undefined || !explained) return undefined
+  const others = explained.announcements.order.filter((node) => !seen.layer2.includes(node))
+  return { ...explained, order: [...seen.layer2, ...others] }
+}
+
+interface DetailsProps {
+  readonly service: string
+  /** Absent: there is no such Service, or none any more. */
+  readonly seen?: SeenService
+  readonly view: string
+  readonly explanation?: Explained
+}
+
+/** One Service: its address and why, who announces it, and whether it works. */
+export function Details({ service, seen, view, explanation }: DetailsProps) {
+  return html`
+    <aside class="details" aria-label=${`Service ${service}`}>
+      <a class="close" href=${addressOf({ view })} aria-label="Close">✕</a>
+      <h2>${service}</h2>
+      ${seen === undefined && html`<p class="muted">There is no Service of this name and of type LoadBalancer.</p>`}
+      ${seen && html`<${Facts} seen=${seen} next=${explanation?.order.slice(seen.layer2.length) ?? []} />`}
+      ${explanation && html`<${Why} explanation=${explanation} />`}
+      ${seen && html`<${Works} service=${service} />`}
+      <${Before} service=${service} />
+    </aside>
+  `
+}
+
+function Facts({ seen, next }: { readonly seen: SeenService; readonly next: readonly string[] }) {
+  const { addresses, pool, layer2, bgp, problem } = seen
+  return html`
+    <p class="addresses mono">${addresses.length === 0 ? "no address" : addresses.map((ip) => html`<span>${ip}</span>`)}</p>
+    <dl>
+      <dt>Pool</dt>
+      <dd>${pool ?? "none"}</dd>
+      <dt>Answers ARP and NDP</dt>
+      <dd>${layer2.join(", ") || "nobody"}</dd>
+      ${
+        layer2.length > 0 &&
+        html`<dt>Next in line</dt>
+          <dd>${next.slice(0, 3).join(", ") || "nobody"}</dd>`
+      }
+      <dt>Announces by BGP</dt>
+      <dd>${bgp.join(", ") || "nobody"}</dd>
+    </dl>
+    ${problem !== undefined && html`<p class="warning">${problem}</p>`}
+  `
+}
+
+function Why({ explanation }: { readonly explanation: Explained }) {
+  const { addresses, allocation, announcements, sharesWith } = explanation
+  return html`
+    <details open>
+      <summary>${addresses.length === 0 ? "Why it has no address" : "Why it has this address"}</summary>
+      <ul>
+        ${[...allocation.because, allocation.rule].map((text) => text && html`<li>${text}</li>`)}
+        ${sharesWith.length > 0 && html`<li>shares it with ${sharesWith.join(", ")}</li>`}
+      </ul>
+      ${
+        addresses.length === 0 &&
+        html`<ul>
+          ${allocation.pools.map((one) => html`<li><b>${one.pool}</b>: ${one.says}</li>`)}
+        </ul>`
+      }
+    </details>
+    <details>
+      <summary>What each node says</summary>
+      <ul>
+        ${announcements.nodes.map(
+          ({ node, layer2, bgp }) => html`
+            <li><b>${node}</b><br />layer 2: ${layer2.because.join("; ")}<br />BGP: ${bgp.because.join("; ")}</li>
+          `,
+        )}
+      </ul>
+    </details>
+  `
+}
+
+/** What happened to it. */
+function Before({ service }: { readonly service: string }) {
+  const { answer: past } = useAsked<Past>(`past?about=${encodeURIComponent(service)}`, { everyMs: 2_000 })
+  if (past === undefined || past.happenings.length === 0) return null
+  return html`
+    <section class="happened">
+      <h3>What happened</h3>
+      <ol>
+        ${past.happenings.slice(0, 10).map(
+          ({ atMs, mood, text, because }) => html`
+            <li>
+              <time class="mono" title=${date(atMs)}>${clock(atMs)}</time><i class=${`mark ${mood}`}></i>
+              <span>${text}<small>${because}</small></span>
+            </li>
+          `,
+        )}
+      </ol>
+    </section>
+  `
+}
+
+const marks = { ok: "good", fail: "bad", unseen: "idle" } as const
+const results = { ok: "works", fail: "does not work", unseen: "not looked at" } as const
+
+/** The speakers look at the network: that takes a moment. */
+function Works({ service }: { readonly service: string }) {
+  const [turn, setTurn] = useState(1)
+  const [from, setFrom] = useState("")
+  const [asked, setAsked] = useState("")
+  const query = new URLSearchParams({ service, from: asked, turn: String(turn) })
+  const { answer: found, failure } = useAsked<Diagnosis | null>(`diagnosis?${query}`)
+  const isBusy = found === undefined && failure === undefined
+  const look = (event: Event) => {
+    event.preventDefault()
+    setAsked(from.trim())
+    setTurn(turn + 1)
+  }
+  return html`
+    <section class="works" aria-busy=${isBusy}>
+      <h3>Does it work?</h3>
+      ${isBusy && html`<p class="muted busy">The speakers look at the network …</p>`}
+      ${failure && html`<p class="warning">${failure}</p>`} ${found && html`<${Found} diagnosis=${found} />`}
+      <form class="search" onSubmit=${look}>
+        <input
+          type="search"
+          placeholder="A client's IP address"
+          aria-label="A client's IP address: can the nodes answer it?"
+          value=${from}
+          onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setFrom(currentTarget.value)}
+        />
+        <button disabled=${isBusy}>Look again</button>
+      </form>
+    </section>
+  `
+}
+
+function Found({ diagnosis: { state, line, steps, why, fix, notes, notLooked } }: { readonly diagnosis: Diagnosis }) {
+  return html`
+    <p class=${`verdict ${state === "works" ? "good" : state === "broken" ? "bad" : ""}`}>${line}</p>
+    <ol class="steps">
+      ${steps.map(
+        ({ step, result, text }: Step) => html`
+          <li>
+            <i class=${`mark ${marks[result]}`} role="img" aria-label=${results[result]}></i>
+            <b>${step}</b><span>${text}</span>
+          </li>
+        `,
+      )}
+    </ol>
+    ${notLooked !== undefined && html`<p class="muted">Not looked at the network: ${notLooked}</p>`}
+    ${why.length > 0 && html`<ul>${why.map((text) => html`<li>${text}</li>`)}</ul>`}
+    ${fix.length > 0 && html`<h4>What to do</h4>`}
+    ${fix.map(
+      ({ text, run }: Advice) =>
+        html`${text !== undefined && html`<p>${text}</p>`}${run !== undefined && html`<pre>${run}</pre>`}`,
+    )}
+    ${notes.map((text) => html`<p class="muted">${text}</p>`)}
+  `
+}

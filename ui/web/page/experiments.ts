@@ -1,0 +1,38 @@
+import { html } from "htm/preact"
+import { useState } from "preact/hooks"
+import type { Experiment } from "../../model/picture.ts"
+import { ask, type NoAnswer } from "./ask.ts"
+
+const names = {
+  speaker: { break: "Kill speaker", mend: "Start speaker" },
+  link: { break: "Cut link", mend: "Mend link" },
+  gossip: { break: "Cut gossip", mend: "Mend gossip" },
+} as const
+
+interface ExperimentsProps {
+  /** Of one node. */
+  readonly experiments: readonly Experiment[]
+  readonly say: (text: string) => void
+}
+
+/** In a lab: what one can break, to see what happens. */
+export function Experiments({ experiments, say }: ExperimentsProps) {
+  const [busy, setBusy] = useState(false)
+  const change = async (experiment: Experiment) => {
+    setBusy(true)
+    const wanted = JSON.stringify({ ...experiment, broken: !experiment.broken })
+    say(await ask<string>("experiment", wanted).then(String, (thrown) => (thrown as NoAnswer).message))
+    setBusy(false)
+  }
+  return html`
+    <p class="experiments">
+      ${experiments.map(
+        (one) => html`
+          <button type="button" disabled=${busy} class=${one.broken ? "broken" : ""} onClick=${() => change(one)}>
+            ${names[one.what][one.broken ? "mend" : "break"]}
+          </button>
+        `,
+      )}
+    </p>
+  `
+}

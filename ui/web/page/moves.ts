@@ -1,0 +1,34 @@
+import { useLayoutEffect, useRef } from "preact/hooks"
+import type { SeenService } from "../../model/picture.ts"
+
+interface Spot {
+  readonly x: number
+  readonly y: number
+  readonly node: string
+}
+
+const moveMs = 450
+
+/** An address that is at another node than before is seen to go there. Gives what to put as `ref` around the chips. */
+export function useMoves(services: readonly SeenService[]) {
+  const root = useRef<HTMLElement>(null)
+  const before = useRef(new Map<string, Spot>())
+  useLayoutEffect(() => {
+    const spots = new Map<string, Spot>()
+    const calm = matchMedia("(prefers-reduced-motion: reduce)").matches
+    for (const chip of root.current?.querySelectorAll<HTMLElement>(".node [data-ip]") ?? []) {
+      const { left: x, top: y } = chip.getBoundingClientRect()
+      const node = chip.closest<HTMLElement>("[data-node]")?.dataset["node"] ?? ""
+      const ip = chip.dataset["ip"] ?? ""
+      const old = before.current.get(ip)
+      spots.set(ip, { x, y, node })
+      if (old === undefined || old.node === node || calm) continue
+      chip.animate([{ transform: `translate(${old.x - x}px, ${old.y - y}px)` }, { transform: "none" }], {
+        duration: moveMs,
+        easing: "cubic-bezier(0.2, 0.8, 0.2, 1)",
+      })
+    }
+    before.current = spots
+  }, [services])
+  return root
+}

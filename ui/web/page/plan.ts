@@ -1,0 +1,151 @@
+import { html } from "htm/preact"
+import { useState } from "preact/hooks"
+import type { FileFault } from "../../../admin/manifests/parse.ts"
+import type { Plan, ServiceChange } from "../../../admin/planning/plan.ts"
+import type { Picture } from "../../model/picture.ts"
+import { ask, NoAnswer } from "./ask.ts"
+import { MapView } from "./map.ts"
+import { counted } from "./words.ts"
+
+type Answer = Plan | { readonly faults: readonly FileFault[] }
+
+/** What applying a manifest would change, before anybody applies it. */
+export function PlanView({ picture }: { readonly picture: Picture }) {
+  const [text, setText] = useState("")
+  const [answer, setAnswer] = useState<Answer | string | undefined>(undefined)
+  const [over, setOver] = useState(false)
+  const plan = async (manifests: string) => {
+    setText(manifests)
+    setAnswer(undefined)
+    if (manifests.trim() === "") return
+    try {
+      setAnswer(await ask<Answer>("plan", manifests))
+    } catch (thrown) {
+      setAnswer(thrown instanceof NoAnswer ? thrown.message : "the answer could not be read")
+    }
+  }
+  const dropped = async (event: DragEvent) => {
+    event.preventDefault()
+    setOver(false)
+    const files = [...(event.dataTransfer?.files ?? [])]
+    const texts = await Promise.all(files.map((file) => file.text()))
+    await plan(texts.length > 0 ? texts.join("\n---\n") : (event.dataTransfer?.getData("text") ?? ""))
+  }
+  return html`
+    <div class="plan">
+      <section
+        class=${`card drop ${over ? "over" : ""}`}
+        onDragOver=${(event: DragEvent) => {
+          event.preventDefault()
+          setOver(true)
+        }}
+        onDragLeave=${() => setOver(false)}
+        onDrop=${dropped}
+      >
+        <label for="manifests">Drop manifests here, or paste them. Nothing is applied.</label>
+        <textarea
+          id="manifests"
+          spellcheck=${false}
+          value=${text}
+          placeholder=${"apiVersion: metallb.io/v1beta1\nkind: IPAddressPool\n…"}
+          onInput=${({ currentTarget }: { readonly currentTarget: HTMLTextAreaElement }) => setText(currentTarget.value)}
+          onPaste=${() => setTimeout(() => void plan(document.querySelector("textarea")?.value ?? ""))}
+        ></textarea>
+        <button type="button" onClick=${() => plan(text)}>Show what would change</button>
+      </section>
+      <section class="answer" aria-live="polite">
+        ${typeof answer === "string" && html`<p class="warning">${answer}</p>`}
+        ${typeof answer === "object" && html`<${Planned} answer=${answer} />`}
+        ${answer === undefined && html`<p class="muted">${counted(picture.services.length, "Service")} would be looked at.</p>`}
+      </section>
+    </div>
+    ${
+      typeof answer === "object" &&
+      "valid" in answer &&
+      answer.services.length > 0 &&
+      html`
+        <h3>The map after it is applied</h3>
+        <${MapView}
+          picture=${pictureAfter(picture, answer)}
+          marked=${new Set(answer.services.map(({ service }) => service))}
+          view="plan"
+        />
+      `
+    }
+  `
+}
+
+const signs = { create: "new", change: "changed", none: "as it is", refused: "refused by the API server" } as const
+
+function Planned({ answer }: { readonly answer: Answer }) {
+  if (!("valid" in answer))
+    return html`${answer.faults.map(({ line, text }) => html`<p class="warning">Line ${line}: ${text}</p>`)}`
+  const { valid, objects, faults, services, unchanged, notes } = answer
+  return html`
+    <h3 class=${valid ? "" : "bad"}>
+      ${
+        !valid
+          ? "Not valid: the cluster would keep what it has"
+          : services.length === 0
+            ? "No Service would change"
+            : `${counted(services.length, "Service")} would change`
+      }
+    </h3>
+    ${faults.map(({ object, field, text }) => html`<p class="warning">${object}${field && `, ${field}`}: ${text}</p>`)}
+    <ul class="objects">
+      ${objects.map(({ object, change }) => html`<li><b>${object}</b> ${signs[change]}</li>`)}
+    </ul>
+    ${services.map((change) => html`<${Changed} key=${change.service} change=${change} />`)}
+    <p class="muted">${counted(unchanged, services.length > 0 ? "other Service" : "Service")} would stay as they are.</p>
+    ${notes.map((text) => html`<p class="muted">Note: ${text}</p>`)}
+  `
+}
+
+/** The picture once the manifests are applied. */
+function pictureAfter(picture: Picture, { services: changes }: Plan): Picture {
+  const services = new Map(picture.services.map((one) => [one.key, one]))
+  for (const { service: key, addresses, pool, announcements } of changes) {
+    const { layer2, bgp } = announcements
+    const stops = new Set(bgp.stops.flatMap(({ nodes }) => nodes))
+    const nodes = [
+      ...(services.get(key)?.bgp ?? []).filter((node) => !stops.has(node)),
+      ...bgp.starts.flatMap((one) => one.nodes),
+    ]
+    // If it is not in the plan who answers, that stays.
+    const answering =
+      layer2.before === layer2.after ? (services.get(key)?.layer2 ?? []) : layer2.after ? [layer2.after] : []
+    services.set(key, {
+      key,
+      addresses: addresses.after,
+      ...(pool !== undefined && { pool }),
+      layer2: answering,
+      bgp: [...new Set(nodes)],
+      ...(answering.length + nodes.length === 0 && { problem: "no node would announce it" }),
+    })
+  }
+  return { ...picture, services: [...services.values()] }
+}
+
+function Changed({ change: { service, addresses, pool, announcements, notes } }: { readonly change: ServiceChange }) {
+  const { before, after, because } = addresses
+  const { layer2, bgp } = announcements
+  const moves = before.join() !== after.join()
+  return html`
+    <article class="card change" data-service=${service}>
+      <h4>${service}</h4>
+      ${moves && html`<p>Address <${Arrow} from=${before.join(", ") || "none"} to=${after.join(", ") || "none"} />${pool !== undefined && after.length > 0 && ` from pool ${pool}`}</p>`}
+      ${layer2.before !== layer2.after && html`<p>Answered by <${Arrow} from=${layer2.before ?? "nobody"} to=${layer2.after ?? "nobody"} /></p>`}
+      ${bgp.stops.map(({ prefix, peers, nodes }) => html`<p><b class="bad">−</b> <span class="mono">${prefix}</span> to ${peers.join(", ")} from ${nodes.join(", ")}</p>`)}
+      ${bgp.starts.map(({ prefix, peers, nodes }) => html`<p><b class="good">+</b> <span class="mono">${prefix}</span> to ${peers.join(", ")} from ${nodes.join(", ")}</p>`)}
+      <details>
+        <summary>Why</summary>
+        <ul>
+          ${[...because, ...layer2.because, ...bgp.because, ...notes].map((text) => html`<li>${text}</li>`)}
+        </ul>
+      </details>
+    </article>
+  `
+}
+
+const Arrow = ({ from, to }: { readonly from: string; readonly to: string }) =>
+  html`<span class="mono was">${from}</span> → <span class="mono">${to}</span>`

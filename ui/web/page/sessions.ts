@@ -1,0 +1,111 @@
+import { html } from "htm/preact"
+import { useEffect, useState } from "preact/hooks"
+import type { Picture, SeenSession, SessionPast } from "../../model/picture.ts"
+
+import { useAsked } from "./asked.ts"
+import { duration } from "./words.ts"
+
+const shownMs = 86_400_000
+
+/** BGP and BFD, by router; what is down comes first. */
+export function SessionsView({ picture: { sessions, routers } }: { readonly picture: Picture }) {
+  const nowMs = useNow()
+  const { answer: pasts } = useAsked<readonly SessionPast[]>("sessions-past", { everyMs: 5_000 })
+  if (routers.length === 0)
+    return html`<p class="empty">There is no BGPPeer: all addresses are announced by ARP and NDP.</p>`
+  const pastOf = ({ node, router }: SeenSession) => pasts?.find((one) => one.node === node && one.router === router)
+  return html`
+    <div class="sessions">
+      ${routers.map(({ name, address, asn }) => {
+        const own = sessions.filter(({ router }) => router === name).toSorted((a, b) => Number(a.up) - Number(b.up))
+        const up = own.filter((session) => session.up).length
+        return html`
+          <article class="card">
+            <h3>${name}</h3>
+            <p class="muted"><span class="mono">${address}</span> · AS ${asn} · ${up} of ${own.length} up</p>
+            <table>
+              <thead>
+                <tr>
+                  ${["Node", "BGP", "Up for", "BFD", "Last 24 hours", "Last error"].map((text) => html`<th>${text}</th>`)}
+                </tr>
+              </thead>
+              <tbody>
+                ${own.map((session) => html`<${Session} key=${session.node} ...${{ session, past: pastOf(session), nowMs }} />`)}
+              </tbody>
+            </table>
+          </article>
+        `
+      })}
+    </div>
+  `
+}
+
+interface SessionProps {
+  readonly session: SeenSession
+  readonly past?: SessionPast
+  readonly nowMs: number
+}
+
+function Session({ session, past, nowMs }: SessionProps) {
+  const { node, router, up, state, sinceMs, bfd, lastError } = session
+  const [isOpen, setIsOpen] = useState(false)
+  return html`
+    <tr>
+      <td>
+        <button type="button" class="plain" aria-expanded=${isOpen} onClick=${() => setIsOpen(!isOpen)}>
+          <i class=${`mark ${up ? "good" : "bad"}`}></i>${node}
+        </button>
+      </td>
+      <td class=${up ? "" : "problem"}>${state}</td>
+      <td>${sinceMs === undefined ? "–" : duration(nowMs - sinceMs)}</td>
+      <td>${bfd || "–"}</td>
+      <td>${past && html`<${Flaps} ...${{ past, nowMs, isUp: up }} />`}</td>
+      <td class=${lastError === undefined ? "nothing" : ""}>${lastError === undefined ? "–" : `${up ? "before: " : ""}${lastError}`}</td>
+    </tr>
+    ${isOpen && html`<${Agreed} node=${node} router=${router} />`}
+  `
+}
+
+interface FlapsProps {
+  readonly past: SessionPast
+  readonly nowMs: number
+  readonly isUp: boolean
+}
+
+/** When it was up, and how often it was lost. A node without power cannot tell that its session is lost. */
+function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
+  const fromMs = nowMs - shownMs
+  const parts = changes.flatMap(({ atMs, up }, i) => {
+    const [begin, end] = [Math.max(fromMs, atMs), changes[i + 1]?.atMs ?? nowMs]
+    return end <= fromMs ? [] : [{ x: (begin - fromMs) / shownMs, width: (end - begin) / shownMs, up }]
+  })
+  const losses = changes.filter(({ atMs, up }) => !up && atMs >= fromMs).length
+  const said = losses === 0 ? (isUp ? "never lost" : "lost now") : `lost ${losses === 1 ? "once" : `${losses} times`}`
+  return html`
+    <svg class="flaps" viewBox="0 0 1 1" preserveAspectRatio="none" aria-hidden="true">
+      ${parts.map(({ x, width, up }) => html`<rect x=${x} y=${up ? 0.3 : 0} width=${Math.max(width, 0.006)} height=${up ? 0.4 : 1} class=${up ? "up" : "down"} />`)}
+    </svg>
+    <small>${said}</small>
+  `
+}
+
+/** What the speaker itself says of the session. */
+function Agreed({ node, router }: Pick<SeenSession, "node" | "router">) {
+  const query = new URLSearchParams({ node, router })
+  const { answer, failure } = useAsked<string>(`session?${query}`)
+  return html`
+    <tr>
+      <td colspan="6"><pre>${answer ?? failure ?? "Asking the speaker …"}</pre></td>
+    </tr>
+  `
+}
+
+/** The time of day, each second. */
+function useNow(): number {
+  const [nowMs, setNowMs] = useState(Date.now)
+  useEffect(() => {
+    const timer = setInterval(() => setNowMs(Date.now()), 1_000)
+    return () => clearInterval(timer)
+  }, [])
+  return nowMs
+}
