@@ -1,0 +1,46 @@
+import { exitCode } from "../common/exit-code.ts"
+
+/** The result of one check. `unknown` means that the check applies but could not be completed. */
+export type CheckResult = "passed" | "failed" | "unknown" | "not-applicable"
+
+/** One thing that was checked: a port of an address on a node, a BGP session, a controller. */
+export interface Check {
+  readonly result: CheckResult
+  /** What was observed, or why nothing could be. One statement, without a final period. */
+  readonly message: string
+  /**
+   * Set on an `unknown` check that no probe from inside the cluster can decide, as a noun phrase: "UDP port 53".
+   * The summary names it, and it does not prevent the state `works`.
+   */
+  readonly untestable?: string
+}
+
+/** The verdict over a set of checks. The lists have no duplicates. */
+export interface Summary {
+  readonly state: "works" | "broken" | "unknown"
+  /** 0 for `works`, 2 for `broken`, 1 for `unknown`. */
+  readonly exitCode: number
+  /** Messages of the failed checks. */
+  readonly failed: readonly string[]
+  /** Messages of the checks that could have been completed, and were not. */
+  readonly unknown: readonly string[]
+  /** What cannot be tested from inside the cluster. */
+  readonly untestable: readonly string[]
+}
+
+const exitCodes = { works: exitCode.fine, broken: exitCode.wrong, unknown: exitCode.unknown }
+
+/**
+ * Computes the verdict for `diagnose`, `status`, `top` and the web page. One failed check gives `broken`. The state `works`
+ * requires that every applicable check passed, and that there is at least one.
+ */
+export function summarize(checks: readonly Check[]): Summary {
+  const messagesOf = (some: readonly Check[]) => [...new Set(some.map(({ message }) => message))]
+  const open = checks.filter(({ result }) => result === "unknown")
+  const failed = messagesOf(checks.filter(({ result }) => result === "failed"))
+  const unknown = messagesOf(open.filter(({ untestable }) => untestable === undefined))
+  const untestable = [...new Set(open.flatMap((check) => check.untestable ?? []))]
+  const hasPassed = checks.some(({ result }) => result === "passed")
+  const state = failed.length > 0 ? "broken" : unknown.length > 0 || !hasPassed ? "unknown" : "works"
+  return { state, exitCode: exitCodes[state], failed, unknown, untestable }
+}
