@@ -8,6 +8,7 @@ import { nodeProgram } from "./with-node.mjs"
 
 const args = process.argv.slice(2)
 const { executable, env } = nodeProgram()
+env.NODE_COMPILE_CACHE ??= `${process.cwd()}/node_modules/.cache/compile`
 const done = (child) => new Promise((resolve) => child.on("close", (code) => resolve(code ?? 1)))
 
 if (args.length === 0) {

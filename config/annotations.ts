@@ -1,3 +1,4 @@
+import { apiGroup } from "../common/api-group.ts"
 import type { ConfigurationKind, Complain } from "./fault.ts"
 import { quote } from "./go-text.ts"
 
@@ -7,25 +8,25 @@ import { quote } from "./go-text.ts"
  */
 export const ownAnnotations: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
   L2Advertisement: {
-    "troupe.dev/election-policy": "who leads for an address: sticky, spread, subnet-aware",
+    [`${apiGroup}/election-policy`]: "who leads for an address: sticky, spread, subnet-aware",
   },
   BGPAdvertisement: {
-    "troupe.dev/med": "MULTI_EXIT_DISC of its routes",
-    "troupe.dev/as-path-prepend": "how often our AS number stands in the AS path beyond once",
+    [`${apiGroup}/med`]: "MULTI_EXIT_DISC of its routes",
+    [`${apiGroup}/as-path-prepend`]: "how often our AS number stands in the AS path beyond once",
   },
   BGPPeer: {
-    "troupe.dev/ttl-security-hops": "TTL security (RFC 5082): the peer is at most so many hops away",
-    "troupe.dev/passive": "wait for the peer to connect, and do not connect",
-    "troupe.dev/listen-port": "the port on which it may connect",
-    "troupe.dev/tcp-ao-secret": "TCP-AO (RFC 5925): the Secret with its key",
-    "troupe.dev/tcp-ao-key-id": "its KeyID, for what is sent and what is received",
-    "troupe.dev/tcp-ao-receive-key-id": "another KeyID for what is received",
-    "troupe.dev/tcp-ao-algorithm": "hmac-sha-1-96 or aes-128-cmac-96",
-    "troupe.dev/import-prefixes": "take these routes from the peer into a kernel table",
-    "troupe.dev/import-maximum": "so many at most",
-    "troupe.dev/import-maximum-action": "warn, or shutdown, when there are more",
-    "troupe.dev/import-table": "the kernel table",
-    "troupe.dev/import-sources": "whose packets use it too, such as the Pods' network",
+    [`${apiGroup}/ttl-security-hops`]: "TTL security (RFC 5082): the peer is at most so many hops away",
+    [`${apiGroup}/passive`]: "wait for the peer to connect, and do not connect",
+    [`${apiGroup}/listen-port`]: "the port on which it may connect",
+    [`${apiGroup}/tcp-ao-secret`]: "TCP-AO (RFC 5925): the Secret with its key",
+    [`${apiGroup}/tcp-ao-key-id`]: "its KeyID, for what is sent and what is received",
+    [`${apiGroup}/tcp-ao-receive-key-id`]: "another KeyID for what is received",
+    [`${apiGroup}/tcp-ao-algorithm`]: "hmac-sha-1-96 or aes-128-cmac-96",
+    [`${apiGroup}/import-prefixes`]: "take these routes from the peer into a kernel table",
+    [`${apiGroup}/import-maximum`]: "so many at most",
+    [`${apiGroup}/import-maximum-action`]: "warn, or shutdown, when there are more",
+    [`${apiGroup}/import-table`]: "the kernel table",
+    [`${apiGroup}/import-sources`]: "whose packets use it too, such as the Pods' network",
   },
 }
 

@@ -1,3 +1,4 @@
+import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
   checkRepeats,
@@ -70,8 +71,8 @@ function readOne(
       complain("communities", fault, mayBeAlias(text) ? "transient" : undefined)
     }
   }
-  const med = readNumber(annotations, "troupe.dev/med", { from: 0, to: 4_294_967_295 }, complain)
-  const prepend = readNumber(annotations, "troupe.dev/as-path-prepend", { from: 1, to: longestPrepend }, complain)
+  const med = readNumber(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, complain)
+  const prepend = readNumber(annotations, `${apiGroup}/as-path-prepend`, { from: 1, to: longestPrepend }, complain)
   const eligible = selectNodes(name, spec, nodes, complain)
   return omitUndefined({
     name,
@@ -123,8 +124,8 @@ function checkAgainstPool(
 }
 
 const statedByAnnotation: readonly (readonly [string, (one: BGPAdvertisement) => number | undefined])[] = [
-  ["troupe.dev/med", ({ med }) => med],
-  ["troupe.dev/as-path-prepend", ({ prepend }) => prepend],
+  [`${apiGroup}/med`, ({ med }) => med],
+  [`${apiGroup}/as-path-prepend`, ({ prepend }) => prepend],
 ]
 
 /** One prefix can come from both of them, for the same peer and from the same node. */

@@ -1,8 +1,9 @@
+import { apiGroup } from "../common/api-group.ts"
 import type { Complain } from "./fault.ts"
 import { quote } from "./go-text.ts"
 
 /** Annotation of an L2Advertisement; several policies with commas between them. */
-export const electionPolicyAnnotation = "troupe.dev/election-policy"
+export const electionPolicyAnnotation = `${apiGroup}/election-policy`
 
 const electionPolicies = ["spread", "sticky", "subnet-aware"] as const
 /**

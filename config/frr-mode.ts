@@ -1,3 +1,4 @@
+import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { ownAnnotations } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
@@ -82,7 +83,7 @@ export function peerForFrr(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDP
 const leftOutByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 
 /** Annotations that work with an FRR beside the speaker, by lines in `frr.conf`. An FRRConfiguration has no field for them. */
-const toldBesideSpeaker = ["troupe.dev/med", "troupe.dev/as-path-prepend", "troupe.dev/ttl-security-hops"]
+const toldBesideSpeaker = [`${apiGroup}/med`, `${apiGroup}/as-path-prepend`, `${apiGroup}/ttl-security-hops`]
 
 /** Something that a resource says without an effect. */
 export type Note = ConfigurationFault & { readonly field: string }

@@ -1,3 +1,4 @@
+import { apiGroup } from "../common/api-group.ts"
 import { parsePrefixRange } from "../protocols/bgp/import-filter.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
@@ -24,7 +25,7 @@ export function readPeerAnnotations(
   complain: Complain,
 ): PeerExtras {
   return omitUndefined({
-    ttlSecurityHops: readNumber(annotations, "troupe.dev/ttl-security-hops", { from: 1, to: 254 }, complain),
+    ttlSecurityHops: readNumber(annotations, `${apiGroup}/ttl-security-hops`, { from: 1, to: 254 }, complain),
     import: readImport(annotations, spec, complain),
     ...readListening(annotations, spec, complain),
     ...readAuthentication(annotations, spec, secrets, complain),
@@ -36,11 +37,14 @@ function readListening(
   { interface: device }: BGPPeerSpec,
   complain: Complain,
 ): Pick<PeerSession, "passive" | "listenPort"> {
-  const passive = readBoolean(annotations, "troupe.dev/passive", complain)
-  const port = readNumber(annotations, "troupe.dev/listen-port", { from: 1, to: 65_535 }, complain)
+  const passive = readBoolean(annotations, `${apiGroup}/passive`, complain)
+  const port = readNumber(annotations, `${apiGroup}/listen-port`, { from: 1, to: 65_535 }, complain)
   const listens = passive || port !== undefined
   if (listens && device) {
-    complain(field, "troupe.dev/passive and troupe.dev/listen-port need a peerAddress: nobody could tell who connects")
+    complain(
+      field,
+      `${apiGroup}/passive and ${apiGroup}/listen-port need a peerAddress: nobody could tell who connects`,
+    )
   }
   return omitUndefined({ passive: passive || undefined, listenPort: listens ? (port ?? bgpPort) : undefined })
 }
@@ -65,22 +69,22 @@ function readAuthentication(
   secrets: readonly SecretFacts[] | undefined,
   complain: Complain,
 ): Pick<PeerExtras, "authentication" | "passwordUnread"> {
-  const secret = annotations["troupe.dev/tcp-ao-secret"]
+  const secret = annotations[`${apiGroup}/tcp-ao-secret`]
   const range = { from: 0, to: 255 }
-  const sendId = readNumber(annotations, "troupe.dev/tcp-ao-key-id", range, complain)
-  const receiveId = readNumber(annotations, "troupe.dev/tcp-ao-receive-key-id", range, complain)
-  const algorithm = oneOf(algorithms, annotations, "troupe.dev/tcp-ao-algorithm", complain)
+  const sendId = readNumber(annotations, `${apiGroup}/tcp-ao-key-id`, range, complain)
+  const receiveId = readNumber(annotations, `${apiGroup}/tcp-ao-receive-key-id`, range, complain)
+  const algorithm = oneOf(algorithms, annotations, `${apiGroup}/tcp-ao-algorithm`, complain)
   if (secret === undefined) {
-    const stray = Object.keys(annotations).find((name) => name.startsWith("troupe.dev/tcp-ao-"))
-    if (stray !== undefined) complain(field, `${stray} means nothing without troupe.dev/tcp-ao-secret`)
+    const stray = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/tcp-ao-`))
+    if (stray !== undefined) complain(field, `${stray} means nothing without ${apiGroup}/tcp-ao-secret`)
     return {}
   }
-  if (secret === "") complain(field, `invalid troupe.dev/tcp-ao-secret "": must be the name of a Secret`)
-  if (sendId === undefined && annotations["troupe.dev/tcp-ao-key-id"] === undefined) {
-    complain(field, "troupe.dev/tcp-ao-secret needs troupe.dev/tcp-ao-key-id")
+  if (secret === "") complain(field, `invalid ${apiGroup}/tcp-ao-secret "": must be the name of a Secret`)
+  if (sendId === undefined && annotations[`${apiGroup}/tcp-ao-key-id`] === undefined) {
+    complain(field, `${apiGroup}/tcp-ao-secret needs ${apiGroup}/tcp-ao-key-id`)
   }
   if (password || passwordSecret?.name) {
-    complain(field, "troupe.dev/tcp-ao-secret and a password are both set: a connection is signed in one way")
+    complain(field, `${apiGroup}/tcp-ao-secret and a password are both set: a connection is signed in one way`)
   }
   const key = secrets?.find(({ name }) => name === secret)?.password
   if (key === undefined) return { passwordUnread: true }
@@ -116,27 +120,27 @@ const defaultTable = 1790
 const hostTables: ReadonlySet<number> = new Set([253, 254, 255])
 
 function readImport(annotations: Annotations, { vrf }: BGPPeerSpec, complain: Complain): PeerImport | undefined {
-  const text = annotations["troupe.dev/import-prefixes"]
-  const maximum = readNumber(annotations, "troupe.dev/import-maximum", { from: 1, to: largestMaximum }, complain)
-  const beyondMaximum = oneOf(actions, annotations, "troupe.dev/import-maximum-action", complain)
-  const table = readNumber(annotations, "troupe.dev/import-table", { from: 1, to: 4_294_967_295 }, complain)
+  const text = annotations[`${apiGroup}/import-prefixes`]
+  const maximum = readNumber(annotations, `${apiGroup}/import-maximum`, { from: 1, to: largestMaximum }, complain)
+  const beyondMaximum = oneOf(actions, annotations, `${apiGroup}/import-maximum-action`, complain)
+  const table = readNumber(annotations, `${apiGroup}/import-table`, { from: 1, to: 4_294_967_295 }, complain)
   if (table !== undefined && hostTables.has(table)) {
-    complain(field, `invalid troupe.dev/import-table "${table}": that table is the host's`)
+    complain(field, `invalid ${apiGroup}/import-table "${table}": that table is the host's`)
   }
-  const sources = readSources(annotations["troupe.dev/import-sources"], complain)
+  const sources = readSources(annotations[`${apiGroup}/import-sources`], complain)
   if (text === undefined) {
-    const stray = Object.keys(annotations).find((name) => name.startsWith("troupe.dev/import-"))
-    if (stray !== undefined) complain(field, `${stray} means nothing without troupe.dev/import-prefixes`)
+    const stray = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/import-`))
+    if (stray !== undefined) complain(field, `${stray} means nothing without ${apiGroup}/import-prefixes`)
     return undefined
   }
-  if (vrf) complain(field, "troupe.dev/import-prefixes and vrf are both set, which is not supported")
+  if (vrf) complain(field, `${apiGroup}/import-prefixes and vrf are both set, which is not supported`)
   const prefixes = text.split(/[\s,]+(?![^{]*\})/).filter((part) => part !== "")
   if (prefixes.length === 0 || prefixes.length > mostPrefixes) {
-    complain(field, `invalid troupe.dev/import-prefixes ${quote(text)}: must be 1 to ${mostPrefixes} prefixes`)
+    complain(field, `invalid ${apiGroup}/import-prefixes ${quote(text)}: must be 1 to ${mostPrefixes} prefixes`)
   }
   for (const prefix of prefixes) {
     const parsed = parsePrefixRange(prefix)
-    if (!parsed.ok) complain(field, `invalid troupe.dev/import-prefixes: ${parsed.error}`)
+    if (!parsed.ok) complain(field, `invalid ${apiGroup}/import-prefixes: ${parsed.error}`)
   }
   return omitUndefined({
     prefixes,
@@ -152,13 +156,13 @@ function readSources(text: string | undefined, complain: Complain): readonly str
   if (text === undefined) return undefined
   const parts = text.split(/[\s,]+/).filter((part) => part !== "")
   if (parts.length === 0 || parts.length > mostSources) {
-    complain(field, `invalid troupe.dev/import-sources ${quote(text)}: must be 1 to ${mostSources} prefixes`)
+    complain(field, `invalid ${apiGroup}/import-sources ${quote(text)}: must be 1 to ${mostSources} prefixes`)
   }
   return parts.flatMap((part) => {
     const prefix = parsePrefix(part)
     if (prefix?.text === part) return [part]
     const meant = prefix === undefined ? "is no prefix" : `has host bits set: ${prefix.text} is meant`
-    complain(field, `invalid troupe.dev/import-sources: "${part}" ${meant}`)
+    complain(field, `invalid ${apiGroup}/import-sources: "${part}" ${meant}`)
     return []
   })
 }

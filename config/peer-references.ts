@@ -1,3 +1,4 @@
+import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
 import type { ConfigurationFault } from "./fault.ts"
@@ -40,9 +41,9 @@ function keyFault(
   { annotations }: PeerFacts,
   { namespace, secrets }: Referable,
 ): { readonly text: string; readonly transient?: true } | undefined {
-  const wanted = annotations?.["troupe.dev/tcp-ao-secret"] ?? ""
+  const wanted = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (wanted === "" || secrets === undefined) return undefined
-  const what = `troupe.dev/tcp-ao-secret ${quote(namespace)}/${quote(wanted)}`
+  const what = `${apiGroup}/tcp-ao-secret ${quote(namespace)}/${quote(wanted)}`
   const secret = secrets.find((one) => one.name === wanted)
   if (secret === undefined) return { text: `${what}: there is no such Secret`, transient: true }
   if (secret.type !== "kubernetes.io/basic-auth")

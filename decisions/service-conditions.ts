@@ -1,3 +1,4 @@
+import { apiGroup } from "../common/api-group.ts"
 import type { FindingReason, ServiceFinding } from "../config/cluster-api.ts"
 import type { ServiceCondition } from "../config/facts.ts"
 
@@ -17,7 +18,7 @@ export interface ConditionKind {
 
 /** Two nodes were seen to have an address of the Service. */
 export const splitBrain: ConditionKind = {
-  type: "troupe.dev/SplitBrain",
+  type: `${apiGroup}/SplitBrain`,
   reasons: ["GossipSplit", "BothAnnounce"],
   status: "True",
   over: {
@@ -29,7 +30,7 @@ export const splitBrain: ConditionKind = {
 
 /** Whether other nodes find the addresses of the Service. */
 export const reachable: ConditionKind = {
-  type: "troupe.dev/Reachable",
+  type: `${apiGroup}/Reachable`,
   reasons: ["NoReply", "NoSession"],
   better: ["RequestsLost", "RepliesLost", "NotAnswering"],
   status: "False",

@@ -44,7 +44,7 @@ spec:
               component: controller
       containers:
         - name: controller
-          image: troupe.dev/troupe
+          image: troupe.invalid/troupe
           command: [/controller]
           args:
             - --port=9120

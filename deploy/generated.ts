@@ -54,7 +54,7 @@ function kustomization(): string {
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 images:
-  - name: troupe.dev/troupe
+  - name: troupe.invalid/troupe
     newTag: ${pkg.version}
 resources:
 ${resources.map((file) => `  - ${file}\n`).join("")}`

@@ -4,7 +4,7 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 images:
-  - name: troupe.dev/troupe
+  - name: troupe.invalid/troupe
     newTag: 0.1.0
 resources:
   - namespace.yaml

@@ -51,7 +51,7 @@ spec:
           effect: NoSchedule
       containers:
         - name: speaker
-          image: troupe.dev/troupe
+          image: troupe.invalid/troupe
           command: [/speaker]
           args:
             - --port=9120

@@ -14,7 +14,7 @@ export async function writeImages(directory: string, { frr }: { readonly frr: bo
   await buildImage(`${directory}/troupe.tar`, [platform])
   if (frr) await writeFrrImage(`${directory}/frr.tar`, platform)
   const pause = { path: "pause", content: fs.readFileSync(await program("pause")), executable: true }
-  await writeArchive(`${directory}/pause.tar`, "troupe.dev/pause:1", [
+  await writeArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
     { platform, layers: [{ what: "pause", tar: await layerTar([pause]) }], entrypoint: ["/pause"], environment: [] },
   ])
 }

@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import {
   familiesOf,
   familyOfPrefix,
@@ -25,9 +26,9 @@ export function toldToFrr(peers: readonly DesiredPeer[]): ToldToFrr {
     const neighbour = neighbourOf(peer)
     const why =
       authentication !== undefined
-        ? "troupe.dev/tcp-ao-secret: FRR has no TCP-AO"
+        ? `${apiGroup}/tcp-ao-secret: FRR has no TCP-AO`
         : passive === true
-          ? "troupe.dev/passive: FRR does not listen beside a speaker"
+          ? `${apiGroup}/passive: FRR does not listen beside a speaker`
           : whyUnsayable(neighbour, peer.session)
     if (why !== undefined) {
       leftOut.set(peer.name, why)

@@ -1,4 +1,5 @@
 import { addressTag } from "../../cluster/speaker-mark.ts"
+import { apiGroup } from "../../common/api-group.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -130,7 +131,8 @@ const nodeFact = ({ labels, ...node }: NodeFacts): NodeFacts => ({
 /** Annotations of other programs may be long, or contain secrets. */
 function serviceFact(whole: ServiceFacts): ServiceFacts {
   const { conditions: _, annotations, ...service } = whole
-  const isOurs = (name: string) => /^(metallb\.io|metallb\.universe\.tf|troupe\.dev)\//.test(name)
+  const isOurs = (name: string) =>
+    ["metallb.io", "metallb.universe.tf", apiGroup].some((prefix) => name.startsWith(`${prefix}/`))
   return { ...service, resourceVersion: "", annotations: only(annotations, isOurs) }
 }
 

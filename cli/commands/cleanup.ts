@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import type { ApiRequest, Cluster } from "../../kubernetes/client/cluster.ts"
 import { type Collection, nodes, services } from "../../kubernetes/client/collections.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
@@ -19,7 +20,7 @@ interface Leftover {
   readonly removal: ApiRequest
 }
 
-const isOurs = (name: unknown): boolean => textOf(name).startsWith("troupe.dev/")
+const isOurs = (name: unknown): boolean => textOf(name).startsWith(`${apiGroup}/`)
 const leaseName = "troupe-controller"
 /** A leader renews its Lease every few seconds, and empties it when it stops. */
 const staleMs = 60_000
@@ -85,7 +86,7 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     ...(await all(nodes)).flatMap(taintsOf),
     ...held.map((lease) => deletion(leases, lease)),
     ...(await all(definitions))
-      .filter((one) => objectAt(one, "spec")["group"] === "troupe.dev")
+      .filter((one) => objectAt(one, "spec")["group"] === apiGroup)
       .map((one) => deletion(definitions, one)),
   ]
 }

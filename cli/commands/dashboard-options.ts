@@ -1,4 +1,5 @@
 import { Option } from "commander"
+import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
 import { clusterOptions, systemNamespace, whichCluster } from "../connect-options.ts"
 
@@ -13,7 +14,7 @@ export function addDashboardCommand(program: TroupeCommand, exit: (code: number)
 Serves the page on this machine, and prints its address. Whoever has that address sees what you may see: the page reads the
 cluster with your rights. It writes nothing, and opens no port in the cluster. Ctrl-C ends it.
 
-Rights: get, list and watch services, endpointslices, nodes, namespaces, pods and what is in metallb.io and troupe.dev. With
+Rights: get, list and watch services, endpointslices, nodes, namespaces, pods and what is in metallb.io and ${apiGroup}. With
 create pods/portforward it also asks controllers and speakers: for the timeline, to diagnose a Service, and to show a fail-over
 at once instead of 5 s later. What it may not read, it names.
 

@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
 import { daemonOptions, output, systemNamespace } from "../connect-options.ts"
 
@@ -21,7 +22,7 @@ export function addDrainCommands(program: TroupeCommand, exit: (code: number) =>
     .option("--force", "also where nobody else can announce an address: it is not reachable then")
     .option("--status", "say how it stands, and change nothing; without a node: on each")
     .notes(`
-In a cluster the node gets the taint troupe.dev/drain (rights: get and patch nodes, list pods, create pods/portforward), and
+In a cluster the node gets the taint ${apiGroup}/drain (rights: get and patch nodes, list pods, create pods/portforward), and
 stays drained until undrain takes the taint away. In a lab, and with --socket, the speaker takes the command itself, and
 forgets it when its process ends.
 

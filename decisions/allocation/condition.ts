@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import { plainText } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -8,7 +9,7 @@ import { type AllocationReason, describe, describeRefusal, familyName, type Refu
 import { couldGrow, requestedAddresses, requestedPool } from "./request.ts"
 
 /** Type of the condition on a Service that says by which rule it has its address, or why it has none. */
-export const addressAssigned = "troupe.dev/AddressAssigned"
+export const addressAssigned = `${apiGroup}/AddressAssigned`
 
 const messageLimit = 4096
 

@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import type { Withdrawal } from "./withdrawal.ts"
@@ -8,7 +9,7 @@ const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 /** Of Kubernetes: the node is known to be down, whatever the taint's value and effect. */
 const outOfServiceTaint = "node.kubernetes.io/out-of-service"
 /** Ours: the node is to be emptied of service addresses, whatever the taint's value and effect. */
-export const drainTaint = "troupe.dev/drain"
+export const drainTaint = `${apiGroup}/drain`
 
 export type NodeFault =
   | "network-unavailable"

@@ -49,7 +49,7 @@ controller:
   # When the speakers find a node dead: report says so in an Event; fence also takes its Pods out of all Services at once.
   deadNodes: report
   image:
-    repository: troupe.dev/troupe
+    repository: troupe.invalid/troupe
     # Empty: the version of this chart.
     tag: ""
     # Always, IfNotPresent or Never. Empty: Kubernetes' default.
@@ -197,7 +197,7 @@ speaker:
   # Lets speakers listen on port 179, for BGPPeers with the annotation troupe.dev/passive. Adds the capability NET_BIND_SERVICE.
   listen: false
   image:
-    repository: troupe.dev/troupe
+    repository: troupe.invalid/troupe
     # Empty: the version of this chart.
     tag: ""
     # Always, IfNotPresent or Never. Empty: Kubernetes' default.

@@ -1,3 +1,5 @@
+import { apiGroup } from "../../common/api-group.ts"
+
 /** What the dashboard shows, row by row. `deploy/grafana/dashboard.ts` makes Grafana's JSON of it. */
 
 export interface Query {
@@ -159,7 +161,7 @@ export const rows: readonly Row[] = [
       },
       {
         title: "Routes taken from routers",
-        about: "Only with the annotation troupe.dev/import-prefixes on a BGPPeer.",
+        about: `Only with the annotation ${apiGroup}/import-prefixes on a BGPPeer.`,
         shows: "graph",
         queries: one("sum by (instance) (troupe_kernel_routes)", "{{instance}}"),
       },

@@ -17,7 +17,7 @@ export const platforms: readonly Platform[] = [
 export interface Built {
   /** The archive: an OCI image layout as tar, as `ctr images import` and `skopeo` read it. */
   readonly file: string
-  /** `troupe.dev/troupe:<version>` */
+  /** `troupe.invalid/troupe:<version>` */
   readonly name: string
   readonly digest: string
 }
@@ -25,7 +25,7 @@ export interface Built {
 /** The name of the image of this version. */
 export function imageName(): string {
   const { version } = JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as { version: string }
-  return `troupe.dev/troupe:${version}`
+  return `troupe.invalid/troupe:${version}`
 }
 
 /** Puts the image together for these platforms. The same sources give the same digest. */

@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Finding, Seen } from "../diagnosis.ts"
@@ -44,7 +45,7 @@ export function reversePathFilter(known: Known): Finding | undefined {
         text: `best: a way back by the same interface, on each node, in place of ${via} by ${source.backBy}`,
         run: `ip route replace ${isDefault ? "NETWORK-OF-THE-CLIENTS" : source.prefix} via ROUTER dev ${name}`,
       },
-      { text: "or let BGP bring it: annotation troupe.dev/import-prefixes on the BGPPeer" },
+      { text: `or let BGP bring it: annotation ${apiGroup}/import-prefixes on the BGPPeer` },
       { text: "or accept other ways back", run: `sysctl -w ${settingOf(name, "rp_filter")}=2` },
     ],
   }

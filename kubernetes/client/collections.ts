@@ -1,3 +1,5 @@
+import { apiGroup } from "../../common/api-group.ts"
+
 /** Where the lists are that this room watches. */
 export interface Collection<Kind extends string = string> {
   readonly path: string
@@ -51,10 +53,10 @@ export const custom = <Kind extends string>(
 
 /** Of a kind of ours: a cluster may not have it. */
 const own = (namespace: string, resource: string, kind: string): Collection => ({
-  path: `/apis/troupe.dev/v1beta1/namespaces/${namespace}/${resource}`,
+  path: `/apis/${apiGroup}/v1beta1/namespaces/${namespace}/${resource}`,
   resource,
   kind,
-  apiVersion: "troupe.dev/v1beta1",
+  apiVersion: `${apiGroup}/v1beta1`,
 })
 
 export const sessionStateCollection = (namespace: string): Collection =>

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
+import { apiGroup } from "../../common/api-group.ts"
 import type { DesiredSessionStates, SessionState } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
@@ -23,7 +24,7 @@ export interface SessionStatesOptions {
   readonly time: Time
 }
 
-const labelNames = { node: "troupe.dev/node", peer: "troupe.dev/peer" } as const
+const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as const
 const mergePatch = "application/merge-patch+json"
 // Whether the kind has been installed meanwhile.
 const lookAgainMs = 90_000

@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import { object, text } from "../../config/resources/schema.ts"
 import { unused } from "./fields.ts"
 import type { ResourceKind } from "./kind.ts"
@@ -18,15 +19,14 @@ const status = object("How the session stands.", {
 })
 
 export const bgpSessionState: ResourceKind = {
-  group: "troupe.dev",
+  group: apiGroup,
   kind: "BGPSessionState",
   plural: "bgpsessionstates",
   singular: "bgpsessionstate",
   versions: [
     {
       name: "v1beta1",
-      description:
-        "How one BGP session of one node stands. Written by speakers. Labels: troupe.dev/node, troupe.dev/peer (the BGPPeer).",
+      description: `How one BGP session of one node stands. Written by speakers. Labels: ${apiGroup}/node, ${apiGroup}/peer (the BGPPeer).`,
       storage: true,
       properties: { spec: unused(), status },
       columns: [

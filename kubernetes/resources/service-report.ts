@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import { findingReasons, mostFindings } from "../../config/cluster-api.ts"
 import { choice, integer, list, object, text } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
@@ -38,15 +39,14 @@ export const serviceReportSpec = object(
 )
 
 export const serviceReport: ResourceKind = {
-  group: "troupe.dev",
+  group: apiGroup,
   kind: "ServiceReport",
   plural: "servicereports",
   singular: "servicereport",
   versions: [
     {
       name: "v1beta1",
-      description:
-        "What the speaker of one node has found wrong with Services. The controller reads it and writes the conditions troupe.dev/SplitBrain and troupe.dev/Reachable into these Services.",
+      description: `What the speaker of one node has found wrong with Services. The controller reads it and writes the conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable into these Services.`,
       storage: true,
       properties: { spec: serviceReportSpec },
       required: ["spec"],

@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import { mostSilentNodes } from "../../config/cluster-api.ts"
 import { integer, list, object, text } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
@@ -27,7 +28,7 @@ export const silentNodeReportSpec = object(
 )
 
 export const silentNodeReport: ResourceKind = {
-  group: "troupe.dev",
+  group: apiGroup,
   kind: "SilentNodeReport",
   plural: "silentnodereports",
   singular: "silentnodereport",

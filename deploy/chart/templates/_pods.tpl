@@ -4,8 +4,8 @@ or speaker. */}}
 {{/* Values files that were written for MetalLB often spell out its default repository: ours is meant. */}}
 {{- define "troupe.image" -}}
 {{- $image := (index .root.Values .of).image -}}
-{{- $repository := $image.repository | default "troupe.dev/troupe" -}}
-{{- if eq $repository (printf "quay.io/metallb/%s" .of) -}}{{- $repository = "troupe.dev/troupe" -}}{{- end -}}
+{{- $repository := $image.repository | default "troupe.invalid/troupe" -}}
+{{- if eq $repository (printf "quay.io/metallb/%s" .of) -}}{{- $repository = "troupe.invalid/troupe" -}}{{- end -}}
 {{ $repository }}:{{ $image.tag | default .root.Chart.AppVersion }}
 {{- end }}
 

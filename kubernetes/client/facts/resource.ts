@@ -1,3 +1,4 @@
+import { apiGroup } from "../../../common/api-group.ts"
 import type { ResourceFacts } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/fault.ts"
 import { type SchemaProblem, valid } from "../../../config/resources/check.ts"
@@ -18,7 +19,7 @@ export function resourceFacts(
   const name = textOf(metadata["name"])
   const spec = valid(specs[kind], object["spec"] ?? {}, "spec")
   if (!spec.ok) return { ...spec, name }
-  const own = Object.entries(textMap(metadata["annotations"])).filter(([key]) => key.startsWith("troupe.dev/"))
+  const own = Object.entries(textMap(metadata["annotations"])).filter(([key]) => key.startsWith(`${apiGroup}/`))
   const annotations = own.length === 0 ? {} : { annotations: Object.fromEntries(own) }
   return { ok: true, value: { name, labels: textMap(metadata["labels"]), ...annotations, spec: spec.value } }
 }

@@ -84,11 +84,11 @@ test("a file with every key of MetalLB's chart renders, with our images beside F
     containersOf(object).map(({ name, image }) => `${textOf(name)} ${textOf(image).split(":")[0]}`),
   )
   t.deepEqual(images.sort(), [
-    "controller troupe.dev/troupe",
+    "controller troupe.invalid/troupe",
     "frr quay.io/frrouting/frr",
-    "frr-metrics troupe.dev/troupe",
+    "frr-metrics troupe.invalid/troupe",
     "reloader quay.io/frrouting/frr",
-    "speaker troupe.dev/troupe",
+    "speaker troupe.invalid/troupe",
   ])
 })
 

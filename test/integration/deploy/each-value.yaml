@@ -141,10 +141,10 @@
     - "new: RoleBinding kube-node-lease/metallb-fence-dead-nodes"
 - values: {controller: {image: {repository: registry.example/troupe}}}
   changes:
-    - "Deployment metallb-controller: pod.containers[controller].image registry.example/troupe:VERSION, was troupe.dev/troupe:VERSION"
+    - "Deployment metallb-controller: pod.containers[controller].image registry.example/troupe:VERSION, was troupe.invalid/troupe:VERSION"
 - values: {controller: {image: {tag: 9.9.9}}}
   changes:
-    - "Deployment metallb-controller: pod.containers[controller].image troupe.dev/troupe:9.9.9, was troupe.dev/troupe:VERSION"
+    - "Deployment metallb-controller: pod.containers[controller].image troupe.invalid/troupe:9.9.9, was troupe.invalid/troupe:VERSION"
 - values: {controller: {image: {pullPolicy: Always}}}
   changes:
     - "Deployment metallb-controller: pod.containers[controller].imagePullPolicy Always new"
@@ -431,7 +431,7 @@
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].args --metrics-port=9121 new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].command /troupe new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].command frr-metrics new"
-    - "DaemonSet metallb-speaker: pod.containers[frr-metrics].image troupe.dev/troupe:VERSION new"
+    - "DaemonSet metallb-speaker: pod.containers[frr-metrics].image troupe.invalid/troupe:VERSION new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].ports[frrmetricshttps].containerPort 9121 new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].securityContext.allowPrivilegeEscalation false new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].securityContext.capabilities.add DAC_OVERRIDE new"
@@ -586,10 +586,10 @@
     - "DaemonSet metallb-speaker: pod.containers[speaker].securityContext.capabilities.add NET_BIND_SERVICE new"
 - values: {speaker: {image: {repository: registry.example/troupe}}}
   changes:
-    - "DaemonSet metallb-speaker: pod.containers[speaker].image registry.example/troupe:VERSION, was troupe.dev/troupe:VERSION"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].image registry.example/troupe:VERSION, was troupe.invalid/troupe:VERSION"
 - values: {speaker: {image: {tag: 9.9.9}}}
   changes:
-    - "DaemonSet metallb-speaker: pod.containers[speaker].image troupe.dev/troupe:9.9.9, was troupe.dev/troupe:VERSION"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].image troupe.invalid/troupe:9.9.9, was troupe.invalid/troupe:VERSION"
 - values: {speaker: {image: {pullPolicy: Always}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].imagePullPolicy Always new"

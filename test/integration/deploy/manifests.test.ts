@@ -30,7 +30,7 @@ withKubectl("the kustomize base holds every manifest, and the image of this vers
       textOf(objectAt(container)["image"]),
     ),
   )
-  t.deepEqual(images, [`troupe.dev/troupe:${pkg.version}`, `troupe.dev/troupe:${pkg.version}`])
+  t.deepEqual(images, [`troupe.invalid/troupe:${pkg.version}`, `troupe.invalid/troupe:${pkg.version}`])
 })
 
 withKubectl("names and selectors are those of MetalLB's manifests, which cannot change (needs kubectl)", (t) => {

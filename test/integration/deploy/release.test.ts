@@ -40,7 +40,7 @@ const withKubectl = kustomize.status === 0 ? test : test.skip
 withKubectl("the manifests in one file are what `kubectl apply -k deploy` applies (needs kubectl)", (t) => {
   const text = manifests(project)
   t.deepEqual(objectsIn(text), objectsIn(kustomize.stdout))
-  t.is(text.split(`image: troupe.dev/troupe:${version}\n`).length, 3)
+  t.is(text.split(`image: troupe.invalid/troupe:${version}\n`).length, 3)
 })
 
 test("the chart's archive has the version of the package, and the same bytes each time", async (t) => {

@@ -61,7 +61,7 @@ test("cleanup lists what is left, removes it with --yes, and leaves what others 
   t.regex(early.error, /controller-1 still runs/)
   server.objects.put(lease("", "2026-01-01T00:00:00.000000Z"))
 
-  const containers = [{ name: "speaker", image: "troupe.dev/troupe:0.1.0" }]
+  const containers = [{ name: "speaker", image: "troupe.invalid/troupe:0.1.0" }]
   const speakers = {
     apiVersion: "apps/v1",
     kind: "DaemonSet",
