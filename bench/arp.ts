@@ -7,7 +7,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { loadavg, tmpdir } from "node:os"
 import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { missing, until, Wire } from "../test/support/io/namespaces.ts"
+import { until, Wire } from "../test/support/io/namespaces.ts"
+import { namespaces, unmet } from "../test/support/prerequisites.ts"
 import { takeOptions } from "./support/arguments.ts"
 
 const rounds = 3
@@ -32,7 +33,7 @@ interface Measured {
 const fresh = (): Measured => ({ us: [], perSecond: [], cpuUs: [], lost: 0, asked: 0 })
 const results = { idle: { c: fresh(), troupe: fresh() }, busy: { c: fresh(), troupe: fresh() } }
 
-const reason = missing("gcc", "arping", "chrt")
+const reason = unmet(namespaces, "gcc", "arping", "chrt")
 if (reason !== undefined) {
   console.log(`bench/arp: skipped, ${reason}`)
   process.exit(0)

@@ -17,12 +17,14 @@ import { loadavg } from "node:os"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { BfdSessionId, BfdSessionReport } from "../actors/bfd/messages.ts"
 import { until } from "../test/support/io/namespaces.ts"
-import { address, type Bird, Network, withoutBird } from "../test/support/bfd/network.ts"
+import { address, type Bird, Network } from "../test/support/bfd/network.ts"
+import { birdRouter, unmet } from "../test/support/prerequisites.ts"
 import { machine, median, percentile, printTable } from "./bgp/statistics.ts"
 import { takeNumbers } from "./support/arguments.ts"
 
-if (withoutBird !== undefined) {
-  console.log(`bench/bfd-busy: skipped, ${withoutBird}`)
+const reason = unmet(birdRouter)
+if (reason !== undefined) {
+  console.log(`bench/bfd-busy: skipped, ${reason}`)
   process.exit(0)
 }
 const { short, numbers } = takeNumbers(2)

@@ -4,10 +4,11 @@ import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { BfdReport, DesiredBfdSession } from "../actors/bfd/messages.ts"
-import { missing, type Program, until, Wire } from "../test/support/io/namespaces.ts"
+import { type Program, until, Wire } from "../test/support/io/namespaces.ts"
+import { namespaces, unmet } from "../test/support/prerequisites.ts"
 import { takeNumbers } from "./support/arguments.ts"
 
-const reason = missing()
+const reason = unmet(namespaces)
 if (reason !== undefined) {
   console.log(`bench/bfd: skipped, ${reason}`)
   process.exit(0)

@@ -19,8 +19,9 @@ import { frrConfigurationSpec } from "../protocols/frr/object.ts"
 import { frrConf } from "../protocols/frr/text.ts"
 import { besideFrr } from "../test/support/frr/beside.ts"
 import { namespace, nodeName, startFrrK8s } from "../test/support/frr/frr-k8s/start.ts"
-import { frrAndRouter, obstacle, routesAt, type Site } from "../test/support/frr/network.ts"
+import { frrAndRouter, routesAt, type Site } from "../test/support/frr/network.ts"
 import { kubeconfig, memoryLog } from "../test/support/kubernetes/client/fake-api.ts"
+import { frrSidecar, unmet } from "../test/support/prerequisites.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
 import { routerPeer } from "./bgp/router-peer.ts"
@@ -121,7 +122,7 @@ if (options.inside !== "") {
   const site = JSON.parse(options.inside) as Site
   const backend = await backends[options.who as keyof typeof backends](site)
   console.log(JSON.stringify(await measure(site, backend)))
-} else if (obstacle !== undefined) throw new Error(obstacle)
+} else if (unmet(frrSidecar) !== undefined) throw new Error(unmet(frrSidecar))
 else {
   const { services, rounds, only } = options
   const rows: (readonly string[])[] = []

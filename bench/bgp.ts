@@ -21,7 +21,8 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { addLink, Bird, cleanUp, type Link, obstacle } from "../test/support/session/routers.ts"
+import { birdRouter, unmet } from "../test/support/prerequisites.ts"
+import { addLink, Bird, cleanUp, type Link } from "../test/support/session/routers.ts"
 import { until } from "../test/support/session/system.ts"
 import { BirdControl } from "../test/support/session/bird-control.ts"
 import { used } from "./bgp/process.ts"
@@ -31,8 +32,9 @@ import { SynWatch } from "./bgp/syn-watch.ts"
 import { countUpdates, type WireCount } from "./bgp/wire-count.ts"
 import { takeNumbersAnd } from "./support/arguments.ts"
 
-if (obstacle !== undefined) {
-  console.log(`bench/bgp: skipped, ${obstacle}`)
+const reason = unmet(birdRouter)
+if (reason !== undefined) {
+  console.log(`bench/bgp: skipped, ${reason}`)
   process.exit(0)
 }
 const { short, numbers: asked, option } = takeNumbersAnd("rounds")

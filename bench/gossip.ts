@@ -7,7 +7,8 @@ import { once } from "node:events"
 import { loadavg } from "node:os"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
-import { buildReal, hasGo } from "../test/support/gossip/processes.ts"
+import { buildReal } from "../test/support/gossip/processes.ts"
+import { goProgram, unmet } from "../test/support/prerequisites.ts"
 import type { Measured } from "./gossip/ring.ts"
 import { simulatedRing } from "./gossip/simulated.ts"
 import { takeOptions } from "./support/arguments.ts"
@@ -52,7 +53,7 @@ function row(what: string, size: number, { bytes, packets, cpuSeconds }: Measure
 console.log(`gossip at rest, per node and second, for ${seconds} s; load average ${loadavg()[0]?.toFixed(1)}`)
 const head = ["bytes", "packets", "CPU", "bytes a packet"].map((cell) => cell.padStart(14)).join("")
 console.log(`${"".padEnd(28)}${"nodes".padStart(6)}${head}`)
-if (hasGo) {
+if (unmet(goProgram) === undefined) {
   const peer = buildReal()
   try {
     for (const size of memberlist) row("memberlist, processes", size, await ring("memberlist", size, peer.binary))

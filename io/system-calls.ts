@@ -3,6 +3,7 @@
  * Only calls that return at once, but for `poll`. Results are the kernel's own convention: zero or more is the value,
  * below zero the negated errno.
  */
+import { constants } from "node:os"
 import koffi from "koffi"
 
 /** The process itself: libc, libuv and Node-API are all in it. */
@@ -10,7 +11,14 @@ const self = koffi.load(null)
 
 type Call<A extends unknown[]> = (...args: A) => number
 const native = <A extends unknown[]>(declaration: string): Call<A> => {
-  const call = self.func(declaration) as Call<A>
+  let call: Call<A>
+  try {
+    call = self.func(declaration) as Call<A>
+  } catch (error) {
+    // musl and macOS lack some of these functions. The controller runs without them.
+    if (String(error).includes("Cannot find function")) return () => -constants.errno.ENOSYS
+    throw error
+  }
   return (...args) => {
     const result = call(...args)
     return result < 0 ? -koffi.errno() : result

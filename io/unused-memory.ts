@@ -22,6 +22,7 @@ const MADV_COLD = 20
  */
 export function returnUnusedMemory(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), startedMs).unref()
+  if (process.platform !== "linux") return
   const pages = pagesOf(process.execPath)
   setInterval(() => {
     trimMemory(0)

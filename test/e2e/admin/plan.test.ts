@@ -12,7 +12,7 @@ import { configuration } from "../../../lab/objects.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-const test = await labTest("bird", "birdc")
+const test = labTest("bird", "birdc")
 
 /** What the command prints as JSON. */
 const troupe = <T>(...args: readonly string[]): Promise<T> =>

@@ -6,7 +6,7 @@ import { layout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
-const live = await labTest("tcpdump", "tshark")
+const live = labTest("tcpdump", "tshark")
 
 live("request and reply of an exchange by ARP, from the node that answers; BGP with a peer", async (t) => {
   t.timeout(180_000)

@@ -7,8 +7,9 @@ import { UserError } from "../../../common/user-error.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type Cluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: "json" }
-import { frrK8sPrograms } from "../../support/frr/frr-k8s/build.ts"
 import { answeredByAll } from "../../../dev-cluster/demo.ts"
+import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 import { clusterMissing } from "../../../dev-cluster/needs.ts"
 import { startPrometheus } from "./prometheus.ts"
@@ -24,19 +25,14 @@ import {
 
 // One cluster for all tests, in this order: each begins with what the one before has left.
 
-const missing =
-  (await clusterMissing({
-    prometheus: "prometheus",
-    "/usr/lib/frr/bgpd": "frr",
-    "/usr/lib/frr/frr-reload.py": "frr-pythontools",
-  })) ?? frrK8sPrograms.missing()
+const missing = await clusterMissing()
+const withCluster = requires(frrSidecar, "prometheus", kubernetesBuild, frrK8sBuild, () => missing)
 let cluster: Cluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let shop: typeof web
 
 function test(name: string, minutes: number, story: (t: ExecutionContext) => Promise<void>): void {
-  if (missing !== undefined) return ava.skip(`${name} (${missing})`, story)
-  ava.serial(name, async (t) => {
+  withCluster.serial(name, async (t) => {
     t.timeout(minutes * 60_000)
     await story(t)
   })

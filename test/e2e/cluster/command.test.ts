@@ -1,15 +1,15 @@
 import { spawn } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
-import ava from "ava"
 import { until } from "../../../lab/wait.ts"
 import { leftovers } from "../../support/lab/support.ts"
 import { clusterMissing } from "../../../dev-cluster/needs.ts"
+import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 
 const name = `command${process.pid}`
 const missing = await clusterMissing()
-const test = missing === undefined ? ava.serial : ava.skip
-const why = missing === undefined ? "" : ` (${missing})`
+const test = requires(namespaces, kubernetesBuild, () => missing).serial
 
 /** `npm run cluster -- …` */
 function command(...args: readonly string[]) {
@@ -28,7 +28,7 @@ function command(...args: readonly string[]) {
   return { child, ended, says, said: () => said }
 }
 
-test(`who ends a cluster that is starting gets a clean machine; what a killed one leaves, the next clears away${why}`, async (t) => {
+test("who ends a cluster that is starting gets a clean machine; what a killed one leaves, the next clears away", async (t) => {
   t.timeout(300_000)
   const killed = command("--name", name, "--nodes", "1")
   await killed.says("a switch, a client, a router")
@@ -47,7 +47,7 @@ test(`who ends a cluster that is starting gets a clean machine; what a killed on
   t.false(readFileSync("/proc/self/mountinfo", "utf8").includes(`troupe-${name}`))
 })
 
-test(`wrong options: a sentence each${why}`, async (t) => {
+test("wrong options: a sentence each", async (t) => {
   for (const [args, sentence] of [
     [["--script", "tragedy"], /there is no script named tragedy/],
     [["--nodes", "many"], /--nodes takes a number from 1 to 9/],

@@ -10,6 +10,8 @@ import { answeredByAll } from "../../../dev-cluster/demo.ts"
 import { clusterMissing } from "../../../dev-cluster/needs.ts"
 import { steadyClient } from "../../../dev-cluster/steady-client.ts"
 import { addService, application, configure } from "../../../dev-cluster/troupe.ts"
+import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 
 // The Helm chart over an installed MetalLB, and back. One cluster for all tests, in this order.
 
@@ -21,13 +23,13 @@ const waiting = ["--wait", "--timeout=150s"]
 const kept = "ipaddresspools,l2advertisements,bgppeers,bgpadvertisements,frrconfigurations"
 
 const missing = await clusterMissing()
+const withCluster = requires(namespaces, kubernetesBuild, () => missing)
 let cluster: Cluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let objects: string
 
 function test(name: string, story: (t: ExecutionContext) => Promise<void>): void {
-  if (missing !== undefined) return ava.skip(`${name} (${missing})`, story)
-  ava.serial(name, async (t) => {
+  withCluster.serial(name, async (t) => {
     t.timeout(5 * 60_000)
     await story(t)
   })

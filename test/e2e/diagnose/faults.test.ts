@@ -12,7 +12,7 @@ import { brokenServices } from "./broken-services.ts"
 import { injectedFaults, rule } from "./injected-faults.ts"
 import { lookAt } from "./look.ts"
 
-const test = await labTest("bird", "birdc", "nft")
+const test = labTest("bird", "birdc", "nft")
 /** `FAULTS=proxy_arp npm test -- …` tries the faults with that in their name. */
 const only = process.env["FAULTS"]
 

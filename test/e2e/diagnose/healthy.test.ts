@@ -15,7 +15,7 @@ import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/
 import { labTest } from "../../support/lab/support.ts"
 import { lookAt } from "./look.ts"
 
-const test = await labTest("bird", "birdc")
+const test = labTest("bird", "birdc")
 
 test("one node", async (t) => {
   t.timeout(60_000)

@@ -11,7 +11,7 @@ import { layout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
-const live = await labTest()
+const live = labTest()
 
 live(
   "after three fail-overs the history names who answered, to the moment, also after all speakers were killed",

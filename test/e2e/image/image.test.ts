@@ -1,4 +1,4 @@
-import { execFileSync, spawnSync } from "node:child_process"
+import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
@@ -7,32 +7,26 @@ import { build } from "esbuild"
 import { buildImage } from "../../../deploy/image/image.ts"
 import { entrypoint } from "../../../deploy/image/program.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { unpack } from "./archive.ts"
 import { runContainer } from "./container.ts"
 
-const has = (command: string) => spawnSync("which", [command]).status === 0
-const reason =
-  process.getuid?.() !== 0
-    ? "needs root"
-    : ["runc", "dpkg-deb", "apt-get", "qemu-aarch64-static"].filter((command) => !has(command)).join(", ")
-const live = reason === "" ? test.serial : test.serial.skip
-const named = (name: string) => (reason === "" ? name : `${name} (skipped: ${reason})`)
+const live = requires(namespaces, "runc", "dpkg-deb", "apt-get", "qemu-aarch64-static").serial
 
 const directory = fs.mkdtempSync(path.join(tmpdir(), "troupe-image-"))
 const archive = path.join(directory, "image.tar")
 const roots = { amd64: path.join(directory, "amd64"), arm64: path.join(directory, "arm64") }
 let digest = ""
 
-if (reason === "") {
-  test.before(async (t) => {
-    t.timeout(600_000, "the first build on a machine fetches packages and compresses Node")
-    digest = (await buildImage(archive)).digest
-    for (const architecture of ["amd64", "arm64"] as const) unpack(archive, architecture, roots[architecture])
-  })
-}
+test.before(async (t) => {
+  t.timeout(600_000, "the first build on a machine fetches packages and compresses Node")
+  digest = (await buildImage(archive)).digest
+  for (const architecture of ["amd64", "arm64"] as const) unpack(archive, architecture, roots[architecture])
+})
 test.after.always(() => fs.rmSync(directory, { recursive: true, force: true }))
 
-live(named("built twice, the image is the same to the byte"), async (t) => {
+live("built twice, the image is the same to the byte", async (t) => {
   const again = path.join(directory, "again.tar")
   t.is((await buildImage(again)).digest, digest)
   t.true(fs.readFileSync(again).equals(fs.readFileSync(archive)))
@@ -49,7 +43,7 @@ for (const [architecture, triplet, loader, node] of [
   ["amd64", "x86_64-linux-gnu", "lib64/ld-linux-x86-64.so.2", "x64"],
   ["arm64", "aarch64-linux-gnu", "lib/ld-linux-aarch64.so.1", "arm64"],
 ] as const) {
-  live(named(`the image for ${architecture} has what it needs and nothing else`), (t) => {
+  live(`the image for ${architecture} has what it needs and nothing else`, (t) => {
     const root = roots[architecture]
     const native = `app/node_modules/@koromix/koffi-linux-${node}`
     const libraries = ["libc.so.6", "libdl.so.2", "libgcc_s.so.1", "libm.so.6", "libpthread.so.0", "libstdc++.so.6"]
@@ -82,7 +76,7 @@ for (const [architecture, triplet, loader, node] of [
   })
 }
 
-live(named("a thread opens packet sockets as uid 65534 where the Pod allows NET_RAW, and only there"), async (t) => {
+live("a thread opens packet sockets as uid 65534 where the Pod allows NET_RAW, and only there", async (t) => {
   const program = path.join(directory, "packet-socket.mjs")
   await build({
     entryPoints: ["test/e2e/image/programs/packet-socket.ts"],
@@ -104,7 +98,7 @@ live(named("a thread opens packet sockets as uid 65534 where the Pod allows NET_
   t.deepEqual(run(), { code: 0, output: "EPERM\n" })
 })
 
-live(named("the programs that manifests name start without any right"), (t) => {
+live("the programs that manifests name start without any right", (t) => {
   const run = (...args: readonly string[]) => runContainer({ root: roots.amd64, args })
   const { version } = JSON.parse(fs.readFileSync("package.json", "utf8")) as { version: string }
   t.deepEqual(run("/troupe", "--version"), { code: 0, output: `${version}\n` })
@@ -123,7 +117,7 @@ live(named("the programs that manifests name start without any right"), (t) => {
   t.regex(inPod(), /^Usage: troupe /)
 })
 
-live(named("the image for arm64 starts, and calls the system"), (t) => {
+live("the image for arm64 starts, and calls the system", (t) => {
   const root = roots.arm64
   const script = `const { default: koffi } = await import("${root}/app/node_modules/@koromix/koffi-linux-arm64/index.js")
 console.log(process.arch, koffi.load(null).func("int getpid()")() === process.pid)`

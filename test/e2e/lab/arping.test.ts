@@ -5,7 +5,7 @@ import { run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-const test = await labTest("arping")
+const test = labTest("arping")
 
 test("arping gets exactly one MAC for each address; after kill -9 of the leader's speaker it gets the successor's", async (t) => {
   t.timeout(180_000)

@@ -8,7 +8,7 @@ import { layout } from "../../../lab/layout.ts"
 import { service } from "../../../lab/objects.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-const test = await labTest("taskset")
+const test = labTest("taskset")
 
 /** Nanoseconds on a processor so far, of all threads at real-time priority. */
 function realTimeNs(pids: readonly (number | undefined)[]): number {

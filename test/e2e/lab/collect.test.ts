@@ -8,7 +8,7 @@ import { layout } from "../../../lab/layout.ts"
 import { unpacked } from "../../support/cli/unpack.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
-const test = await labTest("bird", "birdc")
+const test = labTest("bird", "birdc")
 
 test("the archive of a lab: what its daemons say, their logs, and this host", async (t) => {
   t.timeout(240_000)

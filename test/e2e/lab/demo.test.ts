@@ -1,7 +1,7 @@
 import { labTest, leftovers, troupe } from "../../support/lab/support.ts"
 
 const name = `demo${process.pid}`
-const test = await labTest("bird", "birdc")
+const test = labTest("bird", "birdc")
 
 test("npm start -- --script demo: every step holds, and nothing is left behind", async (t) => {
   t.timeout(240_000)

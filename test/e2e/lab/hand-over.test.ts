@@ -8,7 +8,7 @@ import { layout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-const test = await labTest()
+const test = labTest()
 
 test("the leader is drained, and its successor stopped, under load: every new request is answered", async (t) => {
   t.timeout(240_000)

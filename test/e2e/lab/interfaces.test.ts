@@ -12,7 +12,7 @@ import { labTest } from "../../support/lab/support.ts"
 // A lab with a second segment, and advertisements that name interfaces. With TROUPE_TEST_METALLB, the path of MetalLB's own
 // speaker, half of the nodes run that one.
 
-const test = await labTest("arping")
+const test = labTest("arping")
 const metallb = process.env["TROUPE_TEST_METALLB"]
 
 const segments = ["eth0", "eth1"] as const

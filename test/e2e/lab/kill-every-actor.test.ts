@@ -9,7 +9,7 @@ import { watchRouterLog } from "../../../lab/router-log.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-const test = await labTest("bird", "birdc")
+const test = labTest("bird", "birdc")
 
 test("killing any actor or thread leaves every address where it was and traffic working, and the router notices nothing", async (t) => {
   t.timeout(400_000)

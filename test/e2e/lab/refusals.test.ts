@@ -4,7 +4,7 @@ import type { ExecutionContext } from "ava"
 import { labTest, leftovers, troupe } from "../../support/lab/support.ts"
 
 const name = `refuse${process.pid}`
-const test = await labTest("setpriv")
+const test = labTest("setpriv")
 
 /** As `kubectl get pods` shows it: their Pods are ready when the speakers run. */
 async function everySpeakerReady(t: ExecutionContext, count: number): Promise<void> {

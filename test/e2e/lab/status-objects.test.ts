@@ -5,7 +5,7 @@ import { layout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-const test = await labTest("bird", "birdc")
+const test = labTest("bird", "birdc")
 
 test("what operators read in the API is what the network does, also when the leader is gone", async (t) => {
   t.timeout(240_000)

@@ -11,7 +11,7 @@ import { ipBatch } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-const live = await labTest()
+const live = labTest()
 const minutes = 60_000
 /** Gossip alone needs more than five seconds. */
 const beforeGossipMs = 4500

@@ -12,7 +12,7 @@ import { writing } from "../../support/interop/document.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { open, picture, startBrowser } from "./browser.ts"
 
-const test = await labTest("bird", "birdc", "chromium")
+const test = labTest("bird", "birdc", "chromium")
 
 test("the page follows a lab: an address moves and was elsewhere before, a Service is explained, a plan comes true", async (t) => {
   t.timeout(120_000)

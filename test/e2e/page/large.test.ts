@@ -7,7 +7,7 @@ import { labTest } from "../../support/lab/support.ts"
 import { noContent } from "../../support/dashboard/no-content.ts"
 import { open, startBrowser, workMeter } from "./browser.ts"
 
-const test = await labTest("chromium")
+const test = labTest("chromium")
 
 const home = "metallb-system"
 const nodes = Array.from({ length: 100 }, (_, i) => `node-${String(i + 1).padStart(3, "0")}`)

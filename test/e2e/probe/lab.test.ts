@@ -13,7 +13,7 @@ import { labTest } from "../../support/lab/support.ts"
 
 /** By its path: npm puts a program of the same name before it. */
 const filterProgram = "/usr/sbin/nft"
-const test = await labTest("bird", filterProgram)
+const test = labTest("bird", filterProgram)
 
 test("each question, in a healthy cluster and in one with a fault", async (t) => {
   t.timeout(240_000)

@@ -1,9 +1,9 @@
-import ava from "ava"
-import { installed } from "../../../lab/run.ts"
+import { kubectlProgram, linux, unmet } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { runScenarios } from "./run.ts"
 import { embeddedServer } from "./servers.ts"
 
 // The scenarios against our own API server.
-if (await installed(process.env["KUBECTL"] || "kubectl"))
+if (unmet(linux, kubectlProgram) === undefined)
   runScenarios(({ needs }) => needs === undefined || needs === "wire", embeddedServer, { recordsCalls: false })
-else ava.skip("the scenarios against the embedded API server (needs kubectl)", () => undefined)
+else requires(linux, kubectlProgram)("the scenarios against the embedded API server", () => undefined)

@@ -1,12 +1,13 @@
 import type { ExecutionContext } from "ava"
 import ava from "ava"
+import { namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { addressScenarios } from "./addresses.ts"
 import { commandScenarios } from "./commands.ts"
 import { conditionScenarios } from "./conditions.ts"
 import { electionScenarios } from "./election.ts"
 import { familyScenarios } from "./families.ts"
 import { operatorScenarios } from "./operators.ts"
-import { missing } from "../../support/io/namespaces.ts"
 import { poolScenarios } from "./pools.ts"
 import { resourceScenarios } from "./resources.ts"
 import { compareRights } from "./rights.ts"
@@ -45,13 +46,10 @@ export function runScenarios(
     world = await World.begin(await start())
   })
   ava.after.always("the cluster ends", () => world?.end())
-  const noWire = missing("arping", "curl")
+  const withWire = requires(namespaces, "arping", "curl")
   for (const scenario of scenarios.filter(allowed)) {
-    if (scenario.needs === "wire" && noWire !== undefined) {
-      ava.skip(`${scenario.name} (${noWire})`, () => undefined)
-      continue
-    }
-    ava.serial(scenario.name, async (t: ExecutionContext) => {
+    const test = scenario.needs === "wire" ? withWire : ava
+    test.serial(scenario.name, async (t: ExecutionContext) => {
       t.timeout(scenarioWithinMs)
       if (world === undefined) throw new Error("there is no cluster")
       const there = world

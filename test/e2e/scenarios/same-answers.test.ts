@@ -1,7 +1,8 @@
-import ava from "ava"
 import { parse } from "yaml"
 import { Counterparts, differences } from "../../support/api-server/replay.ts"
 import { programs, startKubeApiServer } from "../../../dev-cluster/programs/api-server.ts"
+import { kubeApiServerProgram } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { requests } from "./requests.ts"
 import { embeddedServer } from "./servers.ts"
 import { type Answer, sideOf } from "./side.ts"
@@ -9,25 +10,24 @@ import { type Answer, sideOf } from "./side.ts"
 // One after the other, the same requests to a real kube-apiserver and to ours: code, form, warnings and body are the same.
 // `Counterparts` pairs what each chooses by itself.
 
-const found = await programs()
-if (typeof found === "string") ava.skip(`the same answers as a real kube-apiserver (${found})`, () => undefined)
-else
-  ava("the same answers as a real kube-apiserver", async (t) => {
-    t.timeout(1_800_000)
-    const real = await startKubeApiServer(found)
-    t.teardown(real.stop)
-    const ours = await embeddedServer()
-    t.teardown(ours.stop)
-    const [askReal, askOurs] = [sideOf(real.kubeconfig), sideOf(ours.kubeconfig)]
-    const known = new Counterparts()
-    const differing: string[] = []
-    for (const asked of requests) {
-      const [expected, answered] = [await askReal(asked), await askOurs(asked)]
-      const here = differences(comparable(expected), comparable(answered), known)
-      differing.push(...here.map((text) => `${asked.method} ${asked.path} ${JSON.stringify(asked.body)}: ${text}`))
-    }
-    t.deepEqual(differing, [])
-  })
+requires(kubeApiServerProgram)("the same answers as a real kube-apiserver", async (t) => {
+  const found = await programs()
+  if (typeof found === "string") throw new Error(found)
+  t.timeout(1_800_000)
+  const real = await startKubeApiServer(found)
+  t.teardown(real.stop)
+  const ours = await embeddedServer()
+  t.teardown(ours.stop)
+  const [askReal, askOurs] = [sideOf(real.kubeconfig), sideOf(ours.kubeconfig)]
+  const known = new Counterparts()
+  const differing: string[] = []
+  for (const asked of requests) {
+    const [expected, answered] = [await askReal(asked), await askOurs(asked)]
+    const here = differences(comparable(expected), comparable(answered), known)
+    differing.push(...here.map((text) => `${asked.method} ${asked.path} ${JSON.stringify(asked.body)}: ${text}`))
+  }
+  t.deepEqual(differing, [])
+})
 
 /** Times are left out, and so is the order of who manages what, which is by time; YAML is compared by what it says. */
 function comparable({ body, ...rest }: Answer): unknown {

@@ -12,7 +12,7 @@ import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { RedisServer } from "../../support/witness/redis-server.ts"
 
-const live = await labTest("redis-server", "redis-cli")
+const live = labTest("redis-server", "redis-cli")
 const minute = 60_000
 
 let lab: Lab | undefined

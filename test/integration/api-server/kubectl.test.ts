@@ -3,16 +3,16 @@ import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import test, { type ExecutionContext } from "ava"
+import type { ExecutionContext } from "ava"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
 import { definitions } from "../../../kubernetes/resources/definitions.ts"
+import { requires } from "../../support/requires.ts"
 
 // A stock kubectl, unchanged, against the embedded server: what a user types and reads. `KUBECTL` names another one.
 
 const kubectl = process.env["KUBECTL"] ?? "kubectl"
 const version = spawnSync(kubectl, ["version", "--client", "-o", "json"], { encoding: "utf8" })
-const live = version.status === 0 ? test : test.skip
-if (version.status !== 0) test.skip("needs kubectl on the PATH", () => undefined)
+const live = requires(kubectl)
 /** What only newer ones can: `wait --for=jsonpath`, strict fields on the server, `explain` of OpenAPI v3. */
 const minor = Number(/"minor": "(\d+)/.exec(version.stdout)?.[1] ?? 0)
 

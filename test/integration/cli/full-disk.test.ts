@@ -1,16 +1,16 @@
 import { spawnSync } from "node:child_process"
 import { fileURLToPath } from "node:url"
-import test from "ava"
+import { namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 const isolated = (script: string, ...args: readonly string[]) =>
   spawnSync("unshare", ["--mount", "sh", "-euc", script, "sh", ...args], { encoding: "utf8" })
 /** A file system of 16 KiB that nobody else sees, over /mnt. */
 const smallDisk = "mount -t tmpfs -o size=16k tmpfs /mnt"
-const possible = isolated(smallDisk).status === 0
+const test = requires(namespaces)
 
-const live = possible ? test : test.skip
-live(`troupe collect on a full disk says so, and leaves no half archive${possible ? "" : " (needs root)"}`, (t) => {
+test("troupe collect on a full disk says so, and leaves no half archive", (t) => {
   const script = `${smallDisk}; head -c 16000 /dev/zero > /mnt/full
     "$1" "$2" collect --kubeconfig /nowhere --local --out /mnt/it.tar.gz && exit 7 || code=$?
     ls /mnt; exit $code`

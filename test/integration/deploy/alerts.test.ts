@@ -1,11 +1,12 @@
 import { readFileSync, rmSync } from "node:fs"
 import path from "node:path"
-import ava from "ava"
 import { parse, stringify } from "yaml"
 import { listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
-import { chart, chartWith, helmMissing, render, type Request } from "./helm.ts"
+import { helmProgram } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
+import { chart, chartWith, render, type Request } from "./helm.ts"
 
-const test = helmMissing === undefined ? ava : ava.skip
+const test = requires(helmProgram)
 const file = path.join(chart, "files/alerts.yaml")
 
 interface Rule {

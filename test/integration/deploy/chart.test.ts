@@ -1,33 +1,31 @@
 import { spawnSync } from "node:child_process"
 import { readFileSync, rmSync } from "node:fs"
 import { fileURLToPath } from "node:url"
-import ava from "ava"
 import { parse } from "yaml"
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../daemon/flags/parse.ts"
 import { listOf, objectAt, textOf, textsOf } from "../../../kubernetes/client/json.ts"
+import { helmProgram } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { differences } from "./differences.ts"
-import { chartWith, helmMissing, render, template } from "./helm.ts"
+import { chartWith, render, template } from "./helm.ts"
 import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"
 
-const test = helmMissing === undefined ? ava : ava.skip
+const test = requires(helmProgram)
 const read = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")
-const metallbValues = parse(read("metallb-values.yaml"), { merge: true }) as object
+const metallbValues = parse(read("../../support/deploy/metallb-values.yaml"), { merge: true }) as object
 
 const base = spawnSync("kubectl", ["kustomize", fileURLToPath(new URL("../../../deploy", import.meta.url))], {
   encoding: "utf8",
 })
-const withKubectl = base.error ? ava.skip : test
+const withKubectl = requires(helmProgram, "kubectl")
 
-withKubectl(
-  "with its defaults the chart installs what the plain manifests install (needs helm and kubectl)",
-  async (t) => {
-    const plain = manifestsIn(base.stdout).filter(({ kind }) => kind !== "Namespace")
-    const chart = (await render()).map(plainNames)
-    t.is(chart.length, plain.length)
-    t.deepEqual(differences(plain.map(withoutLabels), chart.map(withoutLabels)), [])
-  },
-)
+withKubectl("with its defaults the chart installs what the plain manifests install", async (t) => {
+  const plain = manifestsIn(base.stdout).filter(({ kind }) => kind !== "Namespace")
+  const chart = (await render()).map(plainNames)
+  t.is(chart.length, plain.length)
+  t.deepEqual(differences(plain.map(withoutLabels), chart.map(withoutLabels)), [])
+})
 
 /** The chart's names begin with the release's; its labels have other keys. */
 function plainNames(object: Manifest): Manifest {

@@ -3,8 +3,10 @@ import ava from "ava"
 import { isMap, parse, parseDocument } from "yaml"
 import { isObject } from "../../../kubernetes/client/json.ts"
 import pkg from "../../../package.json" with { type: "json" }
+import { helmProgram } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { differences } from "./differences.ts"
-import { helmMissing, render } from "./helm.ts"
+import { render } from "./helm.ts"
 import type { Manifest } from "./manifests.ts"
 
 // each-value.yaml says what each key of the chart's values changes.
@@ -19,7 +21,7 @@ const file = new URL("each-value.yaml", import.meta.url)
 const text = readFileSync(file, "utf8")
 const steps = parse(text) as readonly Step[]
 const rewrite = process.env["REWRITE"] === "1"
-const test = helmMissing === undefined ? ava : ava.skip
+const test = requires(helmProgram)
 
 const plain = new Map<string, Promise<Manifest[]>>()
 const renderOnce = (values: object) => {
@@ -30,7 +32,7 @@ const renderOnce = (values: object) => {
 }
 
 const seen: string[][] = []
-test(`each value of the chart changes what it should${helmMissing ? ` (${helmMissing})` : ""}`, async (t) => {
+test("each value of the chart changes what it should", async (t) => {
   t.timeout(300_000)
   for (const { beside = {}, values, changes } of steps) {
     const changed = await render({ values: merged(beside, values) })

@@ -4,14 +4,13 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { stringify } from "yaml"
-import { kubernetesVersion, program, programsMissing } from "../../../dev-cluster/programs/build.ts"
+import { kubernetesVersion, program } from "../../../dev-cluster/programs/build.ts"
+import { helmProgram, unmet } from "../../support/prerequisites.ts"
 import { type Manifest, manifestsIn } from "./manifests.ts"
 
 export const chart = fileURLToPath(new URL("../../../deploy/chart", import.meta.url))
 
-/** Why no chart can be rendered here; undefined: it can. `HELM` names another Helm than the one that is built. */
-export const helmMissing = process.env["HELM"] ? undefined : programsMissing()
-const helm = process.env["HELM"] || (helmMissing === undefined ? await program("helm") : "helm")
+const helm = process.env["HELM"] || (unmet(helmProgram) === undefined ? await program("helm") : "helm")
 
 /** What Helm prints, or the sentence by which it refuses. */
 export interface Answer {

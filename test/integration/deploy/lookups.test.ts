@@ -1,12 +1,14 @@
-import ava, { type ExecutionContext } from "ava"
+import type { ExecutionContext } from "ava"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { helmMissing, notes } from "./helm.ts"
+import { helmProgram } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
+import { notes } from "./helm.ts"
 
 // What the chart reads from the cluster it is installed on, and the notes that it ends with.
 
-const test = helmMissing === undefined ? ava : ava.skip
+const test = requires(helmProgram)
 const namespace = "metallb-system"
 
 async function cluster(t: ExecutionContext, seeds: readonly JsonObject[] = [], known: typeof definitions = []) {

@@ -5,6 +5,7 @@ import test from "ava"
 import { generated } from "../../../deploy/generated.ts"
 import { listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
 import pkg from "../../../package.json" with { type: "json" }
+import { requires } from "../../support/requires.ts"
 import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"
 
 const deploy = new URL("../../../deploy/", import.meta.url)
@@ -14,10 +15,10 @@ test("what is generated is up to date; `npm run generate` makes it so", (t) => {
 })
 
 const built = spawnSync("kubectl", ["kustomize", fileURLToPath(deploy)], { encoding: "utf8" })
-const withKubectl = built.error ? test.skip : test
+const withKubectl = requires("kubectl")
 const objects = (): readonly Manifest[] => manifestsIn(built.stdout)
 
-withKubectl("the kustomize base holds every manifest, and the image of this version (needs kubectl)", (t) => {
+withKubectl("the kustomize base holds every manifest, and the image of this version", (t) => {
   t.is(built.status, 0, built.stderr)
   const files = [...generated().keys()].filter((file) => file.startsWith("crds/"))
   const ours = ["namespace", "rbac", "exclude-interfaces", "webhooks", "controller", "speaker"]
@@ -33,7 +34,7 @@ withKubectl("the kustomize base holds every manifest, and the image of this vers
   t.deepEqual(images, [`troupe.invalid/troupe:${pkg.version}`, `troupe.invalid/troupe:${pkg.version}`])
 })
 
-withKubectl("names and selectors are those of MetalLB's manifests, which cannot change (needs kubectl)", (t) => {
+withKubectl("names and selectors are those of MetalLB's manifests, which cannot change", (t) => {
   const selectors = objects()
     .filter(({ apiVersion }) => apiVersion === "apps/v1")
     .map((object) => [nameOf(object), objectAt(object, "spec", "selector")["matchLabels"]])

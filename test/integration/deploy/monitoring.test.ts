@@ -6,6 +6,7 @@ import test from "ava"
 import { parse, stringify } from "yaml"
 import { chosen } from "../../../deploy/grafana/dashboard.ts"
 import { rows } from "../../../deploy/grafana/panels.ts"
+import { requires } from "../../support/requires.ts"
 
 const rulesFile = new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url)
 interface Rule {
@@ -16,9 +17,7 @@ const { groups } = parse(fs.readFileSync(rulesFile, "utf8")) as { groups: readon
 const alerts = groups.flatMap(({ rules }) => rules)
 const cases = new URL("alerts.yaml", import.meta.url)
 
-const found = spawnSync("promtool", ["--version"])
-const withPromtool = found.error ? test.skip : test
-const why = found.error ? " (needs promtool, Debian's package prometheus)" : ""
+const withPromtool = requires("promtool")
 
 /** What promtool says about files in a directory of their own; empty: all is well. */
 function promtool(files: Readonly<Record<string, string>>, ...args: readonly string[]): string {
@@ -32,14 +31,14 @@ function promtool(files: Readonly<Record<string, string>>, ...args: readonly str
   }
 }
 
-withPromtool(`each alert fires when it should, and is silent otherwise${why}`, (t) => {
+withPromtool("each alert fires when it should, and is silent otherwise", (t) => {
   const text = fs.readFileSync(cases, "utf8")
   for (const { alert } of alerts) t.true(text.includes(alert), `no case for ${alert}`)
   const files = { "rules.yaml": fs.readFileSync(rulesFile, "utf8"), "cases.yaml": text }
   t.is(promtool(files, "test", "rules", "cases.yaml"), "")
 })
 
-withPromtool(`Prometheus can read each query of the dashboard${why}`, (t) => {
+withPromtool("Prometheus can read each query of the dashboard", (t) => {
   const queries = rows.flatMap(({ panels }) =>
     panels.flatMap((panel) => panel.queries.map((query) => ({ panel, query }))),
   )

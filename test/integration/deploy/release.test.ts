@@ -7,6 +7,7 @@ import test from "ava"
 import { parseAllDocuments } from "yaml"
 import { chartArchive, commandArchive, manifests, packageOf } from "../../../deploy/release/files.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
+import { requires } from "../../support/requires.ts"
 
 const project = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "")
 const { version } = packageOf(project)
@@ -35,9 +36,9 @@ const sorted = (value: unknown): unknown =>
       : value
 
 const kustomize = spawnSync("kubectl", ["kustomize", path.join(project, "deploy")], { encoding: "utf8" })
-const withKubectl = kustomize.status === 0 ? test : test.skip
+const withKubectl = requires("kubectl")
 
-withKubectl("the manifests in one file are what `kubectl apply -k deploy` applies (needs kubectl)", (t) => {
+withKubectl("the manifests in one file are what `kubectl apply -k deploy` applies", (t) => {
   const text = manifests(project)
   t.deepEqual(objectsIn(text), objectsIn(kustomize.stdout))
   t.is(text.split(`image: troupe.invalid/troupe:${version}\n`).length, 3)

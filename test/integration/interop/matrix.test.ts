@@ -1,12 +1,13 @@
 import anyTest from "ava"
 import { documented, write, writing } from "../../support/interop/document.ts"
+import { birdRouter, frrRouter, gobgpRouter } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { features } from "./features.ts"
 import { cellsOf, type Cells, markdown } from "./matrix.ts"
-import { cleanUp, obstacle } from "./network.ts"
+import { cleanUp } from "./network.ts"
 import { World } from "./world.ts"
 
-const test = obstacle === undefined ? anyTest.serial : anyTest.skip
-const name = (title: string): string => (obstacle === undefined ? title : `${title} (${obstacle})`)
+const test = requires(birdRouter, frrRouter, gobgpRouter).serial
 anyTest.after.always(async () => {
   try {
     await world?.stop()
@@ -19,13 +20,12 @@ const measured = new Map<string, Cells>()
 let world: World | undefined
 
 anyTest.before("routers and speakers", async () => {
-  if (obstacle !== undefined) return
   world = new World()
   await world.start()
 })
 
 for (const feature of features)
-  test(name(`${feature.title}: BIRD, FRR and GoBGP, external and internal`), async (t) => {
+  test(`${feature.title}: BIRD, FRR and GoBGP, external and internal`, async (t) => {
     if (world === undefined) return t.fail("there are no routers")
     const cells = await cellsOf(feature, world)
     measured.set(feature.title, cells)
@@ -35,7 +35,7 @@ for (const feature of features)
     )
   })
 
-test(name("the matrix in docs/bgp.md is what was measured"), (t) => {
+test("the matrix in docs/bgp.md is what was measured", (t) => {
   const table = markdown(features, measured)
   t.log(table)
   if (writing) write(table)

@@ -1,17 +1,7 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process"
-import { existsSync, mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
-
-const has = (program: string): boolean => spawnSync("sh", ["-c", `command -v ${program}`]).status === 0
-const programs = ["ip", "bird", "birdc", "gobgpd", "gobgp", "vtysh"]
-const missing = [
-  ...programs.filter((program) => !has(program)),
-  ...["zebra", "bgpd", "bfdd"].filter((daemon) => !existsSync(`/usr/lib/frr/${daemon}`)).map((one) => `FRR's ${one}`),
-]
-/** Why no router can be had, if so. */
-export const obstacle: string | undefined =
-  process.getuid?.() !== 0 ? "needs root" : missing.length > 0 ? `needs ${missing.join(", ")}` : undefined
 
 const run = (command: string, ...args: string[]): string =>
   execFileSync(command, args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] })

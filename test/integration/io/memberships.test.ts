@@ -1,15 +1,13 @@
-import test from "ava"
 import { execFile } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { missing } from "../../support/io/namespaces.ts"
+import { namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 
-const reason = missing("unshare")
-const live = reason === undefined ? test : test.skip
-const named = (name: string) => (reason === undefined ? name : `${name} (skipped: ${reason})`)
+const live = requires(namespaces)
 const program = fileURLToPath(new URL("./programs/many-groups.ts", import.meta.url))
 
-live(named("a node with thousands of IPv6 service addresses joins the group of each"), async (t) => {
+live("a node with thousands of IPv6 service addresses joins the group of each", async (t) => {
   const { stdout } = await promisify(execFile)("unshare", ["--net", process.execPath, program, "2500"])
   t.deepEqual(JSON.parse(stdout), { refused: 0, during: 2500, after: 0 })
 })

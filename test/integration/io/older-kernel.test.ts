@@ -1,15 +1,13 @@
-import test from "ava"
 import { execFile } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { missing } from "../../support/io/namespaces.ts"
+import { namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 
-const reason = missing("unshare")
-const live = reason === undefined ? test : test.skip
-const named = (name: string) => (reason === undefined ? name : `${name} (skipped: ${reason})`)
+const live = requires(namespaces)
 const program = fileURLToPath(new URL("./programs/older-kernel.ts", import.meta.url))
 
-live(named("frames come in on a kernel before 4.20, and none that goes out"), async (t) => {
+live("frames come in on a kernel before 4.20, and none that goes out", async (t) => {
   const run = `ip link set lo up && exec "${process.execPath}" "${program}"`
   const { stdout } = await promisify(execFile)("unshare", ["--net", "sh", "-c", run])
   t.deepEqual(JSON.parse(stdout), [0, 1])

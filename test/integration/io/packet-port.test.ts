@@ -1,19 +1,17 @@
 import test from "ava"
 import type { NetworkInterface } from "../../../supervision/environment.ts"
-import { missing, type Program, until, Wire } from "../../support/io/namespaces.ts"
+import { type Program, until, Wire } from "../../support/io/namespaces.ts"
+import { namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import type { PortCommand } from "./programs/port.ts"
 
-const reason = missing("arping", "ndisc6", "ping")
-const live = reason === undefined ? test.serial : test.skip
-const named = (name: string) => (reason === undefined ? name : `${name} (skipped: ${reason})`)
+const live = requires(namespaces, "arping", "ndisc6", "ping").serial
 const wire = new Wire("port")
 const portProgram = new URL("./programs/port.ts", import.meta.url)
 const terminations = new URL("./programs/terminations.ts", import.meta.url)
 
-if (reason === undefined) {
-  test.beforeEach(() => wire.up())
-  test.afterEach.always(() => wire.down())
-}
+test.beforeEach(() => wire.up())
+test.afterEach.always(() => wire.down())
 
 interface Line {
   readonly kind: string
@@ -36,7 +34,7 @@ async function open(program: Program, frames: "arp" | "neighbour-solicitation"):
   await program.line<Line & { ok: boolean }>(({ kind, ok }) => kind === "opened" && ok)
 }
 
-live(named("interfaces are listed with what matters about them"), async (t) => {
+live("interfaces are listed with what matters about them", async (t) => {
   await wire.onHost("ip", "link", "add", "br0", "type", "bridge")
   await wire.onHost("ip", "link", "add", "port0", "type", "veth")
   await wire.onHost("ip", "link", "set", "port0", "master", "br0")
@@ -54,7 +52,7 @@ live(named("interfaces are listed with what matters about them"), async (t) => {
   t.deepEqual(addresses?.toSorted(), ["192.0.2.7/28", "fe80::ff:fe00:a/64"])
 })
 
-live(named("changes of links and addresses are told"), async (t) => {
+live("changes of links and addresses are told", async (t) => {
   const program = wire.start(portProgram)
   tell(program, { kind: "watch" })
   await program.line<Line>(({ kind }) => kind === "watching")
@@ -66,7 +64,7 @@ live(named("changes of links and addresses are told"), async (t) => {
   t.pass()
 })
 
-live(named("ARP requests come through the filter, nothing else does"), async (t) => {
+live("ARP requests come through the filter, nothing else does", async (t) => {
   await wire.onHost("ip", "addr", "add", "192.0.2.7/24", "dev", "eth0")
   const program = wire.start(portProgram)
   await open(program, "arp")
@@ -77,7 +75,7 @@ live(named("ARP requests come through the filter, nothing else does"), async (t)
   for (const { hex } of frames) t.is(hex?.slice(24, 44), "08060001080006040001")
 })
 
-live(named("frames for a device on top of the interface do not come through"), async (t) => {
+live("frames for a device on top of the interface do not come through", async (t) => {
   // The kernel passes frames on to a macvlan device in the same way as to a VLAN device.
   const mac = "02:00:00:00:00:0c"
   await wire.onHost("ip", "link", "add", "upper", "link", "eth0", "address", mac, "up", "type", "macvlan")
@@ -89,7 +87,7 @@ live(named("frames for a device on top of the interface do not come through"), a
   t.is(first.hex?.slice(76, 84), "c0000263")
 })
 
-live(named("a link that goes down says so, works again when it is up, and tells when it is gone"), async (t) => {
+live("a link that goes down says so, works again when it is up, and tells when it is gone", async (t) => {
   const program = wire.start(portProgram)
   await open(program, "arp")
   await wire.onHost("ip", "link", "set", "eth0", "down")
@@ -107,14 +105,14 @@ live(named("a link that goes down says so, works again when it is up, and tells 
   t.is(sent.outcome?.error?.code, "ENODEV")
 })
 
-live(named("an interface that is not there cannot be opened"), async (t) => {
+live("an interface that is not there cannot be opened", async (t) => {
   const program = wire.start(portProgram)
   tell(program, { kind: "open", at: { interfaceIndex: 9999, frames: "arp" } })
   const opened = await program.line<Line & { error: { code: string } }>(({ kind }) => kind === "opened")
   t.is(opened.error.code, "ENODEV")
 })
 
-live(named("solicitations of a group come once it is joined; the kernel reports it for MLD"), async (t) => {
+live("solicitations of a group come once it is joined; the kernel reports it for MLD", async (t) => {
   const program = wire.start(portProgram)
   await open(program, "neighbour-solicitation")
   tell(program, { kind: "join", hex: "3333ff00abcd" })
@@ -127,7 +125,7 @@ live(named("solicitations of a group come once it is joined; the kernel reports 
   t.notRegex(await wire.onHost("ip", "maddr", "show", "dev", "eth0"), /ff02::1:ff00:abcd/)
 })
 
-live(named("fifty terminated workers leave no descriptor open"), async (t) => {
+live("fifty terminated workers leave no descriptor open", async (t) => {
   // On a busy machine a worker takes some seconds to start.
   t.timeout(300_000)
   const eth0 = (await interfaces(wire.start(portProgram))).find(({ name }) => name === "eth0")

@@ -1,14 +1,14 @@
-import test, { type ExecutionContext } from "ava"
+import type { ExecutionContext } from "ava"
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
-import { missing, until } from "../../support/io/namespaces.ts"
+import { until } from "../../support/io/namespaces.ts"
+import { namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import type { Said } from "./programs/priority-worker.ts"
 
-const reason = missing("taskset")
-const live = reason === undefined ? test.serial : test.skip
-const named = (name: string) => `${name}${reason === undefined ? "" : ` (skipped: ${reason})`}`
+const live = requires(namespaces, "taskset").serial
 const roundRobin = 2
 /** All of a test on one processor, so that whoever takes too much takes it from the others. */
 const onOne = (command: string, ...args: string[]) =>
@@ -36,7 +36,7 @@ function onBusyNode(t: ExecutionContext, what: "collect" | "spin" | "hang" | "no
 const find = <Kind extends Said["kind"]>({ said }: Program, kind: Kind) =>
   said.filter((one): one is Extract<Said, { kind: Kind }> => one.kind === kind)
 
-live(named("real-time priority is the asking thread's alone"), async (t) => {
+live("real-time priority is the asking thread's alone", async (t) => {
   const program = onBusyNode(t, "nothing", 0)
   const begun = await until(() => find(program, "begun")[0])
   t.true(begun?.ok)
@@ -44,7 +44,7 @@ live(named("real-time priority is the asking thread's alone"), async (t) => {
   t.is(begun?.policies.find(({ main }) => main)?.policy, 0)
 })
 
-live(named("a real-time thread that collects garbage leaves a busy node its processor"), async (t) => {
+live("a real-time thread that collects garbage leaves a busy node its processor", async (t) => {
   const program = onBusyNode(t, "collect")
   t.truthy(await until(() => find(program, "rested").length >= 25, 40_000))
   // Of 300 ms in which there was nothing to do but to collect.
@@ -52,7 +52,7 @@ live(named("a real-time thread that collects garbage leaves a busy node its proc
   t.deepEqual(spun, [])
 })
 
-live(named("a thread that runs on and on loses real-time priority, whatever the reason"), async (t) => {
+live("a thread that runs on and on loses real-time priority, whatever the reason", async (t) => {
   const program = onBusyNode(t, "spin")
   const changed = await until(() => find(program, "changed")[0], 20_000)
   t.false(changed?.change.realTime)
@@ -63,7 +63,7 @@ live(named("a thread that runs on and on loses real-time priority, whatever the 
   )
 })
 
-live(named("a real-time thread that hangs cannot keep a node's only processor"), async (t) => {
+live("a real-time thread that hangs cannot keep a node's only processor", async (t) => {
   const fromMs = performance.now()
   const { child } = onBusyNode(t, "hang")
   const [code, signal] = (await once(child, "exit")) as [number | null, string | null]

@@ -1,7 +1,11 @@
-import test, { type ExecutionContext } from "ava"
+import type { ExecutionContext } from "ava"
 import { once } from "node:events"
 import { Worker } from "node:worker_threads"
+import { linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import type { LoopCommand } from "./programs/loop-worker.ts"
+
+const test = requires(linux)
 
 /** A loop that waits would hold the process, whatever became of the test. */
 function start(t: ExecutionContext): Worker {

@@ -3,12 +3,12 @@ import type { Outcome } from "../../../io/outcome.ts"
 import type { KernelRoute, KernelRule } from "../../../io/netlink-routes.ts"
 import type { Reach, RoutingChange } from "../../../io/routing.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { missing, type Program, Wire } from "../../support/io/namespaces.ts"
+import { type Program, Wire } from "../../support/io/namespaces.ts"
+import { namespaces } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import type { RoutingCommand } from "./programs/routing.ts"
 
-const reason = missing()
-const live = reason === undefined ? test.serial : test.skip
-const name = (title: string): string => (reason === undefined ? title : `${title} (skipped: ${reason})`)
+const live = requires(namespaces).serial
 
 const wire = new Wire("routing")
 let program: Program | undefined
@@ -31,18 +31,16 @@ const apply = (...changes: RoutingChange[]) => ask<Outcome<void>[]>({ kind: "app
 const reach = (address: string, device?: string) =>
   ask<Outcome<Reach>>(omitUndefined({ kind: "reach", address, device }))
 
-if (reason === undefined) {
-  test.before(async () => {
-    wire.up()
-    await wire.onHost("ip", "addr", "add", "192.0.2.10/24", "dev", "eth0")
-    await wire.onHost("ip", "addr", "add", "2001:db8::10/64", "dev", "eth0", "nodad")
-    await wire.onHost("ip", "route", "add", "default", "via", "192.0.2.1")
-    program = wire.start(new URL("programs/routing.ts", import.meta.url))
-  })
-  test.after.always(() => wire.down())
-}
+test.before(async () => {
+  wire.up()
+  await wire.onHost("ip", "addr", "add", "192.0.2.10/24", "dev", "eth0")
+  await wire.onHost("ip", "addr", "add", "2001:db8::10/64", "dev", "eth0", "nodad")
+  await wire.onHost("ip", "route", "add", "default", "via", "192.0.2.1")
+  program = wire.start(new URL("programs/routing.ts", import.meta.url))
+})
+test.after.always(() => wire.down())
 
-live(name("how a packet would leave: on the link, by a router, not at all, not from here"), async (t) => {
+live("how a packet would leave: on the link, by a router, not at all, not from here", async (t) => {
   const link = await reach("192.0.2.7")
   t.true(link.ok && link.value.gateway === undefined && link.value.interfaceIndex > 1)
   const far = await reach("203.0.113.5")
@@ -57,7 +55,7 @@ live(name("how a packet would leave: on the link, by a router, not at all, not f
   t.false((await reach("192.0.2.7", "eth7")).ok)
 })
 
-live(name("routes of both families: set, changed, more than one way, other family's gateway, removed"), async (t) => {
+live("routes of both families: set, changed, more than one way, other family's gateway, removed", async (t) => {
   const link = await reach("192.0.2.1")
   const interfaceIndex = link.ok ? link.value.interfaceIndex : 0
   const hop = (gateway: string) => ({ gateway, interfaceIndex })
@@ -107,7 +105,7 @@ live(name("routes of both families: set, changed, more than one way, other famil
   t.regex(await wire.onHost("ip", "route", "show", "table", "1000"), /^198\.18\.0\.0\/15 via/)
 })
 
-live(name("a way that cannot be is refused by itself; the others are set"), async (t) => {
+live("a way that cannot be is refused by itself; the others are set", async (t) => {
   const link = await reach("192.0.2.1")
   const interfaceIndex = link.ok ? link.value.interfaceIndex : 0
   const to = (prefix: string, gateway: string) =>
@@ -127,7 +125,7 @@ live(name("a way that cannot be is refused by itself; the others are set"), asyn
   await apply({ kind: "remove-route", route: to("198.51.100.0/24", "192.0.2.1").route })
 })
 
-live(name("rules from a source: set twice, listed, removed twice; others' stay"), async (t) => {
+live("rules from a source: set twice, listed, removed twice; others' stay", async (t) => {
   await wire.onHost("ip", "rule", "add", "from", "198.51.100.9", "lookup", "1000", "priority", "100")
   const rule = (from: string): KernelRule => ({ from, table: 1000, priority: 17_900 })
   const wanted = [
@@ -146,7 +144,7 @@ live(name("rules from a source: set twice, listed, removed twice; others' stay")
   t.regex(await wire.onHost("ip", "rule"), /from 198\.51\.100\.9 lookup 1000/)
 })
 
-live(name("ten thousand routes: set, listed and removed"), async (t) => {
+live("ten thousand routes: set, listed and removed", async (t) => {
   const link = await reach("192.0.2.1")
   const interfaceIndex = link.ok ? link.value.interfaceIndex : 0
   const routes = Array.from({ length: 10_000 }, (_, i) => ({

@@ -1,9 +1,13 @@
-import test, { type ExecutionContext } from "ava"
+import type { ExecutionContext } from "ava"
 import type { Socket } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import { authenticationKey, authenticationRemoval, md5Signature } from "../../../io/tcp-options.ts"
 import { explainSilence, tcpExtension } from "../../../io/tcp-counters.ts"
 import { listenTcp, prepareTcp, type TcpListener, type TcpTarget } from "../../../io/tcp-socket.ts"
+import { condition, linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
+
+const test = requires(linux)
 
 /** What it came to within the time: connected, the error's code, or nothing. */
 function tryTo(t: ExecutionContext, to: TcpTarget, withinMs: number): Promise<string> {
@@ -199,13 +203,13 @@ const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, r
 const without = "this kernel has no TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)"
 const signed = prepareTcp({ ...to, authentication })
 if (signed.ok) signed.value.socket.destroy()
-const withAo = signed.ok ? test.serial : test.skip
+const withAo = requires(linux, condition(signed.ok, without)).serial
 
 test("TCP-AO is there, or the kernel's lack of it is said", (t) => {
   t.is(signed.ok ? without : signed.error.message, without)
 })
 
-withAo(`TCP-AO towards a listener without keys: silence${signed.ok ? "" : ` (${without})`}`, async (t) => {
+withAo("TCP-AO towards a listener without keys: silence", async (t) => {
   const { port } = await listener(t, "127.0.0.1")
   t.regex(await tryTo(t, { address: "127.0.0.1", port, authentication }, 500), /^silence: /)
 })

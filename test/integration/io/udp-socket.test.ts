@@ -1,12 +1,16 @@
 import { networkInterfaces } from "node:os"
-import test from "ava"
+import ava from "ava"
 import { createRawLoop } from "../../../io/raw-loop.ts"
 import { datagramPort } from "../../../io/udp-socket.ts"
 import type { Arrival, DatagramPort, DatagramSocket, Endpoint } from "../../../supervision/environment.ts"
+import { linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
+
+const test = requires(linux)
 
 const loop = createRawLoop()
 const port: DatagramPort = datagramPort(loop)
-test.after.always(() => loop.stop())
+ava.after.always(() => loop.stop())
 
 interface Got {
   readonly text: string

@@ -3,12 +3,10 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { bfdKey, type BfdReport, type BfdSessionId, type BfdSessionReport } from "../../../actors/bfd/messages.ts"
-import { missing, type Program, until, Wire } from "../io/namespaces.ts"
+import { type Program, until, Wire } from "../io/namespaces.ts"
 import type { SpeakerCommand } from "./programs/speaker.ts"
 
 const frr = "/usr/lib/frr"
-export const withoutBird = missing("bird", "birdc")
-export const withoutFrr = missing("vtysh") ?? (existsSync(`${frr}/bfdd`) ? undefined : "needs FRR's bfdd")
 
 export const address = {
   host: "192.0.2.2",

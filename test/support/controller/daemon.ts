@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
+import { childEnvironment } from "../child-environment.ts"
 import { get } from "../cli/get.ts"
 
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
@@ -30,7 +31,7 @@ export function startDaemon({ directory, name, program, networkNamespace, args }
   const line = [process.execPath, main, program, ...own, ...args]
   const inside = networkNamespace === undefined ? [] : ["ip", "netns", "exec", networkNamespace]
   const [command = "", ...rest] = [...inside, ...line]
-  const child = spawn(command, rest, { stdio: ["ignore", "pipe", "inherit"], env: { PATH: process.env["PATH"] } })
+  const child = spawn(command, rest, { stdio: ["ignore", "pipe", "inherit"], env: childEnvironment })
   let out = ""
   child.stdout.on("data", (data) => {
     out += String(data)

@@ -4,17 +4,6 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { until } from "../session/system.ts"
 
-const reloadProgram = "/usr/lib/frr/frr-reload.py"
-const missing = [
-  ...["ip", "bird", "birdc", "vtysh", "python3"].filter(
-    (program) => spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0,
-  ),
-  ...[reloadProgram, "/usr/lib/frr/bgpd"].filter((file) => !existsSync(file)),
-]
-/** Why no FRR can be had, if so. */
-export const obstacle: string | undefined =
-  process.getuid?.() !== 0 ? "needs root" : missing.length > 0 ? `needs ${missing.join(", ")}` : undefined
-
 const run = (...command: readonly [string, ...string[]]): string =>
   execFileSync(command[0], command.slice(1), { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] })
 

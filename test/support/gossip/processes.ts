@@ -167,7 +167,6 @@ export async function until(condition: () => boolean, otherwise: () => string, w
 }
 
 const go = process.env["GO"] ?? "go"
-export const hasGo = spawnSync(go, ["version"]).status === 0
 
 /** Builds the real node; the binary is removed with `remove`. */
 export function buildReal(): { readonly binary: string; remove(): void } {

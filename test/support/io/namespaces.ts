@@ -6,13 +6,6 @@ import { promisify } from "node:util"
 
 const run = promisify(execFile)
 
-/** Why tests with network namespaces cannot run here; undefined when they can. */
-export function missing(...programs: readonly string[]): string | undefined {
-  if (process.getuid?.() !== 0) return "needs root"
-  const absent = ["ip", ...programs].filter((name) => spawnSync("which", [name]).status !== 0)
-  return absent.length === 0 ? undefined : `needs ${absent.join(", ")}`
-}
-
 export interface Program {
   /** One JSON value a line, as the program wrote them so far. */
   readonly lines: unknown[]

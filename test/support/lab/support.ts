@@ -1,20 +1,11 @@
 import { spawn, spawnSync } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import ava, { type ExecutionContext } from "ava"
-import { installed } from "../../../lab/run.ts"
+import { namespaces } from "../prerequisites.ts"
+import { requires } from "../requires.ts"
 
-/** A test that needs what a lab needs; where that is missing it is skipped, and its name says why. */
-export async function labTest(
-  ...programs: readonly string[]
-): Promise<(name: string, run: (t: ExecutionContext) => Promise<void>) => void> {
-  const missing: string[] = process.getuid?.() === 0 ? [] : ["root"]
-  for (const program of ["ip", "curl", ...programs]) if (!(await installed(program))) missing.push(program)
-  return (name, run) => {
-    if (missing.length > 0) ava.skip(`${name} (needs ${missing.join(", ")})`, run)
-    else ava.serial(name, run)
-  }
-}
+/** Returns a function that declares serial tests that need a lab and the given programs. */
+export const labTest = (...programs: readonly string[]) => requires(namespaces, "curl", programs).serial
 
 const entry = fileURLToPath(new URL("../../../bin/troupe.mjs", import.meta.url))
 

@@ -6,6 +6,6 @@ import { network } from "./network.ts"
 
 const nothing = (): void => {}
 serveThread(bgpActor, {
-  environment: () => realEnvironment({ network }),
+  environment: () => realEnvironment(process.platform === "linux" ? { network } : {}),
   log: () => ({ debug: nothing, info: nothing, warn: nothing, error: nothing }),
 })

@@ -14,12 +14,6 @@ export interface Link {
   readonly theirs6: string
 }
 
-const has = (program: string): boolean => spawnSync("sh", ["-c", `command -v ${program}`]).status === 0
-const missing = ["ip", "bird", "birdc", "gobgpd", "gobgp"].filter((program) => !has(program))
-/** Why these tests cannot run here, if so. */
-export const obstacle: string | undefined =
-  process.getuid?.() !== 0 ? "needs root" : missing.length > 0 ? `needs ${missing.join(", ")}` : undefined
-
 const run = (command: string, ...args: string[]): string =>
   execFileSync(command, args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] })
 
@@ -174,9 +168,6 @@ ${beside}
 }
 
 const frr = "/usr/lib/frr"
-/** Why FRR cannot be had, if so. */
-export const frrObstacle: string | undefined =
-  obstacle ?? (existsSync(`${frr}/bgpd`) && has("vtysh") ? undefined : "needs FRR's bgpd and vtysh")
 
 export class Frr {
   readonly link: Link

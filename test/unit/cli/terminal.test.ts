@@ -5,12 +5,15 @@ import test from "ava"
 import type { TroupeCommand } from "../../../cli/command.ts"
 import { completions } from "../../../cli/complete.ts"
 import { troupeProgram } from "../../../cli/program.ts"
+import { childEnvironment } from "../../support/child-environment.ts"
+import { linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 
 /** What a shell does with the program: pipes that are slow, full or gone. */
 const start = (args: readonly string[], stdout: "pipe" | number = "pipe"): ChildProcess =>
   spawn(process.execPath, ["cli/main.ts", ...args], {
     stdio: ["pipe", stdout, "pipe"],
-    env: { PATH: process.env["PATH"], HOME: "/nowhere" },
+    env: { ...childEnvironment, HOME: "/nowhere" },
   })
 
 async function ended(child: ChildProcess) {
@@ -50,7 +53,7 @@ test("a reader that has left, as `head` does, is no fault", async (t) => {
   t.deepEqual(await ended(child), { code: 0, out: "", error: "" })
 })
 
-test("a full disk is said, and nothing counts as done", async (t) => {
+requires(linux)("a full disk is said, and nothing counts as done", async (t) => {
   const full = fs.openSync("/dev/full", "w")
   const child = start(converted, full)
   fs.closeSync(full)

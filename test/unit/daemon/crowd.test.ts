@@ -4,6 +4,8 @@ import { connect, type Socket } from "node:net"
 import test, { type ExecutionContext } from "ava"
 import { type ListenAt, type Server, serve, text } from "../../../daemon/http/serve.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { until } from "../../support/supervision/help.ts"
 
 const host = "127.0.0.1"
@@ -44,7 +46,7 @@ function ask(port: number, options: http.RequestOptions = {}, body = ""): Promis
   })
 }
 
-test("idle connections take no place from those who ask; one address has a hundred of them", async (t) => {
+requires(linux)("idle connections take no place from those who ask; one address has a hundred of them", async (t) => {
   const server = await opened(t)
   for (let last = 1; last <= 7; last++) {
     await strangers(t, server.port, 110, last % 2 === 0 ? "GET / HTTP/1.1\r\n" : "", `127.0.0.${last}`)

@@ -12,8 +12,11 @@ import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import { kube } from "../../../lab/kube.ts"
 import * as objects from "../../../lab/objects.ts"
 import { until } from "../../../lab/wait.ts"
+import { childEnvironment } from "../../support/child-environment.ts"
 import { frrK8sDefinitions } from "../../support/frr/kinds.ts"
 import { get } from "../../support/cli/get.ts"
+import { linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-daemon-"))
@@ -27,7 +30,7 @@ test.afterEach.always(() => {
 function daemon(...args: readonly string[]) {
   const child = spawn(process.execPath, [main, ...args], {
     stdio: ["pipe", "pipe", "pipe"],
-    env: { PATH: process.env["PATH"] },
+    env: childEnvironment,
   })
   children.add(child)
   let out = ""
@@ -149,19 +152,28 @@ test.serial("METALLB_BGP_TYPE as MetalLB has it, with its errors", (t) => {
   t.true(run("frr-k8s", passthrough).includes(`${passthrough} requires --frrk8s-namespace to be set`))
 })
 
-test.serial("a speaker that speaks BGP itself again takes back what its node has told frr-k8s", async (t) => {
-  const api = await startEmbeddedApi({ listen: [{}], definitions: [...definitions, ...frrK8sDefinitions] })
-  t.teardown(() => api.close())
-  const namespace = "frr-k8s-system"
-  const [apiVersion, kind] = ["frrk8s.metallb.io/v1beta1", "FRRConfiguration"]
-  api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
-  for (const name of ["metallb-a", "metallb-b", "mine"])
-    api.objects.put({ apiVersion, kind, metadata: { name, namespace }, spec: {} })
-  daemon("speaker", ...quiet, "--node-name=a", `--frrk8s-namespace=${namespace}`, `--kubeconfig=${kubeconfig(api.url)}`)
-  const names = () => api.objects.list(apiVersion, kind, namespace).map(({ metadata }) => metadata.name)
-  await until("the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
-  t.deepEqual(names(), ["metallb-b", "mine"])
-})
+requires(linux).serial(
+  "a speaker that speaks BGP itself again takes back what its node has told frr-k8s",
+  async (t) => {
+    const api = await startEmbeddedApi({ listen: [{}], definitions: [...definitions, ...frrK8sDefinitions] })
+    t.teardown(() => api.close())
+    const namespace = "frr-k8s-system"
+    const [apiVersion, kind] = ["frrk8s.metallb.io/v1beta1", "FRRConfiguration"]
+    api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
+    for (const name of ["metallb-a", "metallb-b", "mine"])
+      api.objects.put({ apiVersion, kind, metadata: { name, namespace }, spec: {} })
+    daemon(
+      "speaker",
+      ...quiet,
+      "--node-name=a",
+      `--frrk8s-namespace=${namespace}`,
+      `--kubeconfig=${kubeconfig(api.url)}`,
+    )
+    const names = () => api.objects.list(apiVersion, kind, namespace).map(({ metadata }) => metadata.name)
+    await until("the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
+    t.deepEqual(names(), ["metallb-b", "mine"])
+  },
+)
 
 test.serial("--help names the flags and exits 0", async (t) => {
   const { code, out } = await daemon("speaker", "--help").ended
@@ -305,7 +317,7 @@ test.serial(
   },
 )
 
-test.serial("the health port answers while the rest of the start takes its time", async (t) => {
+requires(linux).serial("the health port answers while the rest of the start takes its time", async (t) => {
   // Credentials come from a program that waits until it may go on.
   const go = path.join(directory, "go")
   const file = kubeconfig("http://127.0.0.1:9")

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test from "ava"
+import { childEnvironment } from "../../support/child-environment.ts"
 import { until } from "../../support/supervision/help.ts"
 import { namespace, type Stage, stage } from "../../support/controller/processes.ts"
 
@@ -30,7 +31,7 @@ for (const [what, options] of [
       // A process group of its own, as a shell or systemd makes it.
       detached: true,
       stdio: ["ignore", "pipe", "inherit"],
-      env: { PATH: process.env["PATH"] },
+      env: childEnvironment,
     })
     t.teardown(() => child.kill("SIGKILL"))
     const group = -(child.pid ?? 0)

@@ -2,6 +2,8 @@ import test from "ava"
 import { neighboursOf } from "../../../supervision/real-tcp.ts"
 import { realEnvironment } from "../../../supervision/real-environment.ts"
 import type { Endpoint, TcpConnection, TcpHandlers, TcpListener, TcpTarget } from "../../../supervision/environment.ts"
+import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { until } from "../../support/supervision/help.ts"
 
 const { network, timers, random, packets, clock } = realEnvironment()
@@ -19,19 +21,22 @@ async function udp(address: string, got: string[], errors: string[] = []) {
 }
 
 for (const address of ["127.0.0.1", "::1"]) {
-  test(`UDP on ${address}: there and back, bytes reused at once`, async (t) => {
-    const got: string[] = []
-    const [a, b] = [await udp(address, got), await udp(address, got)]
-    const bytes = Buffer.from("one")
-    a.send(bytes, b.local)
-    bytes.fill(0)
-    await until(() => got.length === 1)
-    t.deepEqual(got, [`one from ${address} ${a.local.port}`])
-    a.close()
-    a.close()
-    a.send(Buffer.from("closed"), b.local)
-    b.close()
-  })
+  requires(address === "::1" ? ipv6Loopback : [])(
+    `UDP on ${address}: there and back, bytes reused at once`,
+    async (t) => {
+      const got: string[] = []
+      const [a, b] = [await udp(address, got), await udp(address, got)]
+      const bytes = Buffer.from("one")
+      a.send(bytes, b.local)
+      bytes.fill(0)
+      await until(() => got.length === 1)
+      t.deepEqual(got, [`one from ${address} ${a.local.port}`])
+      a.close()
+      a.close()
+      a.send(Buffer.from("closed"), b.local)
+      b.close()
+    },
+  )
 }
 
 test("UDP bound to :: speaks IPv4 under IPv4 addresses", async (t) => {
@@ -94,30 +99,33 @@ const to = (endpoint: Endpoint, more: Partial<TcpTarget> = {}): TcpTarget => ({
 })
 
 for (const address of ["127.0.0.1", "::1"]) {
-  test(`TCP on ${address}: opened, data both ways, orderly end, one closed each`, async (t) => {
-    const server = ear()
-    const peers: TcpConnection[] = []
-    const listener = await listen(address, (connection) => {
-      peers.push(connection)
-      return server.handlers
-    })
-    const client = ear()
-    const connection = network.connectTcp(to(listener.local), client.handlers)
-    await until(() => client.events.includes("opened") && server.events.includes("opened"))
-    t.is(connection.local?.address, address)
-    t.deepEqual(peers[0]?.remote, connection.local)
-    connection.send(Buffer.from("ping"))
-    await until(() => server.events.includes("ping"))
-    peers[0]?.send(Buffer.from("pong"))
-    await until(() => client.events.includes("pong"))
-    connection.end()
-    t.false(connection.send(Buffer.from("too late")))
-    await until(() => client.events.length === 3 && server.events.length === 3)
-    t.deepEqual([client.events.at(-1), server.events.at(-1)], ["closed", "closed"])
-    // Still known for the report.
-    t.is(connection.local?.address, address)
-    listener.close()
-  })
+  requires(address === "::1" ? ipv6Loopback : [])(
+    `TCP on ${address}: opened, data both ways, orderly end, one closed each`,
+    async (t) => {
+      const server = ear()
+      const peers: TcpConnection[] = []
+      const listener = await listen(address, (connection) => {
+        peers.push(connection)
+        return server.handlers
+      })
+      const client = ear()
+      const connection = network.connectTcp(to(listener.local), client.handlers)
+      await until(() => client.events.includes("opened") && server.events.includes("opened"))
+      t.is(connection.local?.address, address)
+      t.deepEqual(peers[0]?.remote, connection.local)
+      connection.send(Buffer.from("ping"))
+      await until(() => server.events.includes("ping"))
+      peers[0]?.send(Buffer.from("pong"))
+      await until(() => client.events.includes("pong"))
+      connection.end()
+      t.false(connection.send(Buffer.from("too late")))
+      await until(() => client.events.length === 3 && server.events.length === 3)
+      t.deepEqual([client.events.at(-1), server.events.at(-1)], ["closed", "closed"])
+      // Still known for the report.
+      t.is(connection.local?.address, address)
+      listener.close()
+    },
+  )
 }
 
 test("TCP half-open only for those who want it", async (t) => {
@@ -177,7 +185,7 @@ test("TCP: nobody answers in time", async (t) => {
   full.close()
 })
 
-test("TCP source address is used; destroy closes both sides", async (t) => {
+requires(linux)("TCP source address is used; destroy closes both sides", async (t) => {
   const server = ear()
   const peers: TcpConnection[] = []
   const listener = await listen("127.0.0.1", (connection) => {

@@ -2,6 +2,8 @@ import test, { type ExecutionContext } from "ava"
 import type { Actor, Context, Exit } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { refTo } from "../../../supervision/system.ts"
+import { linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { nodeAt, type Running, start, until } from "../../support/supervision/help.ts"
 import type { SleeperMessage } from "./threads/sleeper.ts"
 import type { WorkerConfig, WorkerMessage } from "./threads/worker.ts"
@@ -310,7 +312,7 @@ test("a module that does not exist is a crash, not the end of the process", asyn
   t.is(running.system.counters().actors, 0)
 })
 
-test("a thread that sleeps in a system call answers, lives on, is restarted and stops", async (t) => {
+requires(linux)("a thread that sleeps in a system call answers, lives on, is restarted and stops", async (t) => {
   const running = start()
   t.teardown(() => running.system.stop())
   let started = 0

@@ -1,10 +1,11 @@
 import test from "ava"
 import type { BfdSessionId } from "../../../../actors/bfd/messages.ts"
 import { until } from "../../../support/io/namespaces.ts"
-import { address, Network, withoutBird } from "../../../support/bfd/network.ts"
+import { address, Network } from "../../../support/bfd/network.ts"
+import { birdRouter } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 
-const live = withoutBird === undefined ? test.serial : test.skip
-if (withoutBird !== undefined) test(`skipped: ${withoutBird}`, (t) => t.pass())
+const live = requires(birdRouter).serial
 
 const networks: Network[] = []
 function network(name: string): Network {

@@ -1,10 +1,11 @@
 import test from "ava"
 import type { BfdSessionId } from "../../../../actors/bfd/messages.ts"
 import { until } from "../../../support/io/namespaces.ts"
-import { address, type Frr, Network, withoutFrr } from "../../../support/bfd/network.ts"
+import { address, type Frr, Network } from "../../../support/bfd/network.ts"
+import { frrRouter } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 
-const live = withoutFrr === undefined ? test.serial : test.skip
-if (withoutFrr !== undefined) test(`skipped: ${withoutFrr}`, (t) => t.pass())
+const live = requires(frrRouter).serial
 
 const networks: Network[] = []
 function network(name: string): Network {

@@ -9,8 +9,8 @@ import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { frrConf } from "../../../../protocols/frr/text.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
+import { requires } from "../../../support/requires.ts"
 
-const vtysh = spawnSync("sh", ["-c", "command -v vtysh"]).status === 0
 const options = { hostname: "node-a", logLevel: "informational" }
 
 const pieces = [
@@ -109,8 +109,7 @@ ava("no text of a BGPPeer adds a line to frr.conf, or another word", (t) => {
   t.true(told > 100, `${told} could be told`)
 })
 
-const live = vtysh ? ava : ava.skip
-live(`FRR takes every such file${vtysh ? "" : " (needs vtysh)"}`, (t) => {
+requires("vtysh")("FRR takes every such file", (t) => {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   t.teardown(() => rmSync(directory, { recursive: true }))
   const file = path.join(directory, "frr.conf")

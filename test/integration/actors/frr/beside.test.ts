@@ -1,16 +1,17 @@
 import { execFileSync } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
-import ava from "ava"
 import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
 import type { FrrSeen } from "../../../../config/frr-host.ts"
+import { frrSidecar } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { until } from "../../../support/session/system.ts"
 import { besideFrr } from "../../../support/frr/beside.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
-import { frrAndRouter, obstacle, routeAt } from "../../../support/frr/network.ts"
+import { frrAndRouter, routeAt } from "../../../support/frr/network.ts"
 
-const test = obstacle === undefined ? ava : ava.skip
+const test = requires(frrSidecar)
 
-test(`routes reach the router through FRR, and a file that FRR refuses leaves them (${obstacle ?? "FRR, BIRD"})`, async (t) => {
+test("routes reach the router through FRR, and a file that FRR refuses leaves them", async (t) => {
   t.timeout(180_000)
   const site = await frrAndRouter((end) => t.teardown(end))
   // The router takes only packets that have crossed no other one.

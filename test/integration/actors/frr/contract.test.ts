@@ -1,14 +1,16 @@
 import { spawnSync } from "node:child_process"
 import { setTimeout } from "node:timers"
-import test, { type ExecutionContext } from "ava"
+import type { ExecutionContext } from "ava"
 import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
+import { frrSidecar, unmet } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { type Backend, keepsContract } from "../../../support/session/contract.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
 import { besideFrr } from "../../../support/frr/beside.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
-import { frrAndRouter, obstacle, routesAt } from "../../../support/frr/network.ts"
+import { frrAndRouter, routesAt } from "../../../support/frr/network.ts"
 
 async function besideSpeaker(t: ExecutionContext): Promise<Backend> {
   const site = await frrAndRouter((end) => t.teardown(end))
@@ -36,5 +38,5 @@ async function besideSpeaker(t: ExecutionContext): Promise<Backend> {
   }
 }
 
-if (obstacle === undefined) keepsContract("an FRR beside the speaker", besideSpeaker, 60_000)
-else test.skip(`an FRR beside the speaker (${obstacle})`, (t) => t.pass())
+if (unmet(frrSidecar) === undefined) keepsContract("an FRR beside the speaker", besideSpeaker, 60_000)
+else requires(frrSidecar)("an FRR beside the speaker", () => undefined)

@@ -1,4 +1,3 @@
-import ava from "ava"
 import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
 import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
@@ -6,17 +5,17 @@ import { loadCluster } from "../../../../kubernetes/client/load.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { programs, startKubeApiServer } from "../../../../dev-cluster/programs/api-server.ts"
+import { frrK8sBuild, frrSidecar, kubeApiServerProgram } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
-import { frrK8sPrograms } from "../../../support/frr/frr-k8s/build.ts"
 import { apply, kubectl, namespace, nodeName, startFrrK8s } from "../../../support/frr/frr-k8s/start.ts"
-import { frrAndRouter, obstacle, routeAt, routesAt } from "../../../support/frr/network.ts"
+import { frrAndRouter, routeAt, routesAt } from "../../../support/frr/network.ts"
 
 const found = await programs()
-const missing = obstacle ?? (typeof found === "string" ? found : frrK8sPrograms.missing())
-const test = missing === undefined ? ava : ava.skip
+const test = requires(frrSidecar, kubeApiServerProgram, frrK8sBuild)
 
-test(`frr-k8s itself: routes at the router, sessions and refusals back, nothing left at the end (${missing ?? "FRR, BIRD, kube-apiserver"})`, async (t) => {
+test("frr-k8s itself: routes at the router, sessions and refusals back, nothing left at the end", async (t) => {
   t.timeout(600_000)
   if (typeof found === "string") return t.fail(found)
   const site = await frrAndRouter((end) => t.teardown(end))

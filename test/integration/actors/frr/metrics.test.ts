@@ -2,16 +2,17 @@ import { execFile, execFileSync, spawn } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import { promisify } from "node:util"
-import ava from "ava"
 import { startEmbeddedApi } from "../../../../api-server/index.ts"
 import { kubeconfig, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+import { frrSidecar } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { until } from "../../../support/session/system.ts"
-import { frrAndRouter, obstacle } from "../../../support/frr/network.ts"
+import { frrAndRouter } from "../../../support/frr/network.ts"
 
-const test = obstacle === undefined ? ava : ava.skip
+const test = requires(frrSidecar)
 const main = path.resolve(import.meta.dirname, "../../../../cli/main.ts")
 
-test(`troupe frr-metrics: FRR's numbers by MetalLB's names, for those with the right (${obstacle ?? "FRR, BIRD"})`, async (t) => {
+test("troupe frr-metrics: FRR's numbers by MetalLB's names, for those with the right", async (t) => {
   t.timeout(180_000)
   const site = await frrAndRouter((end) => t.teardown(end))
   const commands = [

@@ -1,11 +1,14 @@
 // The script that brings FRR to each new frr.conf, with another program in the place of frr-reload.py.
-import test from "ava"
 import { spawn } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { reloaderFiles, reloadStatus } from "../../../../daemon/frr/reloader-files.ts"
 import { temporaryDirectory, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { linux } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
+
+const test = requires(linux, "bash")
 
 const script = fileURLToPath(new URL("../../../../daemon/frr/frr-reloader.sh", import.meta.url))
 

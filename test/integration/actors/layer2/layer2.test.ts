@@ -1,25 +1,23 @@
 // The packet thread of a speaker on one end of a wire, the kernel and real programs on the other.
-import { spawnSync } from "node:child_process"
 import test from "ava"
 import type { Layer2Config } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Entry, Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { TreeNode } from "../../../../supervision/introspection.ts"
-import { missing, type Program, until, Wire } from "../../../support/io/namespaces.ts"
+import { type Program, until, Wire } from "../../../support/io/namespaces.ts"
+import { namespaces, vlanDevices } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import type { SpeakerCommand } from "./programs/speaker.ts"
 
-const reason = missing("arping", "ndisc6", "ping", "tcpdump")
-const live = reason === undefined ? test.serial : test.skip
-const named = (name: string) => (reason === undefined ? name : `${name} (skipped: ${reason})`)
+const prerequisites = [namespaces, "arping", "ndisc6", "ping", "tcpdump"]
+const live = requires(prerequisites).serial
 const wire = new Wire("l2")
 
 const vip = "192.0.2.100"
 const vip6 = "2001:db8::100"
 const everywhere = (...ips: readonly string[]): Layer2Entry[] => ips.map((ip) => ({ ip, interfaces: "all" }))
 
-if (reason === undefined) {
-  test.beforeEach(() => wire.up())
-  test.afterEach.always(() => wire.down())
-}
+test.beforeEach(() => wire.up())
+test.afterEach.always(() => wire.down())
 
 interface Line {
   readonly kind: string
@@ -70,7 +68,7 @@ async function ndisc6(ip: string): Promise<string | undefined> {
   return macs.length === 0 ? undefined : [...new Set(macs)].join()
 }
 
-live(named("arping finds exactly one MAC, by broadcast and by unicast"), async (t) => {
+live("arping finds exactly one MAC, by broadcast and by unicast", async (t) => {
   const speaker = await start()
   t.deepEqual(await arping(vip, "-c", "3", "-w", "8"), Array(3).fill(Wire.hostMac))
   t.deepEqual(await arping(vip, "-c", "1", "-t", Wire.hostMac), [Wire.hostMac])
@@ -82,7 +80,7 @@ live(named("arping finds exactly one MAC, by broadcast and by unicast"), async (
   )
 })
 
-live(named("an address that is not announced here gets silence"), async (t) => {
+live("an address that is not announced here gets silence", async (t) => {
   const speaker = await start([...everywhere(vip), { ip: "192.0.2.101", interfaces: ["eth7"] }])
   t.deepEqual(await arping("192.0.2.99", "-c", "1"), [])
   t.deepEqual(await arping("192.0.2.101", "-c", "1"), [])
@@ -94,7 +92,7 @@ live(named("an address that is not announced here gets silence"), async (t) => {
   t.deepEqual(await arping(vip, "-c", "1"), [])
 })
 
-live(named("a client's kernel reaches a service address of both families"), async (t) => {
+live("a client's kernel reaches a service address of both families", async (t) => {
   await wire.onHost("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1")
   await wire.onHost("ip", "addr", "add", "192.0.2.2/24", "dev", "eth0")
   await wire.onHost("ip", "addr", "add", "2001:db8::2/64", "dev", "eth0", "nodad")
@@ -108,26 +106,23 @@ live(named("a client's kernel reaches a service address of both families"), asyn
   t.regex(await wire.onClient("ip", "neigh", "show", vip6), new RegExp(`lladdr ${Wire.hostMac}`))
 })
 
-live(
-  named("a new address is announced in both forms, and a neighbour with the old MAC takes the new one"),
-  async (t) => {
-    const stale = ["lladdr", "02:00:00:00:00:ee", "dev", "eth0", "nud", "stale"]
-    for (const ip of [vip, vip6]) await wire.onClient("ip", "neigh", "replace", ip, ...stale)
-    const tcpdump = wire.watch("sh", "-c", "exec tcpdump -l -n -e -i eth0 'arp or icmp6[0] = 136' 2>&1")
-    await tcpdump.line<string>((line) => line.includes("listening on"))
-    await start()
-    const seen = (what: string) => tcpdump.line<string>((line) => line.includes(what))
-    const broadcast = `${Wire.hostMac} > ff:ff:ff:ff:ff:ff`
-    t.true((await seen(`Request who-has ${vip} (ff:ff:ff:ff:ff:ff) tell ${vip}`)).includes(broadcast))
-    t.true((await seen(`Reply ${vip} is-at ${Wire.hostMac}`)).includes(broadcast))
-    t.true((await seen(`tgt is ${vip6}`)).includes(`${Wire.hostMac} > 33:33:00:00:00:01`))
-    for (const ip of [vip, vip6]) {
-      t.true(await until(async () => (await wire.onClient("ip", "neigh", "show", ip)).includes(Wire.hostMac)))
-    }
-  },
-)
+live("a new address is announced in both forms, and a neighbour with the old MAC takes the new one", async (t) => {
+  const stale = ["lladdr", "02:00:00:00:00:ee", "dev", "eth0", "nud", "stale"]
+  for (const ip of [vip, vip6]) await wire.onClient("ip", "neigh", "replace", ip, ...stale)
+  const tcpdump = wire.watch("sh", "-c", "exec tcpdump -l -n -e -i eth0 'arp or icmp6[0] = 136' 2>&1")
+  await tcpdump.line<string>((line) => line.includes("listening on"))
+  await start()
+  const seen = (what: string) => tcpdump.line<string>((line) => line.includes(what))
+  const broadcast = `${Wire.hostMac} > ff:ff:ff:ff:ff:ff`
+  t.true((await seen(`Request who-has ${vip} (ff:ff:ff:ff:ff:ff) tell ${vip}`)).includes(broadcast))
+  t.true((await seen(`Reply ${vip} is-at ${Wire.hostMac}`)).includes(broadcast))
+  t.true((await seen(`tgt is ${vip6}`)).includes(`${Wire.hostMac} > 33:33:00:00:00:01`))
+  for (const ip of [vip, vip6]) {
+    t.true(await until(async () => (await wire.onClient("ip", "neigh", "show", ip)).includes(Wire.hostMac)))
+  }
+})
 
-live(named("five bursts for each new address; a table that repeats it begins none"), async (t) => {
+live("five bursts for each new address; a table that repeats it begins none", async (t) => {
   const speaker = await start()
   await reported(speaker, ({ gratuitousSent }) => gratuitousSent[vip] === 10 && gratuitousSent[vip6] === 5)
   table(speaker, everywhere(vip, vip6))
@@ -136,7 +131,7 @@ live(named("five bursts for each new address; a table that repeats it begins non
   t.deepEqual(lastReport(speaker)?.gratuitousSent, { [vip]: 10, [vip6]: 5, "192.0.2.101": 10 })
 })
 
-live(named("an interface that goes down and comes up answers and announces again"), async (t) => {
+live("an interface that goes down and comes up answers and announces again", async (t) => {
   const speaker = await start()
   t.true(await answered())
   await wire.onHost("ip", "link", "set", "eth0", "down")
@@ -150,7 +145,7 @@ live(named("an interface that goes down and comes up answers and announces again
   t.deepEqual((await reported(speaker, () => true)).interfaces, ["eth0"])
 })
 
-live(named("an interface that is deleted and made again answers again"), async (t) => {
+live("an interface that is deleted and made again answers again", async (t) => {
   const speaker = await start()
   wire.unplug()
   await speaker.line<Line>(({ msg }) => msg === "deleted ARP responder for interface")
@@ -163,7 +158,7 @@ live(named("an interface that is deleted and made again answers again"), async (
   t.is(await ndisc6(vip6), Wire.hostMac)
 })
 
-live(named("interfaces come and go by themselves; excluded ones are not there"), async (t) => {
+live("interfaces come and go by themselves; excluded ones are not there", async (t) => {
   const speaker = await start()
   await wire.onHost("ip", "link", "add", "skip0", "type", "veth", "peer", "name", "eth1")
   const report = await reported(speaker, ({ interfaces }) => interfaces.includes("eth1"))
@@ -177,7 +172,7 @@ live(named("interfaces come and go by themselves; excluded ones are not there"),
   t.true(await answered())
 })
 
-live(named("ndisc6 finds exactly one MAC, and none where nothing is announced"), async (t) => {
+live("ndisc6 finds exactly one MAC, and none where nothing is announced", async (t) => {
   const speaker = await start()
   t.is(await ndisc6(vip6), Wire.hostMac)
   t.is(await ndisc6("2001:db8::101"), undefined)
@@ -186,14 +181,14 @@ live(named("ndisc6 finds exactly one MAC, and none where nothing is announced"),
   t.is(await ndisc6(vip6), undefined)
 })
 
-live(named("another host that wants our IPv6 address finds that it is taken"), async (t) => {
+live("another host that wants our IPv6 address finds that it is taken", async (t) => {
   await start()
   await wire.onClient("sysctl", "-qw", "net.ipv6.conf.eth0.accept_dad=1")
   await wire.onClient("ip", "addr", "add", `${vip6}/64`, "dev", "eth0")
   t.true(await until(async () => (await wire.onClient("ip", "addr", "show", "dev", "eth0")).includes("dadfailed")))
 })
 
-live(named("a killed interface actor is back with its table"), async (t) => {
+live("a killed interface actor is back with its table", async (t) => {
   const speaker = await start()
   tell(speaker, { kind: "kill", path: "/speaker/layer2/eth0" })
   await speaker.line<Line>(({ msg }) => msg === "deleted NDP responder for interface")
@@ -205,7 +200,7 @@ live(named("a killed interface actor is back with its table"), async (t) => {
   t.like(layer2?.children[0], { path: "/speaker/layer2/eth0", kind: "interface", restarts: 1 })
 })
 
-live(named("a terminated thread is back with its table and leaves no descriptor behind"), async (t) => {
+live("a terminated thread is back with its table and leaves no descriptor behind", async (t) => {
   const speaker = await start()
   await answered()
   const { descriptors } = await tree(speaker)
@@ -218,7 +213,7 @@ live(named("a terminated thread is back with its table and leaves no descriptor 
   t.is((await tree(speaker)).descriptors, descriptors)
 })
 
-live(named("the thread answers while the main thread is busy for seconds"), async (t) => {
+live("the thread answers while the main thread is busy for seconds", async (t) => {
   const speaker = await start()
   await answered()
   tell(speaker, { kind: "block", ms: 30_000 })
@@ -227,7 +222,7 @@ live(named("the thread answers while the main thread is busy for seconds"), asyn
   t.false((speaker.lines as Line[]).some(({ kind }) => kind === "unblocked"))
 })
 
-live(named("a bridge answers with its own MAC, its ports do not"), async (t) => {
+live("a bridge answers with its own MAC, its ports do not", async (t) => {
   const speaker = await start()
   const bridgeMac = "02:00:00:00:00:0c"
   await wire.onHost("ip", "link", "add", "br0", "address", bridgeMac, "type", "bridge")
@@ -242,7 +237,7 @@ live(named("a bridge answers with its own MAC, its ports do not"), async (t) => 
   t.true(await until(async () => (await arping(vip, "-c", "1")).join() === Wire.hostMac))
 })
 
-live(named("another MAC on the same interface: announced, and answered with"), async (t) => {
+live("another MAC on the same interface: announced, and answered with", async (t) => {
   const speaker = await start()
   t.true(await answered())
   speaker.lines.length = 0
@@ -262,7 +257,7 @@ for (const [option, which] of [
   ["promiscuousInterfaces", "promiscuity"],
   ["allMulticastInterfaces", "allmulti"],
 ] as const) {
-  live(named(`${option}: while there is a responder, and not a moment longer`), async (t) => {
+  live(`${option}: while there is a responder, and not a moment longer`, async (t) => {
     const before = await wishes(which)
     const speaker = await start(everywhere(vip), { [option]: "^eth" })
     t.is(await wishes(which), before + 2)
@@ -274,27 +269,13 @@ for (const [option, which] of [
   })
 }
 
-live(named("on request addresses are announced again and again"), async (t) => {
+live("on request addresses are announced again and again", async (t) => {
   const speaker = await start(everywhere(vip), { repeatSeconds: 1 })
   const report = await reported(speaker, ({ gratuitousSent }) => (gratuitousSent[vip] ?? 0) >= 14)
   t.is((report.gratuitousSent[vip] ?? 0) % 2, 0)
 })
 
-/** Made and forgotten on the host's loopback: the kernel says whether it knows the type. */
-function withoutVlans(): string | undefined {
-  if (reason !== undefined) return reason
-  const name = `troupe-vlan-${process.pid}`
-  const netns = (...args: string[]) => spawnSync("ip", args).status === 0
-  netns("netns", "add", name)
-  const made = netns("-n", name, "link", "add", "link", "lo", "name", "v", "type", "vlan", "id", "100")
-  netns("netns", "del", name)
-  return made ? undefined : "this kernel has no VLAN devices"
-}
-const noVlans = withoutVlans()
-const onVlan = noVlans === undefined ? test.serial : test.skip
-const vlanTitle = "a VLAN without addresses answers inside it"
-
-onVlan(noVlans === undefined ? vlanTitle : `${vlanTitle} (skipped: ${noVlans})`, async (t) => {
+requires(prerequisites, vlanDevices).serial("a VLAN without addresses answers inside it", async (t) => {
   const vlan = ["type", "vlan", "id", "100"]
   for (const on of [wire.onHost, wire.onClient]) {
     await on("ip", "link", "add", "link", "eth0", "name", "eth0.100", ...vlan)

@@ -6,25 +6,17 @@ import { compile } from "../../../../config/compile.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { endpoints, node as nodeFacts, service, view } from "../../../support/announcer/facts.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../../support/configuration.ts"
-import {
-  addLink,
-  Bird,
-  cleanUp,
-  Frr,
-  frrObstacle,
-  GoBgp,
-  type Link,
-  obstacle,
-} from "../../../support/session/routers.ts"
+import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
+import { addLink, Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
 /** From annotations on the resources to the tables of real routers. */
 
 anyTest.after.always(cleanUp)
 
-const test = obstacle === undefined ? anyTest.serial : anyTest.skip
-const withFrr = frrObstacle === undefined ? anyTest.serial : anyTest.skip
-const name = (title: string, why = obstacle): string => (why === undefined ? title : `${title} (${why})`)
+const test = requires(birdRouter, gobgpRouter).serial
+const withFrr = requires(birdRouter, frrRouter).serial
 
 const address = "198.51.100.7" as Ip
 
@@ -53,7 +45,7 @@ for (const [title, peerAsn, path] of [
   ["external", 64513, "64512 64512 64512"],
   ["internal", 64512, ""],
 ] as const) {
-  test(name(`MED and prepend at BIRD, ${title}`), async (t) => {
+  test(`MED and prepend at BIRD, ${title}`, async (t) => {
     const bird = new Bird(addLink(), { asn: peerAsn, peerAsn: 64512 })
     await bird.start()
     const speaker = startSpeaker()
@@ -68,7 +60,7 @@ for (const [title, peerAsn, path] of [
     await bird.stop()
   })
 
-  withFrr(name(`MED and prepend at FRR, ${title}`, frrObstacle), async (t) => {
+  withFrr(`MED and prepend at FRR, ${title}`, async (t) => {
     const frr = new Frr(addLink(), { asn: peerAsn, peerAsn: 64512 })
     await frr.start()
     const speaker = startSpeaker()
@@ -79,7 +71,7 @@ for (const [title, peerAsn, path] of [
     await frr.stop()
   })
 
-  test(name(`MED and prepend at GoBGP, ${title}`), async (t) => {
+  test(`MED and prepend at GoBGP, ${title}`, async (t) => {
     const gobgp = new GoBgp(addLink(), { asn: peerAsn, peerAsn: 64512 })
     await gobgp.start()
     const speaker = startSpeaker()

@@ -1,12 +1,13 @@
 import anyTest from "ava"
 import type { DesiredPeer, RouteGroup, SessionSettings } from "../../../../actors/session/messages.ts"
-import { addLink, Bird, cleanUp, type Link, obstacle } from "../../../support/session/routers.ts"
+import { birdRouter } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
+import { addLink, Bird, cleanUp, type Link } from "../../../support/session/routers.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
 anyTest.after.always(cleanUp)
 
-const live = obstacle === undefined ? anyTest.serial : anyTest.skip
-const name = (title: string): string => (obstacle === undefined ? title : `${title} (${obstacle})`)
+const live = requires(birdRouter).serial
 
 const families = ["ipv4", "ipv6"] as const
 const ourAsn = 64512
@@ -39,7 +40,7 @@ const peer = (
   routes: desired,
 })
 
-live(name("BIRD speaks IPv4 only: IPv6 routes are named as unsaid, IPv4 ones go out"), async (t) => {
+live("BIRD speaks IPv4 only: IPv6 routes are named as unsaid, IPv4 ones go out", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { asn: 64513, peerAsn: ourAsn })
   await bird.start()
@@ -54,7 +55,7 @@ live(name("BIRD speaks IPv4 only: IPv6 routes are named as unsaid, IPv4 ones go 
   await bird.stop()
 })
 
-live(name("10,000 IPv6 routes arrive whole"), async (t) => {
+live("10,000 IPv6 routes arrive whole", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { asn: 64513, peerAsn: ourAsn, families: ["ipv6"], over: "ipv6" })
   await bird.start()

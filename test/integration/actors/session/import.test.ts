@@ -4,7 +4,9 @@ import { once } from "node:events"
 import { createInterface } from "node:readline"
 import type { BgpReport, DesiredPeer, SessionReport } from "../../../../actors/session/messages.ts"
 import type { PeerImport } from "../../../../config/snapshot.ts"
-import { Bird, cleanUp, Frr, frrObstacle, GoBgp, type Link, obstacle } from "../../../support/session/routers.ts"
+import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
+import { Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
 import { type LogLine, until } from "../../../support/session/system.ts"
 
 /*
@@ -14,9 +16,8 @@ import { type LogLine, until } from "../../../support/session/system.ts"
  *                    └── mgmt ── nobody: the node's default route
  */
 
-const test = obstacle === undefined ? anyTest.serial : anyTest.skip
-const withFrr = frrObstacle === undefined ? anyTest.serial : anyTest.skip
-const name = (title: string, why = obstacle): string => (why === undefined ? title : `${title} (${why})`)
+const test = requires(birdRouter, gobgpRouter).serial
+const withFrr = requires(birdRouter, frrRouter).serial
 
 const ip = (...args: string[]): string =>
   execFileSync("ip", args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] })
@@ -41,42 +42,40 @@ const address = (namespace: string, device: string, ...all: string[]): void => {
     ip("-n", namespace, "addr", "add", text, "dev", device, ...(text.includes(":") ? ["nodad"] : []))
 }
 
-if (obstacle === undefined) {
-  anyTest.before(() => {
-    for (const namespace of [node, one, two, client]) {
-      ip("netns", "add", namespace)
-      ip("-n", namespace, "link", "set", "lo", "up")
-      inside(namespace, "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
-      // Answers that leave by another way than the questions came: strict filters would drop the questions.
-      inside(namespace, "sysctl", "-qw", "net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.default.rp_filter=0")
-    }
-    join(node, "up1", one, "to-node")
-    join(node, "up2", two, "to-node")
-    join(node, "mgmt", client, "none")
-    join(one, "lan", client, "lan1")
-    join(two, "lan", client, "lan2")
-    address(node, "lo", "198.51.100.7/32", "2001:db8:7::1/128")
-    address(node, "up1", "100.64.1.1/30", "fd64:1::1/64")
-    address(node, "up2", "100.64.2.1/30", "fd64:2::1/64")
-    address(node, "mgmt", "100.64.3.1/30", "fd64:3::1/64")
-    address(one, "to-node", "100.64.1.2/30", "fd64:1::2/64")
-    address(two, "to-node", "100.64.2.2/30", "fd64:2::2/64")
-    address(one, "lan", "203.0.113.1/25", "2001:db8:c::1/64")
-    address(client, "lan1", "203.0.113.10/25", "2001:db8:c::10/64")
-    // Answers to nobody are lost.
-    ip("-n", node, "route", "add", "default", "via", "100.64.3.2")
-    ip("-n", node, "-6", "route", "add", "default", "via", "fd64:3::2")
-    ip("-n", one, "route", "add", "198.51.100.0/24", "via", "100.64.1.1")
-    ip("-n", one, "-6", "route", "add", "2001:db8:7::/64", "via", "fd64:1::1")
-    ip("-n", client, "route", "add", "default", "via", "203.0.113.1")
-    ip("-n", client, "-6", "route", "add", "default", "via", "2001:db8:c::1")
-  })
-  anyTest.after.always(() => {
-    for (const child of programs) child.kill("SIGKILL")
-    cleanUp()
-    for (const namespace of [node, one, two, client]) spawnSync("ip", ["netns", "delete", namespace])
-  })
-}
+anyTest.before(() => {
+  for (const namespace of [node, one, two, client]) {
+    ip("netns", "add", namespace)
+    ip("-n", namespace, "link", "set", "lo", "up")
+    inside(namespace, "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
+    // Answers that leave by another way than the questions came: strict filters would drop the questions.
+    inside(namespace, "sysctl", "-qw", "net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.default.rp_filter=0")
+  }
+  join(node, "up1", one, "to-node")
+  join(node, "up2", two, "to-node")
+  join(node, "mgmt", client, "none")
+  join(one, "lan", client, "lan1")
+  join(two, "lan", client, "lan2")
+  address(node, "lo", "198.51.100.7/32", "2001:db8:7::1/128")
+  address(node, "up1", "100.64.1.1/30", "fd64:1::1/64")
+  address(node, "up2", "100.64.2.1/30", "fd64:2::1/64")
+  address(node, "mgmt", "100.64.3.1/30", "fd64:3::1/64")
+  address(one, "to-node", "100.64.1.2/30", "fd64:1::2/64")
+  address(two, "to-node", "100.64.2.2/30", "fd64:2::2/64")
+  address(one, "lan", "203.0.113.1/25", "2001:db8:c::1/64")
+  address(client, "lan1", "203.0.113.10/25", "2001:db8:c::10/64")
+  // Answers to nobody are lost.
+  ip("-n", node, "route", "add", "default", "via", "100.64.3.2")
+  ip("-n", node, "-6", "route", "add", "default", "via", "fd64:3::2")
+  ip("-n", one, "route", "add", "198.51.100.0/24", "via", "100.64.1.1")
+  ip("-n", one, "-6", "route", "add", "2001:db8:7::/64", "via", "fd64:1::1")
+  ip("-n", client, "route", "add", "default", "via", "203.0.113.1")
+  ip("-n", client, "-6", "route", "add", "default", "via", "2001:db8:c::1")
+})
+anyTest.after.always(() => {
+  for (const child of programs) child.kill("SIGKILL")
+  cleanUp()
+  for (const namespace of [node, one, two, client]) spawnSync("ip", ["netns", "delete", namespace])
+})
 
 const programs = new Set<ChildProcess>()
 
@@ -176,113 +175,97 @@ const answers = (target: string): boolean =>
   spawnSync("ip", ["netns", "exec", client, "ping", "-c", "1", "-W", "1", target]).status === 0
 const seen = (): string => `${table()}${table("-6")}${rules()}${rules("-6")}`
 
-test(
-  name(
-    "a default and a /24 from BIRD: in the table, with a rule; answers leave the way the questions came; gone on stop",
-  ),
-  async (t) => {
-    const bird = router(links[0], 64513, ["0.0.0.0/0", "203.0.113.0/24", "::/0", "2001:db8:c::/48"])
-    await begin(t, bird)
-    t.false(answers("198.51.100.7"), "the node's own default route leads to nobody")
-    const speaker = startOnNode(t)
-    speaker.want(peer("r1", links[0], 64513))
-    await until(
-      "routes",
-      () => /203\.0\.113\.0\/24/.test(table()) && /2001:db8:c::\/48/.test(table("-6")),
-      30_000,
-      seen,
-    )
-    t.regex(table(), /^default via 100\.64\.1\.2 dev up1 proto 179 metric 20/m)
-    t.regex(table(), /^203\.0\.113\.0\/24 via 100\.64\.1\.2 dev up1 proto 179 metric 20/m)
-    t.regex(table("-6"), /^default via \S+ dev up1 proto 179 metric 20/m)
-    await until("rules", () => rules().includes("198.51.100.7"), 30_000, seen)
-    t.regex(rules(), /^17900:\tfrom 198\.51\.100\.7 lookup 1790 proto 179/m)
-    t.regex(rules("-6"), /^17900:\tfrom 2001:db8:7::1 lookup 1790 proto 179/m)
-    await until("IPv4 answers arrive", () => answers("198.51.100.7"))
-    await until("IPv6 answers arrive", () => answers("2001:db8:7::1"))
-    t.regex(ip("-n", node, "route", "get", "203.0.113.10"), /via 100\.64\.3\.2/, "all else goes its own way")
-    await until("told", () => speaker.session("r1")?.imported?.accepted === 4)
-    t.like(speaker.session("r1")?.imported, { maximum: 100, surplus: false })
-    await until("reported", () => speaker.report()?.kernel?.routes === 4 && speaker.report()?.kernel?.rules === 2)
-    t.true(speaker.log.some(({ message }) => message === "imported routes"))
+test("a default and a /24 from BIRD: in the table, with a rule; answers leave the way the questions came; gone on stop", async (t) => {
+  const bird = router(links[0], 64513, ["0.0.0.0/0", "203.0.113.0/24", "::/0", "2001:db8:c::/48"])
+  await begin(t, bird)
+  t.false(answers("198.51.100.7"), "the node's own default route leads to nobody")
+  const speaker = startOnNode(t)
+  speaker.want(peer("r1", links[0], 64513))
+  await until("routes", () => /203\.0\.113\.0\/24/.test(table()) && /2001:db8:c::\/48/.test(table("-6")), 30_000, seen)
+  t.regex(table(), /^default via 100\.64\.1\.2 dev up1 proto 179 metric 20/m)
+  t.regex(table(), /^203\.0\.113\.0\/24 via 100\.64\.1\.2 dev up1 proto 179 metric 20/m)
+  t.regex(table("-6"), /^default via \S+ dev up1 proto 179 metric 20/m)
+  await until("rules", () => rules().includes("198.51.100.7"), 30_000, seen)
+  t.regex(rules(), /^17900:\tfrom 198\.51\.100\.7 lookup 1790 proto 179/m)
+  t.regex(rules("-6"), /^17900:\tfrom 2001:db8:7::1 lookup 1790 proto 179/m)
+  await until("IPv4 answers arrive", () => answers("198.51.100.7"))
+  await until("IPv6 answers arrive", () => answers("2001:db8:7::1"))
+  t.regex(ip("-n", node, "route", "get", "203.0.113.10"), /via 100\.64\.3\.2/, "all else goes its own way")
+  await until("told", () => speaker.session("r1")?.imported?.accepted === 4)
+  t.like(speaker.session("r1")?.imported, { maximum: 100, surplus: false })
+  await until("reported", () => speaker.report()?.kernel?.routes === 4 && speaker.report()?.kernel?.rules === 2)
+  t.true(speaker.log.some(({ message }) => message === "imported routes"))
 
-    // A service that is withdrawn takes its rule along, and no route.
-    speaker.want({ ...peer("r1", links[0], 64513), routes: [] })
-    await until("rules are gone", () => !seen().includes("17900"), 30_000, seen)
-    t.regex(table(), /^default/m)
-    speaker.want(peer("r1", links[0], 64513))
-    await until("rules again", () => rules().includes("17900"))
+  // A service that is withdrawn takes its rule along, and no route.
+  speaker.want({ ...peer("r1", links[0], 64513), routes: [] })
+  await until("rules are gone", () => !seen().includes("17900"), 30_000, seen)
+  t.regex(table(), /^default/m)
+  speaker.want(peer("r1", links[0], 64513))
+  await until("rules again", () => rules().includes("17900"))
 
-    // What the peer withdraws is gone, too.
-    bird.ask("disable", "static1")
-    await until("withdrawn", () => !/default/.test(table()) && /default/.test(table("-6")), 30_000, seen)
-    bird.ask("enable", "static1")
-    await until("again", () => /default/.test(table()))
-    await speaker.shutDown()
-    t.notRegex(seen(), /179/)
-  },
-)
+  // What the peer withdraws is gone, too.
+  bird.ask("disable", "static1")
+  await until("withdrawn", () => !/default/.test(table()) && /default/.test(table("-6")), 30_000, seen)
+  bird.ask("enable", "static1")
+  await until("again", () => /default/.test(table()))
+  await speaker.shutDown()
+  t.notRegex(seen(), /179/)
+})
 
-test(
-  name("the session is lost: its routes go; killed outright: they stay, and the next speaker takes them away"),
-  async (t) => {
-    const bird = router(links[0], 64513, ["0.0.0.0/0", "::/0"])
-    await begin(t, bird)
-    const first = startOnNode(t)
-    first.want(peer("r1", links[0], 64513))
-    await until("routes", () => /default/.test(table()) && /default/.test(table("-6")), 30_000, seen)
-    await bird.stop("SIGKILL")
-    await until("gone with the session", () => !/default/.test(table() + table("-6")), 30_000, seen)
-    await bird.start()
-    await until("back with it", () => /default/.test(table()), 30_000, seen)
+test("the session is lost: its routes go; killed outright: they stay, and the next speaker takes them away", async (t) => {
+  const bird = router(links[0], 64513, ["0.0.0.0/0", "::/0"])
+  await begin(t, bird)
+  const first = startOnNode(t)
+  first.want(peer("r1", links[0], 64513))
+  await until("routes", () => /default/.test(table()) && /default/.test(table("-6")), 30_000, seen)
+  await bird.stop("SIGKILL")
+  await until("gone with the session", () => !/default/.test(table() + table("-6")), 30_000, seen)
+  await bird.start()
+  await until("back with it", () => /default/.test(table()), 30_000, seen)
 
-    // Crashed actors begin from what the kernel has.
-    first.kill("/speaker/bgp/kernel:routes")
-    await until("restarted", () => first.log.some(({ message }) => message === "actor crashed"))
-    await until("routes and rules", () => /default/.test(table()) && rules().includes("17900"), 30_000, seen)
-    first.kill("/speaker/bgp/r1")
-    await until("crashed", () => first.log.filter(({ message }) => message === "actor crashed").length === 2)
-    await first.die()
-    await until("the router has noticed", () => !bird.established())
-    const left = seen()
-    t.regex(left, /17900:/, "nobody was there to remove the rules")
+  // Crashed actors begin from what the kernel has.
+  first.kill("/speaker/bgp/kernel:routes")
+  await until("restarted", () => first.log.some(({ message }) => message === "actor crashed"))
+  await until("routes and rules", () => /default/.test(table()) && rules().includes("17900"), 30_000, seen)
+  first.kill("/speaker/bgp/r1")
+  await until("crashed", () => first.log.filter(({ message }) => message === "actor crashed").length === 2)
+  await first.die()
+  await until("the router has noticed", () => !bird.established())
+  const left = seen()
+  t.regex(left, /17900:/, "nobody was there to remove the rules")
 
-    const second = startOnNode(t)
-    await until("removed", () => !/ 179|17900/.test(seen()), 30_000, seen)
-    second.want(peer("r1", links[0], 64513))
-    await until("and there again", () => /default/.test(table()) && rules().includes("17900"), 30_000, seen)
-    await second.shutDown()
-    t.notRegex(seen(), /proto 179/)
-  },
-)
+  const second = startOnNode(t)
+  await until("removed", () => !/ 179|17900/.test(seen()), 30_000, seen)
+  second.want(peer("r1", links[0], 64513))
+  await until("and there again", () => /default/.test(table()) && rules().includes("17900"), 30_000, seen)
+  await second.shutDown()
+  t.notRegex(seen(), /proto 179/)
+})
 
-test(
-  name("two peers with the same prefix share it; the better one alone has it; a lost one leaves it to the other"),
-  async (t) => {
-    const first = router(links[0], 64513, ["0.0.0.0/0", "10.1.0.0/16"])
-    const second = router(
-      links[1],
-      64514,
-      ["0.0.0.0/0", "10.1.0.0/16"],
-      "export filter { if net = 10.1.0.0/16 then bgp_path.prepend(64514); accept; };",
-    )
-    await begin(t, first, second)
-    const speaker = startOnNode(t)
-    speaker.want(peer("r1", links[0], 64513), peer("r2", links[1], 64514))
-    const shared =
-      /^default proto 179 metric 20 *\n\tnexthop via 100\.64\.1\.2 dev up1 weight 1 *\n\tnexthop via 100\.64\.2\.2 dev up2 weight 1/m
-    await until("both ways", () => shared.test(table()), 30_000, seen)
-    t.regex(table(), /^10\.1\.0\.0\/16 via 100\.64\.1\.2 dev up1/m, "the shorter path")
-    await first.stop()
-    await until("the other alone", () => /^default via 100\.64\.2\.2 dev up2/m.test(table()), 30_000, seen)
-    t.regex(table(), /^10\.1\.0\.0\/16 via 100\.64\.2\.2 dev up2/m)
-    await first.start()
-    await until("both again", () => shared.test(table()), 60_000, seen)
-    await speaker.shutDown()
-  },
-)
+test("two peers with the same prefix share it; the better one alone has it; a lost one leaves it to the other", async (t) => {
+  const first = router(links[0], 64513, ["0.0.0.0/0", "10.1.0.0/16"])
+  const second = router(
+    links[1],
+    64514,
+    ["0.0.0.0/0", "10.1.0.0/16"],
+    "export filter { if net = 10.1.0.0/16 then bgp_path.prepend(64514); accept; };",
+  )
+  await begin(t, first, second)
+  const speaker = startOnNode(t)
+  speaker.want(peer("r1", links[0], 64513), peer("r2", links[1], 64514))
+  const shared =
+    /^default proto 179 metric 20 *\n\tnexthop via 100\.64\.1\.2 dev up1 weight 1 *\n\tnexthop via 100\.64\.2\.2 dev up2 weight 1/m
+  await until("both ways", () => shared.test(table()), 30_000, seen)
+  t.regex(table(), /^10\.1\.0\.0\/16 via 100\.64\.1\.2 dev up1/m, "the shorter path")
+  await first.stop()
+  await until("the other alone", () => /^default via 100\.64\.2\.2 dev up2/m.test(table()), 30_000, seen)
+  t.regex(table(), /^10\.1\.0\.0\/16 via 100\.64\.2\.2 dev up2/m)
+  await first.start()
+  await until("both again", () => shared.test(table()), 60_000, seen)
+  await speaker.shutDown()
+})
 
-test(name("filter, loops, the peer's own routes back: what is not taken is counted by reason"), async (t) => {
+test("filter, loops, the peer's own routes back: what is not taken is counted by reason", async (t) => {
   const bird = router(
     links[0],
     64513,
@@ -299,7 +282,7 @@ test(name("filter, loops, the peer's own routes back: what is not taken is count
   await speaker.shutDown()
 })
 
-test(name("other sources, such as Pods: by the table where the main one has only a default for them"), async (t) => {
+test("other sources, such as Pods: by the table where the main one has only a default for them", async (t) => {
   const bird = router(links[0], 64513, ["0.0.0.0/0"])
   await begin(t, bird)
   address(node, "lo", "10.244.1.2/32")
@@ -317,7 +300,7 @@ test(name("other sources, such as Pods: by the table where the main one has only
 })
 
 const many = Array.from({ length: 20 }, (_, i) => `10.9.${i}.0/24`)
-test(name("more than the maximum, warn: the session stays, so many are taken and no more"), async (t) => {
+test("more than the maximum, warn: the session stays, so many are taken and no more", async (t) => {
   const bird = router(links[0], 64513, many)
   await begin(t, bird)
   const speaker = startOnNode(t)
@@ -335,27 +318,24 @@ test(name("more than the maximum, warn: the session stays, so many are taken and
   await speaker.shutDown()
 })
 
-test(
-  name("more than the maximum, shutdown: Cease/Maximum Number of Prefixes Reached, and it stays down"),
-  async (t) => {
-    const bird = router(links[0], 64513, many)
-    await begin(t, bird)
-    const speaker = startOnNode(t)
-    speaker.want(peer("r1", links[0], 64513, { maximum: 15, beyondMaximum: "shutdown" }))
-    const want =
-      "the peer announces more than the 15 routes to be imported; the session stays down until its settings change"
-    await until("ended", () => speaker.session("r1")?.lastError === want)
-    t.is(speaker.session("r1")?.state, "idle")
-    t.is(speaker.session("r1")?.lastNotification?.text, "Cease/Maximum Number of Prefixes Reached")
-    t.regex(bird.ask("show", "protocols", "all", "speaker"), /Received: Maximum number of prefixes reached/i)
-    t.is(table(), "")
-    speaker.want(peer("r1", links[0], 64513, { maximum: 30, beyondMaximum: "shutdown" }))
-    await until("all of them", () => speaker.session("r1")?.imported?.accepted === 20, 60_000)
-    await speaker.shutDown()
-  },
-)
+test("more than the maximum, shutdown: Cease/Maximum Number of Prefixes Reached, and it stays down", async (t) => {
+  const bird = router(links[0], 64513, many)
+  await begin(t, bird)
+  const speaker = startOnNode(t)
+  speaker.want(peer("r1", links[0], 64513, { maximum: 15, beyondMaximum: "shutdown" }))
+  const want =
+    "the peer announces more than the 15 routes to be imported; the session stays down until its settings change"
+  await until("ended", () => speaker.session("r1")?.lastError === want)
+  t.is(speaker.session("r1")?.state, "idle")
+  t.is(speaker.session("r1")?.lastNotification?.text, "Cease/Maximum Number of Prefixes Reached")
+  t.regex(bird.ask("show", "protocols", "all", "speaker"), /Received: Maximum number of prefixes reached/i)
+  t.is(table(), "")
+  speaker.want(peer("r1", links[0], 64513, { maximum: 30, beyondMaximum: "shutdown" }))
+  await until("all of them", () => speaker.session("r1")?.imported?.accepted === 20, 60_000)
+  await speaker.shutDown()
+})
 
-test(name("next hop out of reach: not installed, and named; taken as soon as there is a way"), async (t) => {
+test("next hop out of reach: not installed, and named; taken as soon as there is a way", async (t) => {
   const bird = router(links[0], 64513, ["10.1.0.0/16"], "export filter { bgp_next_hop = 10.77.0.1; accept; };")
   await begin(t, bird)
   ip("-n", node, "route", "add", "unreachable", "10.77.0.0/16")
@@ -382,44 +362,41 @@ test(name("next hop out of reach: not installed, and named; taken as soon as the
   await speaker.shutDown()
 })
 
-test(
-  name("an unnumbered peer of a node that forwards: IPv6 and IPv4 by its link-local address (RFC 8950)"),
-  async (t) => {
-    address(node, "up1", "fe80::1/64")
-    address(one, "to-node", "fe80::2/64")
-    // So that one of two is ours, and it is the one that BIRD expects.
-    ip("-n", node, "addr", "flush", "dev", "up1", "scope", "link", "-permanent")
-    const bird = new Bird(
-      { ...links[0], ours6: "fe80::1", theirs6: "fe80::2" },
-      {
-        asn: 64513,
-        peerAsn: 64512,
-        over: "ipv6",
-        families: both,
-        extra: `interface "to-node";`,
-        channel: "extended next hop on; export all;",
-        beside: `${statics("0.0.0.0/0", "::/0")}
+test("an unnumbered peer of a node that forwards: IPv6 and IPv4 by its link-local address (RFC 8950)", async (t) => {
+  address(node, "up1", "fe80::1/64")
+  address(one, "to-node", "fe80::2/64")
+  // So that one of two is ours, and it is the one that BIRD expects.
+  ip("-n", node, "addr", "flush", "dev", "up1", "scope", "link", "-permanent")
+  const bird = new Bird(
+    { ...links[0], ours6: "fe80::1", theirs6: "fe80::2" },
+    {
+      asn: 64513,
+      peerAsn: 64512,
+      over: "ipv6",
+      families: both,
+      extra: `interface "to-node";`,
+      channel: "extended next hop on; export all;",
+      beside: `${statics("0.0.0.0/0", "::/0")}
 protocol radv { interface "to-node" { min ra interval 3; max ra interval 4; }; }`,
-      },
-    )
-    await begin(t, bird)
-    const speaker = startOnNode(t)
-    const { session, routes } = peer("r1", links[0], 64513)
-    speaker.want({
-      name: "r1",
-      routes,
-      session: { ...session, address: "up1", interface: "up1", routerId: "10.9.8.7" },
-    })
-    const state = () => `${JSON.stringify(speaker.report())} ${seen()}`
-    await until("both", () => /default/.test(table()) && /default/.test(table("-6")), 60_000, state)
-    t.regex(table(), /^default via inet6 fe80::2 dev up1 proto 179/m)
-    t.regex(table("-6"), /^default via fe80::2 dev up1 proto 179/m)
-    await until("answers arrive", () => answers("198.51.100.7") && answers("2001:db8:7::1"))
-    await speaker.shutDown()
-  },
-)
+    },
+  )
+  await begin(t, bird)
+  const speaker = startOnNode(t)
+  const { session, routes } = peer("r1", links[0], 64513)
+  speaker.want({
+    name: "r1",
+    routes,
+    session: { ...session, address: "up1", interface: "up1", routerId: "10.9.8.7" },
+  })
+  const state = () => `${JSON.stringify(speaker.report())} ${seen()}`
+  await until("both", () => /default/.test(table()) && /default/.test(table("-6")), 60_000, state)
+  t.regex(table(), /^default via inet6 fe80::2 dev up1 proto 179/m)
+  t.regex(table("-6"), /^default via fe80::2 dev up1 proto 179/m)
+  await until("answers arrive", () => answers("198.51.100.7") && answers("2001:db8:7::1"))
+  await speaker.shutDown()
+})
 
-withFrr(name("FRR announces: a default of its own accord and a network", frrObstacle), async (t) => {
+withFrr("FRR announces: a default of its own accord and a network", async (t) => {
   const frr = new Frr(links[0], {
     asn: 64513,
     peerAsn: 64512,
@@ -440,7 +417,7 @@ withFrr(name("FRR announces: a default of its own accord and a network", frrObst
   await speaker.shutDown()
 })
 
-test(name("GoBGP announces, internal: its LOCAL_PREF decides against another internal peer"), async (t) => {
+test("GoBGP announces, internal: its LOCAL_PREF decides against another internal peer", async (t) => {
   const gobgp = new GoBgp(links[1], { asn: 64512, peerAsn: 64512, families: ["ipv4"] })
   const bird = router(links[0], 64512, ["0.0.0.0/0"], "export filter { bgp_local_pref = 50; accept; };")
   await begin(t, gobgp, bird)

@@ -3,24 +3,16 @@ import { once } from "node:events"
 import net from "node:net"
 import type { DesiredPeer, ListenerReport, SessionSettings } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
+import { birdRouter, condition, frrRouter, gobgpRouter, namespaces } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { network } from "../../../support/session/network.ts"
-import {
-  addLink,
-  Bird,
-  cleanUp,
-  Frr,
-  frrObstacle,
-  GoBgp,
-  type Link,
-  obstacle,
-} from "../../../support/session/routers.ts"
+import { addLink, Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
 anyTest.after.always(cleanUp)
 
-const test = obstacle === undefined ? anyTest.serial : anyTest.skip
-const withFrr = frrObstacle === undefined ? anyTest.serial : anyTest.skip
-const name = (title: string, why = obstacle): string => (why === undefined ? title : `${title} (${why})`)
+const test = requires(birdRouter, gobgpRouter).serial
+const withFrr = requires(birdRouter, frrRouter).serial
 
 const routes = [{ localPref: 0, communities: [], prefixes: ["198.51.100.7/32"] }]
 const passive = (title: string, address: string, listenPort: number, settings: Partial<SessionSettings> = {}) =>
@@ -91,24 +83,22 @@ for (const [title, extra, settings, over] of [
     "ipv6",
   ],
 ] as const)
-  test(name(`BIRD connects to us: ${title}`), (t) =>
+  test(`BIRD connects to us: ${title}`, (t) =>
     theyConnect(
       t,
       (link, connectTo) => new Bird(link, omitUndefined({ ...external, connectTo, extra, over })),
       settings,
       over === "ipv6",
-    ),
-  )
+    ))
 
-test(name("GoBGP connects to us, with a password"), (t) =>
+test("GoBGP connects to us, with a password", (t) =>
   theyConnect(
     t,
     (link, connectTo) => new GoBgp(link, { ...external, connectTo, neighbour: `auth-password = "${password}"` }),
     { password },
-  ),
-)
+  ))
 
-withFrr(name("FRR connects to us, with a password", frrObstacle), (t) =>
+withFrr("FRR connects to us, with a password", (t) =>
   theyConnect(
     t,
     (link, connectTo) => new Frr(link, { ...external, connectTo, extra: `neighbor ${link.ours} password ${password}` }),
@@ -116,53 +106,50 @@ withFrr(name("FRR connects to us, with a password", frrObstacle), (t) =>
   ),
 )
 
-test(
-  name("one socket for two peers, each with its own password; a stranger is refused and counted; closed with the last"),
-  async (t) => {
-    const [first, second] = [addLink(), addLink()]
-    const stranger = addLink()
-    const port = await freePort()
-    const speaker = start()
-    const a = passive("a", first.theirs, port, { password: "one" })
-    const b = passive("b", second.theirs, port, { password: "two" })
-    speaker.want(a, b)
-    await until("listening", () => listeners(speaker)[0]?.peers === 2)
-    t.is(listeners(speaker).length, 1)
-    const birds = [
-      new Bird(first, { ...external, connectTo: port, extra: `password "one";` }),
-      new Bird(second, { ...external, connectTo: port, extra: `password "two";` }),
-      new Bird(stranger, { ...external, connectTo: port }),
-    ]
-    await Promise.all(birds.map((bird) => bird.start()))
-    await speaker.reached("a", "established")
-    await speaker.reached("b", "established")
-    await until("the stranger is refused", () => (listeners(speaker)[0]?.refused ?? 0) > 0)
-    t.true(
-      speaker.lines.some(
-        ({ message, fields }) => message === "BGP connection refused" && fields["from"] === stranger.theirs,
-      ),
-    )
-    t.notRegex(JSON.stringify(speaker.lines), /one"|two"/)
+test("one socket for two peers, each with its own password; a stranger is refused and counted; closed with the last", async (t) => {
+  const [first, second] = [addLink(), addLink()]
+  const stranger = addLink()
+  const port = await freePort()
+  const speaker = start()
+  const a = passive("a", first.theirs, port, { password: "one" })
+  const b = passive("b", second.theirs, port, { password: "two" })
+  speaker.want(a, b)
+  await until("listening", () => listeners(speaker)[0]?.peers === 2)
+  t.is(listeners(speaker).length, 1)
+  const birds = [
+    new Bird(first, { ...external, connectTo: port, extra: `password "one";` }),
+    new Bird(second, { ...external, connectTo: port, extra: `password "two";` }),
+    new Bird(stranger, { ...external, connectTo: port }),
+  ]
+  await Promise.all(birds.map((bird) => bird.start()))
+  await speaker.reached("a", "established")
+  await speaker.reached("b", "established")
+  await until("the stranger is refused", () => (listeners(speaker)[0]?.refused ?? 0) > 0)
+  t.true(
+    speaker.lines.some(
+      ({ message, fields }) => message === "BGP connection refused" && fields["from"] === stranger.theirs,
+    ),
+  )
+  t.notRegex(JSON.stringify(speaker.lines), /one"|two"/)
 
-    // The other password is asked for from now on, and the other peer does not notice.
-    const before = speaker.session("b")?.sinceMs
-    speaker.want({ ...a, session: { ...a.session, password: "three" } }, b)
-    await until("a is down", () => speaker.session("a")?.state === "active")
-    t.is(speaker.session("b")?.sinceMs, before)
-    speaker.want(b)
-    await until("one is left", () => listeners(speaker)[0]?.peers === 1)
-    await speaker.reached("b", "established")
-    speaker.want()
-    await until("none is left", () => listeners(speaker).length === 0)
-    const refused = net.connect({ host: "127.0.0.1", port })
-    const [error] = (await once(refused, "error")) as [NodeJS.ErrnoException]
-    t.is(error.code, "ECONNREFUSED")
-    await speaker.system.stop()
-    await Promise.all(birds.map((bird) => bird.stop()))
-  },
-)
+  // The other password is asked for from now on, and the other peer does not notice.
+  const before = speaker.session("b")?.sinceMs
+  speaker.want({ ...a, session: { ...a.session, password: "three" } }, b)
+  await until("a is down", () => speaker.session("a")?.state === "active")
+  t.is(speaker.session("b")?.sinceMs, before)
+  speaker.want(b)
+  await until("one is left", () => listeners(speaker)[0]?.peers === 1)
+  await speaker.reached("b", "established")
+  speaker.want()
+  await until("none is left", () => listeners(speaker).length === 0)
+  const refused = net.connect({ host: "127.0.0.1", port })
+  const [error] = (await once(refused, "error")) as [NodeJS.ErrnoException]
+  t.is(error.code, "ECONNREFUSED")
+  await speaker.system.stop()
+  await Promise.all(birds.map((bird) => bird.stop()))
+})
 
-test(name("a port that is taken: said by the session, and listened on as soon as it is free"), async (t) => {
+test("a port that is taken: said by the session, and listened on as soon as it is free", async (t) => {
   const server = net.createServer().listen(0, "0.0.0.0")
   await once(server, "listening")
   const address = server.address()
@@ -187,7 +174,7 @@ for (const [title, routerId] of [
   ["ours is the higher identifier", "250.0.0.1"],
   ["theirs is the higher identifier", "1.0.0.1"],
 ] as const)
-  test(name(`both sides connect at the same time: one session comes of it; ${title}`), async (t) => {
+  test(`both sides connect at the same time: one session comes of it; ${title}`, async (t) => {
     const link = addLink()
     const port = await freePort()
     const bird = new Bird(link, { ...external, connectTo: port })
@@ -207,9 +194,8 @@ for (const [title, routerId] of [
     await bird.stop()
   })
 
-const aoObstacle = obstacle ?? (network.tcpAo === true ? undefined : "this kernel has no TCP-AO")
-const withAo = aoObstacle === undefined ? anyTest.serial : anyTest.skip
-withAo(name("TCP-AO: two of ours, one waits; another key is silence", aoObstacle), async (t) => {
+const withAo = requires(namespaces, condition(network.tcpAo === true, "this kernel has no TCP-AO")).serial
+withAo("TCP-AO: two of ours, one waits; another key is silence", async (t) => {
   const port = await freePort()
   const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
   const waiting = start()
@@ -229,7 +215,7 @@ withAo(name("TCP-AO: two of ours, one waits; another key is silence", aoObstacle
   await Promise.all([connecting.system.stop(), waiting.system.stop()])
 })
 
-test(name("TCP-AO where the kernel has none: idle, with the version that it takes"), async (t) => {
+test("TCP-AO where the kernel has none: idle, with the version that it takes", async (t) => {
   const speaker = startSpeaker({ parts: { network: { ...network, tcpAo: false } } })
   const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
   const { passive: _, listenPort: _port, ...session } = passive("router", "100.127.0.1", 1, { authentication }).session

@@ -3,14 +3,15 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import { birdRouter } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { BirdControl } from "../../../support/session/bird-control.ts"
-import { addLink, Bird, cleanUp, type Link, obstacle } from "../../../support/session/routers.ts"
+import { addLink, Bird, cleanUp, type Link } from "../../../support/session/routers.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
 anyTest.after.always(cleanUp)
 
-const live = obstacle === undefined ? anyTest.serial : anyTest.skip
-const name = (title: string): string => (obstacle === undefined ? title : `${title} (${obstacle})`)
+const live = requires(birdRouter).serial
 
 const families = ["ipv4", "ipv6"] as const
 const kept = ["198.51.100.7/32", "2001:db8:7::1/128"]
@@ -64,41 +65,38 @@ for (const internal of [false, true]) {
   const asn = internal ? 64512 : 64513
   const kind = internal ? "internal" : "external"
 
-  live(
-    name(`BIRD, ${kind}: the BGP thread is killed; the routes never leave, those withdrawn meanwhile do`),
-    async (t) => {
-      const link = addLink()
-      const bird = new Bird(link, { asn, peerAsn: 64512, families, extra: "graceful restart aware;" })
-      await bird.start()
-      const speaker = startSpeaker({ thread: true })
-      const there = (prefix: string): boolean => bird.route(prefix) !== ""
-      speaker.want(peer(link, [...kept, ...leaving], asn))
-      await until("routes", () => [...kept, ...leaving].every(there))
-      await until("agreed", () => speaker.session("router")?.agreed?.gracefulRestart === true)
-      const watch = new Watch(await BirdControl.open(bird.control))
-      for (let round = 0; round < 3; round++) {
-        t.true(await speaker.system.kill("/speaker/bgp"))
-        // The order reaches the next incarnation: what it does not contain went in the gap.
-        speaker.want(peer(link, kept, asn))
-        await until("withdrawn after End-of-RIB", () => !leaving.some(there))
-        await until("back", () => speaker.session("router")?.prefixesSent === 2)
-        if (round < 2) {
-          speaker.want(peer(link, [...kept, ...leaving], asn))
-          await until("again", () => leaving.every(there))
-        }
+  live(`BIRD, ${kind}: the BGP thread is killed; the routes never leave, those withdrawn meanwhile do`, async (t) => {
+    const link = addLink()
+    const bird = new Bird(link, { asn, peerAsn: 64512, families, extra: "graceful restart aware;" })
+    await bird.start()
+    const speaker = startSpeaker({ thread: true })
+    const there = (prefix: string): boolean => bird.route(prefix) !== ""
+    speaker.want(peer(link, [...kept, ...leaving], asn))
+    await until("routes", () => [...kept, ...leaving].every(there))
+    await until("agreed", () => speaker.session("router")?.agreed?.gracefulRestart === true)
+    const watch = new Watch(await BirdControl.open(bird.control))
+    for (let round = 0; round < 3; round++) {
+      t.true(await speaker.system.kill("/speaker/bgp"))
+      // The order reaches the next incarnation: what it does not contain went in the gap.
+      speaker.want(peer(link, kept, asn))
+      await until("withdrawn after End-of-RIB", () => !leaving.some(there))
+      await until("back", () => speaker.session("router")?.prefixesSent === 2)
+      if (round < 2) {
+        speaker.want(peer(link, [...kept, ...leaving], asn))
+        await until("again", () => leaving.every(there))
       }
-      await watch.stop()
-      t.true(watch.asked > 100, `asked ${watch.asked} times`)
-      t.is(watch.missing, 0)
-      t.true(await speaker.shutDown())
-      await until("an orderly end takes the routes at once", () => !kept.some(there), 5_000)
-      await speaker.system.stop()
-      await bird.stop()
-    },
-  )
+    }
+    await watch.stop()
+    t.true(watch.asked > 100, `asked ${watch.asked} times`)
+    t.is(watch.missing, 0)
+    t.true(await speaker.shutDown())
+    await until("an orderly end takes the routes at once", () => !kept.some(there), 5_000)
+    await speaker.system.stop()
+    await bird.stop()
+  })
 }
 
-live(name("without graceful restart the same watch sees the routes leave"), async (t) => {
+live("without graceful restart the same watch sees the routes leave", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { asn: 64513, peerAsn: 64512, families, extra: "graceful restart off;" })
   await bird.start()
@@ -116,7 +114,7 @@ live(name("without graceful restart the same watch sees the routes leave"), asyn
   await bird.stop()
 })
 
-live(name("BIRD: the whole process is killed and started again; the routes never leave"), async (t) => {
+live("BIRD: the whole process is killed and started again; the routes never leave", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { asn: 64513, peerAsn: 64512, families, extra: "graceful restart aware;" })
   await bird.start()

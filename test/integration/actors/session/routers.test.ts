@@ -2,11 +2,12 @@ import anyTest from "ava"
 import { spawn } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import type { DesiredPeer, RouteGroup, SessionSettings } from "../../../../actors/session/messages.ts"
-import { addLink, Bird, cleanUp, GoBgp, type Link, obstacle } from "../../../support/session/routers.ts"
+import { birdRouter, gobgpRouter } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
+import { addLink, Bird, cleanUp, GoBgp, type Link } from "../../../support/session/routers.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
-const test = obstacle === undefined ? anyTest.serial : anyTest.skip
-const name = (title: string): string => (obstacle === undefined ? title : `${title} (${obstacle})`)
+const test = requires(birdRouter, gobgpRouter).serial
 anyTest.after.always(cleanUp)
 
 const route = (prefix: string, localPref = 0, communities: string[] = []): RouteGroup => ({
@@ -25,7 +26,7 @@ const peer = (
   routes,
 })
 
-test(name("BIRD, external: next hop, AS path and communities arrive; LOCAL_PREF does not"), async (t) => {
+test("BIRD, external: next hop, AS path and communities arrive; LOCAL_PREF does not", async (t) => {
   const bird = new Bird(addLink(), { asn: 4200000001, peerAsn: 4200000000 })
   await bird.start()
   const speaker = startSpeaker()
@@ -51,7 +52,7 @@ test(name("BIRD, external: next hop, AS path and communities arrive; LOCAL_PREF 
   await bird.stop()
 })
 
-test(name("BIRD, internal, on another port: LOCAL_PREF always, AS path empty, router id as configured"), async (t) => {
+test("BIRD, internal, on another port: LOCAL_PREF always, AS path empty, router id as configured", async (t) => {
   const bird = new Bird(addLink(), { asn: 64512, peerAsn: 64512, port: 1790 })
   await bird.start()
   const speaker = startSpeaker()
@@ -66,7 +67,7 @@ test(name("BIRD, internal, on another port: LOCAL_PREF always, AS path empty, ro
   await bird.stop()
 })
 
-test(name("BIRD restarted: the session comes back by itself with the full set"), async (t) => {
+test("BIRD restarted: the session comes back by itself with the full set", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()
@@ -84,7 +85,7 @@ test(name("BIRD restarted: the session comes back by itself with the full set"),
   await bird.stop()
 })
 
-test(name("BIRD killed outright and started again"), async (t) => {
+test("BIRD killed outright and started again", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()
@@ -99,7 +100,7 @@ test(name("BIRD killed outright and started again"), async (t) => {
   await bird.stop()
 })
 
-test(name("a killed session actor reconnects; the session beside it keeps its routes and its age"), async (t) => {
+test("a killed session actor reconnects; the session beside it keeps its routes and its age", async (t) => {
   const first = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   const second = new GoBgp(addLink(), { asn: 64513, peerAsn: 64512 })
   await Promise.all([first.start(), second.start()])
@@ -118,7 +119,7 @@ test(name("a killed session actor reconnects; the session beside it keeps its ro
   await Promise.all([first.stop(), second.stop()])
 })
 
-test(name("BIRD falls silent: Hold Timer Expired after the negotiated 3 s; back when it wakes"), async (t) => {
+test("BIRD falls silent: Hold Timer Expired after the negotiated 3 s; back when it wakes", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512, holdSeconds: 3 })
   await bird.start()
   const speaker = startSpeaker()
@@ -141,7 +142,7 @@ test(name("BIRD falls silent: Hold Timer Expired after the negotiated 3 s; back 
   await bird.stop()
 })
 
-test(name("we fall silent: BIRD's hold timer expires; a speaker that wakes reconnects"), async (t) => {
+test("we fall silent: BIRD's hold timer expires; a speaker that wakes reconnects", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512, holdSeconds: 3 })
   await bird.start()
   const program = fileURLToPath(new URL("speaker-program.ts", import.meta.url))
@@ -160,7 +161,7 @@ test(name("we fall silent: BIRD's hold timer expires; a speaker that wakes recon
   await bird.stop()
 })
 
-test(name("wrong AS number on our side: we say so, and why"), async (t) => {
+test("wrong AS number on our side: we say so, and why", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()
@@ -176,7 +177,7 @@ test(name("wrong AS number on our side: we say so, and why"), async (t) => {
   await bird.stop()
 })
 
-test(name("wrong AS number on BIRD's side: its NOTIFICATION is told in words"), async (t) => {
+test("wrong AS number on BIRD's side: its NOTIFICATION is told in words", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64999 })
   await bird.start()
   const speaker = startSpeaker()
@@ -191,7 +192,7 @@ test(name("wrong AS number on BIRD's side: its NOTIFICATION is told in words"), 
   await bird.stop()
 })
 
-test(name("BIRD's prefix limit: Cease/Maximum Number of Prefixes Reached"), async (t) => {
+test("BIRD's prefix limit: Cease/Maximum Number of Prefixes Reached", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512, channel: "import limit 2 action disable;" })
   await bird.start()
   const speaker = startSpeaker()
@@ -203,7 +204,7 @@ test(name("BIRD's prefix limit: Cease/Maximum Number of Prefixes Reached"), asyn
   await bird.stop()
 })
 
-test(name("settings changed: a new session with the new hold time, and the routes"), async (t) => {
+test("settings changed: a new session with the new hold time, and the routes", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()
@@ -218,7 +219,7 @@ test(name("settings changed: a new session with the new hold time, and the route
   await bird.stop()
 })
 
-test(name("GoBGP restarted: back with the full set"), async (t) => {
+test("GoBGP restarted: back with the full set", async (t) => {
   const gobgp = new GoBgp(addLink(), { asn: 64513, peerAsn: 64512 })
   await gobgp.start()
   const speaker = startSpeaker()
@@ -235,7 +236,7 @@ test(name("GoBGP restarted: back with the full set"), async (t) => {
   await gobgp.stop()
 })
 
-test(name("10,000 routes arrive whole, and half of them go again"), async (t) => {
+test("10,000 routes arrive whole, and half of them go again", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()

@@ -1,15 +1,16 @@
 import anyTest from "ava"
-import { execFileSync, spawnSync } from "node:child_process"
+import { execFileSync } from "node:child_process"
 import { networkInterfaces } from "node:os"
 import type { DesiredPeer, SessionSettings } from "../../../../actors/session/messages.ts"
+import { birdRouter, vrfDevices } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { network } from "../../../support/session/network.ts"
-import { addLink, Bird, type BirdOptions, cleanUp, obstacle } from "../../../support/session/routers.ts"
+import { addLink, Bird, type BirdOptions, cleanUp } from "../../../support/session/routers.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
 anyTest.after.always(cleanUp)
 
-const test = obstacle === undefined ? anyTest.serial : anyTest.skip
-const name = (title: string, why = obstacle): string => (why === undefined ? title : `${title} (${why})`)
+const test = requires(birdRouter).serial
 
 const ip = (...args: string[]): void => void execFileSync("ip", args, { stdio: ["ignore", "ignore", "pipe"] })
 const deviceOf = (address: string): string =>
@@ -42,7 +43,7 @@ for (const [title, extra, settings] of [
   ],
   ["multihop", "multihop;", {}],
 ] as const)
-  test(name(`BIRD, ${title}: the session comes up`), async (t) => {
+  test(`BIRD, ${title}: the session comes up`, async (t) => {
     const link = addLink()
     const bird = new Bird(link, { ...external, extra })
     await bird.start()
@@ -60,7 +61,7 @@ for (const [title, extra, settings, hint] of [
   ["a password that the peer does not have", "", { password: "hunter2" }, /a wrong or missing password on either side/],
   ["no password", `password "${password}";`, {}, /^failed to connect to [\d.]+ port 179: no answer .* within 2000 ms/],
 ] as const)
-  test(name(`BIRD, ${title}: silence, and a reason for it; right settings bring it up`), async (t) => {
+  test(`BIRD, ${title}: silence, and a reason for it; right settings bring it up`, async (t) => {
     const link = addLink()
     const bird = new Bird(link, { ...external, extra })
     await bird.start()
@@ -91,7 +92,7 @@ for (const [title, extra, settings, hint] of [
     /no answer to ours \(TTL security on one side only|peer sent NOTIFICATION Hold Timer Expired/,
   ],
 ] as const)
-  test(name(`TTL security that ${title}: it does not last, and we say what it looks like`), async (t) => {
+  test(`TTL security that ${title}: it does not last, and we say what it looks like`, async (t) => {
     const link = addLink()
     const bird = new Bird(link, { ...external, extra })
     await bird.start()
@@ -113,7 +114,7 @@ for (const [title, extra, settings, hint] of [
     await bird.stop()
   })
 
-test(name("another password restarts that session and no other"), async (t) => {
+test("another password restarts that session and no other", async (t) => {
   const [first, second] = [addLink(), addLink()]
   const birds = [new Bird(first, { ...external, extra: `password "one";` }), new Bird(second, external)] as const
   for (const bird of birds) await bird.start()
@@ -133,7 +134,7 @@ test(name("another password restarts that session and no other"), async (t) => {
   await birds[1].stop()
 })
 
-test(name("in a worker thread, as the daemon has it: password and TTL security"), async (t) => {
+test("in a worker thread, as the daemon has it: password and TTL security", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { ...external, extra: `password "${password}"; ttl security on;` })
   await bird.start()
@@ -146,7 +147,7 @@ test(name("in a worker thread, as the daemon has it: password and TTL security")
   await bird.stop()
 })
 
-test(name("the source address is the one that is asked for, and the next hop with it"), async (t) => {
+test("the source address is the one that is asked for, and the next hop with it", async (t) => {
   const link = addLink()
   const source = `100.127.${process.pid & 255}.1`
   ip("addr", "add", `${source}/32`, "dev", deviceOf(link.ours))
@@ -163,24 +164,21 @@ test(name("the source address is the one that is asked for, and the next hop wit
   await bird.stop()
 })
 
-test(
-  name("bound to an interface: the right one works, another one does not, and one that is not there says so"),
-  async (t) => {
-    const link = addLink()
-    const bird = new Bird(link, external)
-    await bird.start()
-    const speaker = start()
-    speaker.want(peer("router", link.theirs, { interface: deviceOf(link.ours) }))
-    await speaker.reached("router", "established")
-    speaker.want(peer("router", link.theirs, { interface: "nosuch0" }))
-    await until("reason", () => lastError(speaker).includes(`network device "nosuch0" doesn't exist on this host`))
-    speaker.want(peer("router", link.theirs, { vrf: "a-name-too-long-for-linux" }))
-    await until("reason", () => lastError(speaker).includes(`"a-name-too-long-for-linux" doesn't exist on this host`))
-    t.not(speaker.session("router")?.state, "established")
-    await speaker.system.stop()
-    await bird.stop()
-  },
-)
+test("bound to an interface: the right one works, another one does not, and one that is not there says so", async (t) => {
+  const link = addLink()
+  const bird = new Bird(link, external)
+  await bird.start()
+  const speaker = start()
+  speaker.want(peer("router", link.theirs, { interface: deviceOf(link.ours) }))
+  await speaker.reached("router", "established")
+  speaker.want(peer("router", link.theirs, { interface: "nosuch0" }))
+  await until("reason", () => lastError(speaker).includes(`network device "nosuch0" doesn't exist on this host`))
+  speaker.want(peer("router", link.theirs, { vrf: "a-name-too-long-for-linux" }))
+  await until("reason", () => lastError(speaker).includes(`"a-name-too-long-for-linux" doesn't exist on this host`))
+  t.not(speaker.session("router")?.state, "established")
+  await speaker.system.stop()
+  await bird.stop()
+})
 
 for (const [wanted, options, refusal] of [
   ["external", external, undefined],
@@ -188,7 +186,7 @@ for (const [wanted, options, refusal] of [
   ["external", { asn: 64512, peerAsn: 64512 }, "unexpected peer ASN 64512, want any but ours"],
   ["internal", external, "unexpected peer ASN 64513, want 64512, as ours"],
 ] as const satisfies readonly (readonly ["internal" | "external", BirdOptions, string | undefined])[])
-  test(name(`peer ASN ${wanted}, and BIRD in AS ${options.asn}`), async (t) => {
+  test(`peer ASN ${wanted}, and BIRD in AS ${options.asn}`, async (t) => {
     const link = addLink()
     const bird = new Bird(link, options)
     await bird.start()
@@ -212,7 +210,7 @@ for (const [wanted, options, refusal] of [
     await bird.stop()
   })
 
-test(name("a keepalive time of its own: one a second, though the hold time is 90"), async (t) => {
+test("a keepalive time of its own: one a second, though the hold time is 90", async (t) => {
   const link = addLink()
   const bird = new Bird(link, external)
   await bird.start()
@@ -226,7 +224,7 @@ test(name("a keepalive time of its own: one a second, though the hold time is 90
   await bird.stop()
 })
 
-test(name("connect time: tries in even distance, not ever farther apart"), async (t) => {
+test("connect time: tries in even distance, not ever farther apart", async (t) => {
   const link = addLink()
   const speaker = start()
   const beganMs = performance.now()
@@ -239,7 +237,7 @@ test(name("connect time: tries in even distance, not ever farther apart"), async
   await speaker.system.stop()
 })
 
-test(name("unnumbered: the router is found by its Router Advertisement; IPv4 and IPv6 routes go there"), async (t) => {
+test("unnumbered: the router is found by its Router Advertisement; IPv4 and IPv6 routes go there", async (t) => {
   const link = addLink()
   const device = deviceOf(link.ours)
   ip("addr", "add", "fe80::1/64", "dev", device, "nodad")
@@ -278,16 +276,9 @@ test(name("unnumbered: the router is found by its Router Advertisement; IPv4 and
   await bird.stop()
 })
 
-const vrfObstacle = obstacle ?? withoutVrf()
-function withoutVrf(): string | undefined {
-  const device = `tv${process.pid}`
-  const made = spawnSync("ip", ["link", "add", device, "type", "vrf", "table", "1234"]).status === 0
-  if (made) ip("link", "del", device)
-  return made ? undefined : "this kernel has no VRF devices"
-}
-const withVrf = vrfObstacle === undefined ? anyTest.serial : anyTest.skip
+const withVrf = requires(birdRouter, vrfDevices).serial
 
-withVrf(name("in a VRF: reached there, and nowhere else", vrfObstacle), async (t) => {
+withVrf("in a VRF: reached there, and nowhere else", async (t) => {
   const link = addLink()
   const vrf = `tv${process.pid}`
   ip("link", "add", vrf, "type", "vrf", "table", "1234")

@@ -1,18 +1,19 @@
 import anyTest from "ava"
 import { execFileSync } from "node:child_process"
 import { networkInterfaces } from "node:os"
+import { birdRouter, frrRouter } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { network } from "../../../support/session/network.ts"
-import { addLink, cleanUp, Frr, frrObstacle } from "../../../support/session/routers.ts"
+import { addLink, cleanUp, Frr } from "../../../support/session/routers.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
 anyTest.after.always(cleanUp)
 
-const live = frrObstacle === undefined ? anyTest.serial : anyTest.skip
-const name = (title: string): string => (frrObstacle === undefined ? title : `${title} (${frrObstacle})`)
+const live = requires(birdRouter, frrRouter).serial
 
 const prefixes = ["198.51.100.7/32", "2001:db8:7::1/128"]
 
-live(name("FRR, told of an interface only: finds us by our Router Advertisements, and takes our routes"), async (t) => {
+live("FRR, told of an interface only: finds us by our Router Advertisements, and takes our routes", async (t) => {
   const link = addLink({ ipv4: false })
   const [device = ""] =
     Object.entries(networkInterfaces()).find(([, all]) => all?.some(({ address }) => address === link.ours6)) ?? []

@@ -1,15 +1,15 @@
 // BFD and BGP together, for peers of each kind: without an address, internal and off the link, in a VRF; and when the
 // profile changes, or the speaker is killed while the router would keep its routes.
 import test from "ava"
-import { execFileSync, spawnSync } from "node:child_process"
 import type { BGPPeerSpec } from "../../../../config/facts.ts"
-import { address, type Bird, type Frr, Network, withoutBird, withoutFrr } from "../../../support/bfd/network.ts"
+import { address, type Bird, type Frr, Network } from "../../../support/bfd/network.ts"
 import { until } from "../../../support/io/namespaces.ts"
+import { birdRouter, frrRouter, vrfDevices } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import type { Seen, Told } from "./programs/watching.ts"
 
-const live = withoutBird === undefined ? test.serial : test.skip
-const liveFrr = withoutFrr === undefined ? test.serial : test.skip
-const name = (title: string, why: string | undefined): string => (why === undefined ? title : `${title} (${why})`)
+const live = requires(birdRouter).serial
+const liveFrr = requires(frrRouter).serial
 
 const networks: Network[] = []
 test.after.always(async () => {
@@ -62,17 +62,15 @@ const external = (more: string, bfd = "on"): string => `protocol bgp speaker {
 }
 `
 
-live(
-  name("BIRD, unnumbered: BFD watches whom BGP has found on the link, and takes BGP down", withoutBird),
-  async (t) => {
-    const net = network("bulink")
-    tell(net, { peerAddress: "", interface: "eth0" })
-    await sees(net, "a session that finds nobody", ({ lastError = "" }) => lastError.includes("no router"))
-    t.is(seenBy(net)?.bfd, undefined, "nobody to watch yet")
-    await net.bird(
-      "client",
-      interval,
-      `protocol radv { interface "eth0" { min ra interval 3; max ra interval 4; }; }
+live("BIRD, unnumbered: BFD watches whom BGP has found on the link, and takes BGP down", async (t) => {
+  const net = network("bulink")
+  tell(net, { peerAddress: "", interface: "eth0" })
+  await sees(net, "a session that finds nobody", ({ lastError = "" }) => lastError.includes("no router"))
+  t.is(seenBy(net)?.bfd, undefined, "nobody to watch yet")
+  await net.bird(
+    "client",
+    interval,
+    `protocol radv { interface "eth0" { min ra interval 3; max ra interval 4; }; }
 protocol bgp speaker {
   local ${linkLocal.client} as 64501;
   neighbor ${linkLocal.host} as 64500;
@@ -80,16 +78,15 @@ protocol bgp speaker {
   ipv6 { import all; export none; };
 }
 `,
-    )
-    t.is(await watchedBy(net), `${linkLocal.client} 50 ms`)
-    net.link("down")
-    await sees(net, "BGP down by BFD", lostByBfd)
-    net.link("up")
-    await sees(net, "both up again", isUp)
-  },
-)
+  )
+  t.is(await watchedBy(net), `${linkLocal.client} 50 ms`)
+  net.link("down")
+  await sees(net, "BGP down by BFD", lostByBfd)
+  net.link("up")
+  await sees(net, "both up again", isUp)
+})
 
-liveFrr(name("FRR, unnumbered: both sides watch the link-local address of the other", withoutFrr), async (t) => {
+liveFrr("FRR, unnumbered: both sides watch the link-local address of the other", async (t) => {
   const net = network("fulink")
   const frr = await net.frr(
     "client",
@@ -113,7 +110,7 @@ liveFrr(name("FRR, unnumbered: both sides watch the link-local address of the ot
   await sees(net, "BGP down by BFD", lostByBfd)
 })
 
-liveFrr(name("FRR, internal: one hop on the link, several off it, without being told", withoutFrr), async (t) => {
+liveFrr("FRR, internal: one hop on the link, several off it, without being told", async (t) => {
   const bgp = (own: string): readonly string[] => [
     "router bgp 64500",
     ` bgp router-id ${own}`,
@@ -132,7 +129,7 @@ liveFrr(name("FRR, internal: one hop on the link, several off it, without being 
   }
 })
 
-live(name("BIRD, internal and off the link: several hops, down by BFD when the way is cut", withoutBird), async (t) => {
+live("BIRD, internal and off the link: several hops, down by BFD when the way is cut", async (t) => {
   const net = network("bifar")
   const bird = await net.bird(
     "far",
@@ -153,29 +150,17 @@ live(name("BIRD, internal and off the link: several hops, down by BFD when the w
   await sees(net, "BGP down by BFD", lostByBfd)
 })
 
-live(
-  name("bound as for a VRF: BFD has sockets of its own there, beside those of the default one", withoutBird),
-  async (t) => {
-    // Any device will do to be bound to; that packets of a real VRF come to such a socket, only a VRF can show.
-    const net = network("bvrf")
-    await net.bird("client", interval, external(""))
-    tell(net, { peerAddress: address.client, vrf: "eth0" })
-    t.is(await watchedBy(net), `${address.client} in eth0 50 ms`)
-    net.link("down")
-    await sees(net, "BGP down by BFD", lostByBfd)
-  },
-)
+live("bound as for a VRF: BFD has sockets of its own there, beside those of the default one", async (t) => {
+  // Any device will do to be bound to; that packets of a real VRF come to such a socket, only a VRF can show.
+  const net = network("bvrf")
+  await net.bird("client", interval, external(""))
+  tell(net, { peerAddress: address.client, vrf: "eth0" })
+  t.is(await watchedBy(net), `${address.client} in eth0 50 ms`)
+  net.link("down")
+  await sees(net, "BGP down by BFD", lostByBfd)
+})
 
-const noVrf = ((): string | undefined => {
-  if (withoutBird !== undefined) return withoutBird
-  const device = `vrft${process.pid % 100_000}`
-  const made = spawnSync("ip", ["link", "add", device, "type", "vrf", "table", "9999"], { encoding: "utf8" })
-  if (made.status !== 0) return "this kernel has no VRF"
-  execFileSync("ip", ["link", "del", device])
-  return undefined
-})()
-
-;(noVrf === undefined ? test.serial : test.skip)(name("in a VRF: BGP and BFD, up and down", noVrf), async (t) => {
+requires(birdRouter, vrfDevices).serial("in a VRF: BGP and BFD, up and down", async (t) => {
   const net = network("vrf")
   const inside = (...command: readonly string[]) => net.wire.onHost("ip", ...command)
   await inside("link", "add", "red", "type", "vrf", "table", "100")
@@ -188,39 +173,33 @@ const noVrf = ((): string | undefined => {
   await sees(net, "BGP down by BFD", lostByBfd)
 })
 
-live(
-  name("another profile: BFD agrees on it with the peer, and the BGP session does not notice", withoutBird),
-  async (t) => {
-    const net = network("bprof")
-    const bird = await net.bird("client", interval, external(""))
-    tell(net, { peerAddress: address.client })
-    const before = await sees(net, "both up", isUp)
-    tell(net, { peerAddress: address.client }, { transmitInterval: 200, receiveInterval: 120, detectMultiplier: 20 })
-    await sees(net, "agreed", ({ watches }) => watches === `${address.client} 200 ms`)
-    t.true(await until(() => /\s0\.120\s+4\.000/.test(bird.ask("show", "bfd", "sessions"))))
-    const after = seenBy(net)
-    t.deepEqual([after?.bgp, after?.sinceMs, after?.bfd, after?.losses], ["established", before.sinceMs, "up", 0])
-  },
-)
+live("another profile: BFD agrees on it with the peer, and the BGP session does not notice", async (t) => {
+  const net = network("bprof")
+  const bird = await net.bird("client", interval, external(""))
+  tell(net, { peerAddress: address.client })
+  const before = await sees(net, "both up", isUp)
+  tell(net, { peerAddress: address.client }, { transmitInterval: 200, receiveInterval: 120, detectMultiplier: 20 })
+  await sees(net, "agreed", ({ watches }) => watches === `${address.client} 200 ms`)
+  t.true(await until(() => /\s0\.120\s+4\.000/.test(bird.ask("show", "bfd", "sessions"))))
+  const after = seenBy(net)
+  t.deepEqual([after?.bgp, after?.sinceMs, after?.bfd, after?.losses], ["established", before.sinceMs, "up", 0])
+})
 
 for (const [bfd, kept] of [
   ["on", false],
   ["graceful", true],
 ] as const) {
   const what = kept ? "keeps the routes for as long as it may" : "drops them when BFD's detection time is over"
-  live(
-    name(`graceful restart and BFD: the speaker is killed; BIRD with "bfd ${bfd}" ${what}`, withoutBird),
-    async (t) => {
-      const net = network(`bgr${bfd}`)
-      const bird = await net.bird("client", interval, external("graceful restart aware;", bfd))
-      tell(net, { peerAddress: address.client, enableGracefulRestart: true })
-      await sees(net, "both up", isUp)
-      t.true(await until(() => hasRoute(bird)))
-      process.kill(net.speaker.pid, "SIGKILL")
-      const down = /192\.0\.2\.2\s+eth0\s+Down/
-      t.true(await until(() => down.test(bird.ask("show", "bfd", "sessions"))), "BFD has seen it")
-      if (kept) t.true(hasRoute(bird))
-      else t.true(await until(() => !hasRoute(bird)))
-    },
-  )
+  live(`graceful restart and BFD: the speaker is killed; BIRD with "bfd ${bfd}" ${what}`, async (t) => {
+    const net = network(`bgr${bfd}`)
+    const bird = await net.bird("client", interval, external("graceful restart aware;", bfd))
+    tell(net, { peerAddress: address.client, enableGracefulRestart: true })
+    await sees(net, "both up", isUp)
+    t.true(await until(() => hasRoute(bird)))
+    process.kill(net.speaker.pid, "SIGKILL")
+    const down = /192\.0\.2\.2\s+eth0\s+Down/
+    t.true(await until(() => down.test(bird.ask("show", "bfd", "sessions"))), "BFD has seen it")
+    if (kept) t.true(hasRoute(bird))
+    else t.true(await until(() => !hasRoute(bird)))
+  })
 }

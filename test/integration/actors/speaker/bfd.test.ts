@@ -1,10 +1,11 @@
 import test from "ava"
-import { address, type Bird, Network, withoutBird } from "../../../support/bfd/network.ts"
+import { address, type Bird, Network } from "../../../support/bfd/network.ts"
 import { until } from "../../../support/io/namespaces.ts"
+import { birdRouter } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import type { Seen, Told } from "./programs/watching.ts"
 
-const live = withoutBird === undefined ? test.serial : test.skip
-if (withoutBird !== undefined) test(`skipped: ${withoutBird}`, (t) => t.pass())
+const live = requires(birdRouter).serial
 
 const networks: Network[] = []
 test.after.always(async () => {

@@ -1,6 +1,5 @@
 import test, { type ExecutionContext } from "ava"
 import { createSocket } from "node:dgram"
-import { networkInterfaces } from "node:os"
 import { markVersion } from "../../../../cluster/speaker-mark.ts"
 import { metallbKey, metallbKeys } from "../../../../protocols/memberlist/encryption.ts"
 import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
@@ -8,22 +7,22 @@ import { hex } from "../../../support/memberlist/vectors.ts"
 import {
   buildReal,
   endAll,
-  hasGo,
   type OurPeer,
   type Peer,
   startOurs,
   startReal,
   until,
 } from "../../../support/gossip/processes.ts"
+import { goProgram, ipv6Loopback, linux } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 
 /** Rings of our nodes and real ones, on loopback. Needs Go to build the real one. */
-const live = hasGo ? test.serial : test.skip
-const title = (what: string) => (hasGo ? what : `${what} [needs go]`)
+const live = requires(linux, goProgram).serial
 
 let real = { binary: "", remove: () => {} }
 test.before((t) => {
   t.timeout(300_000, "a first build compiles the library")
-  if (hasGo) real = buildReal()
+  real = buildReal()
 })
 test.afterEach.always(() => endAll())
 test.after.always(() => {
@@ -105,7 +104,7 @@ for (const encrypted of [true, false]) {
   const how = encrypted ? "encrypted" : "plain"
 
   live(
-    title(`${how}: two of ours, one of them in a thread, and three real nodes form a ring and none complains`),
+    `${how}: two of ours, one of them in a thread, and three real nodes form a ring and none complains`,
     async (t) => {
       t.timeout(120_000)
       const { us, them, all } = await mixed(encrypted)
@@ -128,7 +127,7 @@ for (const encrypted of [true, false]) {
     },
   )
 
-  live(title(`${how}: a killed node of ours is dropped by all, and is a member again when it returns`), async (t) => {
+  live(`${how}: a killed node of ours is dropped by all, and is a member again when it returns`, async (t) => {
     t.timeout(120_000)
     const { them, all, us } = await mixed(encrypted)
     const [victim, witness] = us
@@ -155,7 +154,7 @@ for (const encrypted of [true, false]) {
     await agree([again, ...rest])
   })
 
-  live(title(`${how}: a killed real node is dropped by all`), async (t) => {
+  live(`${how}: a killed real node is dropped by all`, async (t) => {
     t.timeout(120_000)
     const { them, all, us } = await mixed(encrypted)
     const victim = them[1]
@@ -176,7 +175,7 @@ for (const encrypted of [true, false]) {
     t.deepEqual(complaints(them, victim), [])
   })
 
-  live(title(`${how}: a good-bye of either kind is heard at once, without suspicion`), async (t) => {
+  live(`${how}: a good-bye of either kind is heard at once, without suspicion`, async (t) => {
     t.timeout(120_000)
     const { them, all, us } = await mixed(encrypted)
     for (const leaver of [us[1], them[2]]) {
@@ -199,7 +198,7 @@ for (const encrypted of [true, false]) {
 }
 
 live(
-  title("without a key, a node of ours is called dead for ever: ours do not believe it, real ones forget it"),
+  "without a key, a node of ours is called dead for ever: ours do not believe it, real ones forget it",
   async (t) => {
     t.timeout(240_000)
     const { us, them, all } = await mixed(false)
@@ -223,7 +222,7 @@ live(
   },
 )
 
-live(title("three nodes: who is killed, of either kind, is dropped after the shortest suspicion"), async (t) => {
+live("three nodes: who is killed, of either kind, is dropped after the shortest suspicion", async (t) => {
   t.timeout(120_000)
   const trio = [await ours("ours-a", true), await ours("ours-b", true), await theirs("real-a", true)] as const
   trio[0].join(trio[2])
@@ -240,7 +239,7 @@ live(title("three nodes: who is killed, of either kind, is dropped after the sho
   within(t, "kill -9 of a real one, three nodes", rest, trio[2], killedAt)
 })
 
-live(title("a labelled ring, where only ours compresses"), async (t) => {
+live("a labelled ring, where only ours compresses", async (t) => {
   t.timeout(120_000)
   const flags = ["-label", "blue", "-compress=false", "-push-pull", "3s", "-key", hex(metallbKey(Buffer.from(secret)))]
   const config = { bindPort: 0, profile, secretKey: secret, label: "blue" }
@@ -262,7 +261,7 @@ live(title("a labelled ring, where only ours compresses"), async (t) => {
   await agree([us, ...them])
 })
 
-live(title("the key that MetalLB makes of the same Secret since v0.16"), async (t) => {
+live("the key that MetalLB makes of the same Secret since v0.16", async (t) => {
   t.timeout(120_000)
   const [, key = new Uint8Array()] = metallbKeys(Buffer.from(secret))
   const newer = (name: string) => startReal(real.binary, name, nextAddress(), ["-push-pull", "3s", "-key", hex(key)])
@@ -281,9 +280,7 @@ live(title("the key that MetalLB makes of the same Secret since v0.16"), async (
   while (performance.now() < endMs) await agree([oursA, oursB, realA, realB])
 })
 
-const hasIpv6 = networkInterfaces()["lo"]?.some(({ address }) => address === "::1") === true
-const ipv6 = hasGo && hasIpv6 ? test.serial : test.skip
-ipv6(hasIpv6 ? title("IPv6") : "IPv6 [needs ::1 on lo]", async (t) => {
+requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
   t.timeout(120_000)
   const us = await startOurs({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
   const flags = ["-push-pull", "3s", "-key", hex(metallbKey(Buffer.from(secret)))]
@@ -298,7 +295,7 @@ ipv6(hasIpv6 ? title("IPv6") : "IPv6 [needs ::1 on lo]", async (t) => {
   t.deepEqual(complaints([them]), [])
 })
 
-live(title("another key: neither lets the other in, both say why, and a plain node is refused as well"), async (t) => {
+live("another key: neither lets the other in, both say why, and a plain node is refused as well", async (t) => {
   t.timeout(120_000)
   const host = await theirs("real-a", true)
   const stranger = await startOurs({

@@ -2,7 +2,7 @@
 import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
-import test from "ava"
+import ava from "ava"
 import type { SpeakerMetrics, WitnessStatus } from "../../../../actors/announcer/messages.ts"
 import { UserError } from "../../../../common/user-error.ts"
 import { scrape } from "../../../../daemon/metrics/metrics.ts"
@@ -10,10 +10,13 @@ import { speakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { speakerFlags } from "../../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../../daemon/flags/parse.ts"
 import { openWitness, passwordVariable } from "../../../../daemon/witness/open.ts"
+import { requires } from "../../../support/requires.ts"
 import { RedisServer, until } from "../../../support/witness/redis-server.ts"
 
+const test = requires("redis-server", "redis-cli")
+
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-witness-"))
-test.after.always(() => fs.rmSync(directory, { recursive: true }))
+ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 
 async function opened(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
   const flags = parseFlags(speakerFlags, args, env)

@@ -5,19 +5,22 @@ import { createServer, type Server } from "node:net"
 import os from "node:os"
 import path from "node:path"
 import { once } from "node:events"
-import test from "ava"
+import ava from "ava"
 import { parseWitness } from "../../../../daemon/witness/address.ts"
 import { redisStore } from "../../../../daemon/witness/redis-store.ts"
 import type { WitnessAnswer, WitnessQuestion, WitnessStore } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
+import { requires } from "../../../support/requires.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 import { RedisServer, until } from "../../../support/witness/redis-server.ts"
+
+const test = requires("redis-server", "redis-cli", "openssl")
 
 const web = "192.0.2.10"
 const macs = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
 const open: (WitnessStore | RedisServer | Server)[] = []
-test.afterEach.always(async () => {
+ava.afterEach.always(async () => {
   for (const one of open.splice(0)) {
     if (one instanceof RedisServer) await one.remove()
     else one.close()

@@ -1,16 +1,15 @@
-import test from "ava"
-import { execFile, spawnSync } from "node:child_process"
+import { execFile } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { startEmbeddedApi } from "../../../../api-server/index.ts"
 import { definitions } from "../../../../kubernetes/resources/definitions.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+import { requires } from "../../../support/requires.ts"
 
-const kubectl = spawnSync("kubectl", ["version", "--client"]).status === 0
-const live = kubectl ? test : test.skip
+const live = requires("kubectl")
 const run = promisify(execFile)
 
-live("kubectl applies deploy/crds, explains a field and lists a kind (needs kubectl)", async (t) => {
+live("kubectl applies deploy/crds, explains a field and lists a kind", async (t) => {
   const server = await startEmbeddedApi({ listen: [{}], definitions: [] })
   t.teardown(() => server.close())
   const cache = temporaryDirectory()
@@ -34,4 +33,18 @@ live("kubectl applies deploy/crds, explains a field and lists a kind (needs kube
   const [head, row] = (await ask("get", "ipaddresspools")).split("\n")
   t.deepEqual(head?.split(/\s{2,}/), ["NAME", "AUTO ASSIGN", "AVOID BUGGY IPS", "ADDRESSES"])
   t.deepEqual(row?.split(/\s{2,}/), ["blue", "true", "false", '["192.168.1.0/24"]'])
+
+  const putStatus = (apiVersion: string, kind: string, status: Readonly<Record<string, string>>) =>
+    server.objects.put({ apiVersion, kind, metadata: { name: "one", namespace: "default" }, status })
+  putStatus("metallb.io/v1beta1", "ServiceL2Status", { node: "node-1", serviceName: "web", serviceNamespace: "shop" })
+  t.regex(
+    await ask("get", "servicel2statuses"),
+    /^NAME +ALLOCATED NODE +SERVICE NAME +SERVICE NAMESPACE.*\none +node-1 +web +shop/,
+  )
+  const session = { bgpStatus: "Established", bfdStatus: "up", establishedSince: "2026-01-02T03:04:05Z" }
+  putStatus("troupe.dev/v1beta1", "BGPSessionState", { node: "node-1", peer: "10.0.0.1", ...session })
+  t.regex(
+    await ask("get", "bgpsessionstates"),
+    /^NAME +NODE +PEER +VRF +BGP +BFD +SINCE\none +node-1 +10\.0\.0\.1 +Established +up +\S+\n$/,
+  )
 })

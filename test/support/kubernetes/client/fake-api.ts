@@ -1,5 +1,4 @@
-import { spawnSync } from "node:child_process"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 import { createSecureServer } from "node:http2"
 import type { AddressInfo, Socket } from "node:net"
@@ -215,15 +214,11 @@ process.on("exit", () => {
   for (const directory of directories) rmSync(directory, { recursive: true, force: true })
 })
 
-/** A certificate for 127.0.0.1 that signs itself, and its key. Needs openssl. */
-export function certificate(): Certificate {
-  const directory = temporaryDirectory()
-  const [key, cert] = [path.join(directory, "key"), path.join(directory, "crt")]
-  const command = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=127.0.0.1"
-  const files = ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert]
-  const made = spawnSync("openssl", [...command.split(" "), ...files])
-  if (made.status !== 0) throw new Error(String(made.stderr))
-  return { key: readFileSync(key, "utf8"), cert: readFileSync(cert, "utf8") }
+/** Creates a self-signed certificate for 127.0.0.1, and its key. */
+export async function certificate(): Promise<Certificate> {
+  const { issueSelfSigned } = await import("../../../../kubernetes/certificates/issue.ts")
+  const { key, cert } = await issueSelfSigned(Date.now())
+  return { key: key.reveal(), cert }
 }
 
 export function kubeconfig(server: string, more: { cluster?: object; user?: object } = {}): string {

@@ -10,6 +10,8 @@ import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import type { Received } from "../../../../protocols/bgp/packet.ts"
 import { connectTcp } from "../../../../supervision/real-tcp.ts"
 import { refTo } from "../../../../supervision/system.ts"
+import { linux } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
@@ -587,7 +589,7 @@ test.serial(
   },
 )
 
-test.serial("another address is another router: the old one keeps no routes (RFC 8538)", async (t) => {
+requires(linux).serial("another address is another router: the old one keeps no routes (RFC 8538)", async (t) => {
   const offer = { families: ["ipv4"], gracefulRestart: { seconds: 30, restarting: false } } as const
   const [old, next] = [await startFakePeer({ offer }), await startFakePeer({ offer, address: "127.0.0.2" })]
   const speaker = startSpeaker()

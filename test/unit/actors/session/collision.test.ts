@@ -8,6 +8,8 @@ import { decode, encode, type Message, type Received } from "../../../../protoco
 import type { Ip } from "../../../../protocols/ip.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
+import { linux } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
@@ -182,7 +184,7 @@ test.serial("a passive session: a connection that hangs makes room for the next 
   t.deepEqual(told(hanging.messages), [collision])
 })
 
-test.serial("strangers are closed without a word, and counted", async (t) => {
+requires(linux).serial("strangers are closed without a word, and counted", async (t) => {
   const { speaker, port } = await bothWays(t, {})
   const stranger = call(t, port, "127.0.0.9")
   await until("closed", stranger.ended)

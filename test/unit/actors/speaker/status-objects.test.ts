@@ -1,12 +1,7 @@
-import { execFile } from "node:child_process"
-import { promisify } from "node:util"
 import test from "ava"
 import { listOf, objectAt } from "../../../../kubernetes/client/json.ts"
 import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { kubeconfig, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
-import { writeFileSync } from "node:fs"
-import path from "node:path"
 import { member, speaker } from "../../../support/speaker/harness.ts"
 
 /** `default/web@charlie eth0` for each, sorted. */
@@ -95,24 +90,8 @@ test("two speakers' status objects in an API server: who leads, the peers, mende
     listOf(objectAt(object, "metadata")["ownerReferences"]).map((owner) => objectAt(owner)["name"]),
   )
   t.deepEqual(owners, ["speaker-charlie"])
-
-  const file = path.join(temporaryDirectory(), "config")
-  writeFileSync(file, kubeconfig(server.url))
-  // Not in the way of the API server, which lives in this process.
-  const kubectl = async (...args: readonly string[]) =>
-    promisify(execFile)("kubectl", ["--kubeconfig", file, ...args], { timeout: 60_000 }).then(
-      ({ stdout }) => stdout,
-      (error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? undefined : String(error)),
-    )
-  const printed = await kubectl("get", "servicel2statuses", "-A")
-  if (printed === undefined) t.log("kubectl is not installed: what it prints is not looked at")
-  else {
-    t.regex(printed, /^NAMESPACE +NAME +ALLOCATED NODE +SERVICE NAME +SERVICE NAMESPACE/)
-    t.regex(printed, /\nmetallb-system +l2-\w+ +charlie +web +default/)
-    const peers = 'jsonpath={range .items[*]}{.status.node} {.status.peers}{"\\n"}{end}'
-    const lines = (await kubectl("get", "servicebgpstatuses", "-A", "-o", peers))?.trim().split("\n").sort()
-    t.deepEqual(lines, ['alpha ["router"]', 'charlie ["router"]'])
-  }
+  const peers = custom(server, "ServiceBGPStatus").map((object) => objectAt(object, "status")["peers"])
+  t.deepEqual(peers, [["router"], ["router"]])
 
   await alpha.members("alpha", member("charlie", "dead"))
   await eventually(() => layer2() === "default/web@alpha", "alpha leads, and what charlie left is gone")

@@ -1,4 +1,6 @@
 import test from "ava"
+import { linux } from "../../../support/prerequisites.ts"
+import { requires } from "../../../support/requires.ts"
 import { until } from "../../../support/supervision/help.ts"
 import { startDaemon } from "../../../support/controller/daemon.ts"
 import { addresses, namespace, pool, service, type Stage, stage } from "../../../support/controller/processes.ts"
@@ -30,17 +32,20 @@ test.serial(
   },
 )
 
-test.serial("a speaker is ready when it has a valid configuration: a rolling update waits for it", async (t) => {
-  at.api.objects.put(invalid)
-  const args = [`--kubeconfig=${at.kubeconfig()}`, `--namespace=${namespace}`, "--node-name=a"]
-  const speaker = startDaemon({ directory: at.directory, name: "speaker", program: "speaker", args })
-  t.teardown(() => speaker.child.kill("SIGKILL"))
-  await until(async () => /the configuration is invalid/.test((await speaker.ask("/readyz")) ?? ""), 60_000)
-  at.api.objects.put(pool("p", "10.0.0.0/24"))
-  await until(async () => (await speaker.ask("/readyz")) === "ok\n", 30_000)
-  at.api.objects.put(invalid)
-  await until(() => speaker.lines().some(({ level }) => level === "error"), 30_000)
-  t.is(await speaker.ask("/readyz"), "ok\n", "it goes on with the valid one")
-  speaker.child.kill("SIGTERM")
-  t.is(await speaker.ended, 0)
-})
+requires(linux).serial(
+  "a speaker is ready when it has a valid configuration: a rolling update waits for it",
+  async (t) => {
+    at.api.objects.put(invalid)
+    const args = [`--kubeconfig=${at.kubeconfig()}`, `--namespace=${namespace}`, "--node-name=a"]
+    const speaker = startDaemon({ directory: at.directory, name: "speaker", program: "speaker", args })
+    t.teardown(() => speaker.child.kill("SIGKILL"))
+    await until(async () => /the configuration is invalid/.test((await speaker.ask("/readyz")) ?? ""), 60_000)
+    at.api.objects.put(pool("p", "10.0.0.0/24"))
+    await until(async () => (await speaker.ask("/readyz")) === "ok\n", 30_000)
+    at.api.objects.put(invalid)
+    await until(() => speaker.lines().some(({ level }) => level === "error"), 30_000)
+    t.is(await speaker.ask("/readyz"), "ok\n", "it goes on with the valid one")
+    speaker.child.kill("SIGTERM")
+    t.is(await speaker.ended, 0)
+  },
+)

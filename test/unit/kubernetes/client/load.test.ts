@@ -1,5 +1,4 @@
 import test from "ava"
-import { spawnSync } from "node:child_process"
 import { mkdirSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { loadCluster } from "../../../../kubernetes/client/load.ts"
@@ -173,11 +172,8 @@ test.serial("the token goes along, and failures are told in words", async (t) =>
   await cluster.close()
 })
 
-const openssl = spawnSync("openssl", ["version"]).status === 0
-const withTls = openssl ? test.serial : test.skip
-
-withTls("a certificate that nobody has signed for us is no API server's (needs openssl)", async (t) => {
-  const api = await fakeApi(certificate())
+test.serial("a certificate that nobody has signed for us is no API server's", async (t) => {
+  const api = await fakeApi(await certificate())
   const stranger = await connectTo(api)
   const refused = await stranger.request({ verb: "get", path: "/version", resource: "version" })
   t.regex(refused.ok ? "" : refused.error.message, /cannot be trusted/)
@@ -185,10 +181,10 @@ withTls("a certificate that nobody has signed for us is no API server's (needs o
   await api.close()
 })
 
-withTls(
-  "a Pod's token and CA are read anew, as when a cluster replaces them; else connections are kept (needs openssl)",
+test.serial(
+  "a Pod's token and CA are read anew, as when a cluster replaces them; else connections are kept",
   async (t) => {
-    const pair = certificate()
+    const pair = await certificate()
     const api = await fakeApi(pair)
     const { hostname, port } = new URL(api.url)
     const { cluster, write } = await inPod(hostname, port, { token: "the first", "ca.crt": pair.cert })
@@ -202,7 +198,7 @@ withTls(
     )
     t.is(api.connections, 1)
 
-    write("ca.crt", certificate().cert)
+    write("ca.crt", (await certificate()).cert)
     const refused = await get()
     t.regex(refused.ok ? "" : refused.error.message, /cannot be trusted/)
     write("ca.crt", pair.cert)

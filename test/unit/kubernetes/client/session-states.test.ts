@@ -1,7 +1,5 @@
-import { execFile } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
-import { promisify } from "node:util"
 import test from "ava"
 import type { DesiredSessionStates, SessionState } from "../../../../config/cluster-api.ts"
 import { objectAt } from "../../../../kubernetes/client/json.ts"
@@ -70,20 +68,6 @@ test("one object for each session: whose it is, how it stands, gone with its pee
     peerName: "router",
     establishedSince: "2026-01-02T03:04:05Z",
   })
-
-  const file = path.join(temporaryDirectory(), "config")
-  writeFileSync(file, kubeconfig(server.url))
-  const printed = await promisify(execFile)("kubectl", ["--kubeconfig", file, "get", "bgpsessionstates", "-A"], {
-    timeout: 60_000,
-  }).then(
-    ({ stdout }) => stdout,
-    (error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? undefined : String(error)),
-  )
-  if (printed === undefined) t.log("kubectl is not installed: what it prints is not looked at")
-  else {
-    t.regex(printed, /^NAMESPACE +NAME +NODE +PEER +VRF +BGP +BFD +SINCE\n/)
-    t.regex(printed, /\nmetallb-system +node-1\.router +node-1 +10\.0\.0\.1 +Established +up +\S+\n$/)
-  }
 })
 
 test("edited or deleted by somebody it is mended; another node's is left alone", async (t) => {

@@ -1,6 +1,5 @@
 // One connection for all requests to an API server, and what happens when it is gone.
 import test from "ava"
-import { spawnSync } from "node:child_process"
 import { once } from "node:events"
 import type { Http2ServerResponse } from "node:http2"
 import net, { type AddressInfo, type Socket } from "node:net"
@@ -15,8 +14,6 @@ import {
   until,
 } from "../../../support/kubernetes/client/fake-api.ts"
 
-const withTls = spawnSync("openssl", ["version"]).status === 0 ? test : test.skip
-
 const trusting = (cert: string) => ({
   cluster: { "certificate-authority-data": Buffer.from(cert).toString("base64") },
 })
@@ -26,8 +23,8 @@ const list = (cluster: Cluster, signal?: AbortSignal) =>
 const watch = (cluster: Cluster) =>
   cluster.open({ verb: "watch", path: "/api/v1/services", resource: "services", query: { watch: true } })
 
-withTls("watches and requests at the same time share one connection (needs openssl)", async (t) => {
-  const pair = certificate()
+test("watches and requests at the same time share one connection", async (t) => {
+  const pair = await certificate()
   const api = await fakeApi(pair)
   const cluster = await connectTo(api, trusting(pair.cert))
   const watches = await Promise.all(Array.from({ length: 30 }, () => watch(cluster)))
@@ -50,8 +47,8 @@ withTls("watches and requests at the same time share one connection (needs opens
   await api.close()
 })
 
-withTls("a server that speaks HTTP/1.1 alone is served, too (needs openssl)", async (t) => {
-  const pair = certificate()
+test("a server that speaks HTTP/1.1 alone is served, too", async (t) => {
+  const pair = await certificate()
   const api = await fakeApi({ ...pair, ALPNProtocols: ["http/1.1"] })
   const cluster = await connectTo(api, trusting(pair.cert))
   for (let i = 0; i < 20; i++) t.true((await list(cluster)).ok)
@@ -61,8 +58,8 @@ withTls("a server that speaks HTTP/1.1 alone is served, too (needs openssl)", as
   await api.close()
 })
 
-withTls("a request that the server says goodbye to without taking it is sent once more (needs openssl)", async (t) => {
-  const pair = certificate()
+test("a request that the server says goodbye to without taking it is sent once more", async (t) => {
+  const pair = await certificate()
   const api = await fakeApi(pair)
   const cluster = await connectTo(api, trusting(pair.cert))
   const opened = await watch(cluster)
@@ -150,8 +147,8 @@ async function gateBefore(api: FakeApi): Promise<Gate> {
   }
 }
 
-withTls("after a connection broke or fell silent the next request has a new one (needs openssl)", async (t) => {
-  const pair = certificate()
+test("after a connection broke or fell silent the next request has a new one", async (t) => {
+  const pair = await certificate()
   const api = await fakeApi(pair)
   const gate = await gateBefore(api)
   const cluster = await connectTo(gate, { ...trusting(pair.cert), time: hurried(100) })
@@ -182,8 +179,8 @@ withTls("after a connection broke or fell silent the next request has a new one 
   await api.close()
 })
 
-withTls("after a request without an answer the next one has a new connection (needs openssl)", async (t) => {
-  const pair = certificate()
+test("after a request without an answer the next one has a new connection", async (t) => {
+  const pair = await certificate()
   const api = await fakeApi(pair)
   const gate = await gateBefore(api)
   const cluster = await connectTo(gate, trusting(pair.cert))
@@ -199,8 +196,8 @@ withTls("after a request without an answer the next one has a new connection (ne
   await api.close()
 })
 
-withTls("a connection whose server was slow ends with its last request (needs openssl)", async (t) => {
-  const pair = certificate()
+test("a connection whose server was slow ends with its last request", async (t) => {
+  const pair = await certificate()
   const api = await fakeApi(pair)
   const gate = await gateBefore(api)
   const { time, pass } = clock()

@@ -3,7 +3,7 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import { inspect, promisify } from "node:util"
-import test from "ava"
+import ava from "ava"
 import type { Certificates, KeyPair } from "../../../../kubernetes/certificates/certificates.ts"
 import {
   issueCertificates,
@@ -11,10 +11,13 @@ import {
   issueServerCertificate,
 } from "../../../../kubernetes/certificates/issue.ts"
 import { certificateReasonText, certificateVerdict, type Pems } from "../../../../kubernetes/certificates/verdict.ts"
+import { requires } from "../../../support/requires.ts"
+
+const test = requires("openssl")
 
 const run = promisify(execFile)
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-certificates-"))
-test.after.always(() => fs.rmSync(directory, { recursive: true }))
+ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 
 const dnsName = "metallb-webhook-service.metallb-system.svc"
 const dayMs = 86_400_000
@@ -23,7 +26,7 @@ let made: Certificates
 let other: Certificates
 let ecKey: string
 let good: Pems
-test.before(async () => {
+ava.before(async () => {
   ;[made, other] = await Promise.all([issueCertificates(dnsName, nowMs), issueCertificates(dnsName, nowMs)])
   ecKey = (await run("openssl", ["genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256"])).stdout
   good = pemsOf(made)

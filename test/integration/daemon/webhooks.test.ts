@@ -5,19 +5,22 @@ import os from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import test from "ava"
+import ava from "ava"
 import { objectAt, textOf } from "../../../kubernetes/client/json.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
 import { until } from "../../../lab/wait.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
+import { requires } from "../../support/requires.ts"
+
+const test = requires("curl", "openssl")
 
 const run = promisify(execFile)
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-webhooks-"))
 const children = new Set<ChildProcess>()
-test.after.always(() => {
+ava.after.always(() => {
   for (const child of children) child.kill("SIGKILL")
   fs.rmSync(directory, { recursive: true })
 })

@@ -5,7 +5,7 @@ import os from "node:os"
 import path from "node:path"
 import { connect } from "node:tls"
 import { promisify } from "node:util"
-import test from "ava"
+import ava from "ava"
 import { followCertificateFiles, readCertificateFiles } from "../../../daemon/http/certificate-files.ts"
 import type { Tls } from "../../../daemon/http/http-server.ts"
 import { type Handler, type Server, serve, text } from "../../../daemon/http/serve.ts"
@@ -14,15 +14,18 @@ import { until } from "../../../lab/wait.ts"
 import type { KeyPair } from "../../../kubernetes/certificates/certificates.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
+import { requires } from "../../support/requires.ts"
+
+const test = requires("curl")
 
 const run = promisify(execFile)
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-serve-tls-"))
 let first: KeyPair
 let second: KeyPair
-test.before(async () => {
+ava.before(async () => {
   ;[first, second] = await Promise.all([issueSelfSigned(Date.now()), issueSelfSigned(Date.now())])
 })
-test.after.always(() => fs.rmSync(directory, { recursive: true }))
+ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 
 const settingsOf = (suites: string, curves: string, version: string): Tls["settings"] => {
   const settings = tlsSettings(suites, curves, version)

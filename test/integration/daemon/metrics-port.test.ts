@@ -5,13 +5,16 @@ import type { AddressInfo } from "node:net"
 import os from "node:os"
 import path from "node:path"
 import { promisify } from "node:util"
-import test, { type ExecutionContext } from "ava"
+import type { ExecutionContext } from "ava"
 import { openMetrics } from "../../../daemon/http/metrics-port.ts"
 import { text } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { accessCheck } from "../../../kubernetes/client/access.ts"
 import { realTime } from "../../../kubernetes/client/time.ts"
 import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
+import { requires } from "../../support/requires.ts"
+
+const test = requires("curl")
 
 const run = promisify(execFile)
 
