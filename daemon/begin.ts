@@ -10,6 +10,8 @@ import { healthHandler } from "./http/health.ts"
 import { Ports } from "./http/ports.ts"
 import { firstAnswer, type Handler, serve } from "./http/serve.ts"
 import { signalled, type Why } from "./signals.ts"
+import type { SpeakerConfig } from "../actors/speaker.ts"
+import type { Environment } from "../supervision/environment.ts"
 
 /** What is the same for both daemons before anything runs. */
 export interface Begun {
@@ -25,6 +27,12 @@ export interface Begun {
   readonly answer: (handlers: readonly Handler[]) => void
   /** Somebody wants this process to end. */
   readonly signalled: Promise<Why>
+  /** Set if the speaker runs inside the lab's process, on a simulated host. */
+  readonly simulation?: {
+    readonly environment: Environment
+    /** Replaces worker threads by the same actors in that environment. */
+    readonly inlineThreads: (threads: SpeakerConfig["threads"]) => SpeakerConfig["threads"]
+  }
 }
 
 /** One of the daemons, before its code is loaded. */

@@ -31,7 +31,7 @@ export interface Running {
 export async function runUntilStopped(running: Running): Promise<number> {
   const { begun, system } = running
   const { log } = begun
-  returnUnusedMemory()
+  if (process.platform === "linux" && begun.simulation === undefined) returnUnusedMemory()
   try {
     openPorts(running)
     const why = await Promise.race([begun.signalled, gaveUp(system)])
@@ -41,7 +41,8 @@ export async function runUntilStopped(running: Running): Promise<number> {
     if (!why.gaveUp) await running.beforeStop()
     return why.gaveUp ? 1 : 0
   } finally {
-    await system.stop()
+    // Simulated actors end with their host, and can no longer answer.
+    if (begun.simulation === undefined) await system.stop()
   }
 }
 

@@ -37,7 +37,7 @@ import { drainHandler, drainStatusHandler } from "./drain.ts"
 import { ProbeDoor } from "./probe.ts"
 import { openWitness } from "./witness/open.ts"
 import { runUntilStopped } from "./run.ts"
-import { json } from "./http/serve.ts"
+import { json, text } from "./http/serve.ts"
 import { captureHandler } from "./capture.ts"
 import { startHistory } from "./history.ts"
 import { gossipMetrics } from "./metrics/gossip.ts"
@@ -88,7 +88,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
   if (backend.kind !== "frr-k8s" && toldBefore !== "") api.frrK8s({ namespace: toldBefore, nodeName }).desire(undefined)
   const system = startSystem({
     name: "speaker",
-    environment: realEnvironment(),
+    environment: begun.simulation?.environment ?? realEnvironment(),
     log,
     crashed: (...crash) => history.crashed(...crash),
   })
@@ -115,7 +115,8 @@ export async function speakerMain(begun: Begun): Promise<number> {
     history: history.ref,
     nodeWatch: gossip && portsOf(flags, gossip.bindPort),
   })
-  system.spawn({ id: "speaker", actor: speakerActor, config })
+  const entries = begun.simulation?.inlineThreads(config.threads) ?? config.threads
+  system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
   const speaker = refTo<SpeakerMessage>("/speaker")
   let synced = false
   let configured = false
@@ -184,6 +185,8 @@ export async function speakerMain(begun: Begun): Promise<number> {
           return json(routes ?? null)
         },
         drainStatusHandler(drainStatus),
+        ({ path }) =>
+          begun.simulation && path === "/debug/probe" ? text("a simulated network cannot be probed", 501) : undefined,
         probing.handler,
         history.handler,
         capturing,

@@ -1,6 +1,6 @@
 import type { SpeakerStatus } from "../actors/announcer/messages.ts"
 import { speakerStatus } from "../admin/connect/debug-client.ts"
-import { curl, forgetMac, learnedMac } from "./client.ts"
+import { type Client, namespaceClient } from "./client.ts"
 import type { Lab } from "./lab.ts"
 import { debugSocket } from "../admin/connect/local-labs.ts"
 import { configuration, service } from "./objects.ts"
@@ -11,10 +11,12 @@ import { until } from "./wait.ts"
 /** What one can do to a lab and wait for; the demonstration, the keys and the tests are made of these. */
 
 /** Hosts on a segment, whatever runs on the nodes. */
-export type Segment = Pick<Lab, "layout" | "macs">
+export type Segment = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
+
+const clientOf = ({ network, layout }: Segment): Client => network?.client ?? namespaceClient(layout)
 
 export async function applyConfiguration(lab: Lab): Promise<void> {
-  for (const object of configuration(lab.layout)) await lab.kube.apply(object)
+  for (const object of configuration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
 
 /**
@@ -68,7 +70,7 @@ async function addressesOf(lab: Lab, name: string): Promise<readonly string[]> {
 /** Until curl gets an answer; gives it. */
 export function answered(lab: Segment, ip: string, limitMs = 30_000): Promise<string> {
   return until(`an answer from ${ip}`, limitMs, async () => {
-    const fetched = await curl(lab.layout, ip, 0.5)
+    const fetched = await clientOf(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
   })
 }
@@ -84,9 +86,9 @@ export function arpAnswerer(
     `${who} to answer ${ip.includes(":") ? "NDP" : "ARP"} for ${ip}`,
     options.limitMs ?? 30_000,
     async () => {
-      await forgetMac(lab.layout, ip)
-      const fetched = await curl(lab.layout, ip, 0.35)
-      const mac = fetched.ok ? await learnedMac(lab.layout, ip) : undefined
+      await clientOf(lab).forgetMac(ip)
+      const fetched = await clientOf(lab).request(ip, 0.35)
+      const mac = fetched.ok ? await clientOf(lab).learnedMac(ip) : undefined
       const node = mac === undefined ? undefined : lab.macs.get(mac)
       return node === options.not ? undefined : node
     },

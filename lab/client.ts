@@ -8,6 +8,27 @@ export interface Fetched {
   readonly ms: number
 }
 
+/** The host that uses the lab's Services. */
+export interface Client {
+  request(ip: string, timeoutSeconds: number): Promise<Fetched>
+  /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */
+  learnedMac(ip: string): Promise<string | undefined>
+  /** Deletes the entry, so that the next request starts with ARP or NDP. */
+  forgetMac(ip: string): Promise<void>
+}
+
+/** Returns the client that runs curl in a network namespace. */
+export const namespaceClient = (lab: Layout): Client => ({
+  request: (ip, timeoutSeconds) => curl(lab, ip, timeoutSeconds),
+  async learnedMac(ip) {
+    const { out } = await run("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
+    return /lladdr ([0-9a-f:]{17}) (?!FAILED|INCOMPLETE)/.exec(out)?.[1]
+  },
+  async forgetMac(ip) {
+    await run("ip", ["-n", lab.client.namespace, "neigh", "del", ip, "dev", "eth0"])
+  },
+})
+
 /** `curl` in the client's namespace: real packets, by the kernel's own ARP or NDP, or the router's route. */
 export async function curl(lab: Layout, ip: string, timeoutSeconds = 2): Promise<Fetched> {
   const began = performance.now()
@@ -24,15 +45,4 @@ export async function curl(lab: Layout, ip: string, timeoutSeconds = 2): Promise
     `http://${ip.includes(":") ? `[${ip}]` : ip}/`,
   ])
   return { ok: ran.code === 0, text: (ran.code === 0 ? ran.out : ran.error).trim(), ms: performance.now() - began }
-}
-
-/** The MAC address that the client's kernel learned for the address; undefined when nobody answered. */
-export async function learnedMac(lab: Layout, ip: string): Promise<string | undefined> {
-  const { out } = await run("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
-  return /lladdr ([0-9a-f:]{17}) (?!FAILED|INCOMPLETE)/.exec(out)?.[1]
-}
-
-/** Makes the client's kernel forget what it learned, so that its next packet asks by ARP or NDP again. */
-export async function forgetMac(lab: Layout, ip: string): Promise<void> {
-  await run("ip", ["-n", lab.client.namespace, "neigh", "del", ip, "dev", "eth0"])
 }

@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises"
 import { UserError } from "../common/user-error.ts"
-import { preflight } from "./lock.ts"
+import { detectNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
 import { demo } from "./demo.ts"
 import { runDashboard } from "../ui/web/run.ts"
 import { experimentsIn } from "./experiments.ts"
@@ -19,6 +19,7 @@ export interface LabOptions {
   readonly name: string
   readonly nodes: number
   readonly bgp: string
+  readonly network: "auto" | "real" | "simulated"
   /** Runs unattended and exits; absent: stays until Ctrl-C. */
   readonly script?: string
 }
@@ -28,36 +29,58 @@ export async function labCommand(options: LabOptions): Promise<number> {
   if (!isLabName(options.name)) throw new UserError(`--name ${options.name}: use small letters, digits and dashes`)
   if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes takes a number from 1 to 9")
   if (options.script !== undefined && options.script !== "demo") {
-    throw new UserError(`there is no script named ${options.script}: the one there is, is demo`)
+    throw new UserError(`Unknown script "${options.script}". Available: demo.`)
   }
   const { bgp } = options
-  if (bgp !== "native" && bgp !== "frr") throw new UserError(`--bgp ${bgp}: there are native and frr`)
+  if (bgp !== "native" && bgp !== "frr") throw new UserError(`Unknown BGP mode "${bgp}". Available: native, frr.`)
   if (bgp === "frr" && !(await frrInstalled()))
     throw new UserError("--bgp frr needs FRR: install Debian's packages frr and frr-pythontools")
-  await preflight()
+  if (options.script === "demo" && options.nodes < 2)
+    throw new UserError("The demo shows a fail-over and needs at least 2 nodes.")
+  // Debian installs BIRD outside the PATH of ordinary users.
+  if (process.getuid?.() !== 0) process.env["PATH"] += ":/usr/sbin:/sbin"
+  const advice = await prepareNetwork(options)
   const plan = layout(options.name, options.nodes)
   const stopped = new AbortController()
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
   for (const signal of signals) process.on(signal, () => stopped.abort())
   let tell: Tell = console.log
   const say: Tell = (line) => tell(line)
-  const lab = await startLab(plan, { said: say }, { bgp })
+  const lab = await startLab(plan, { said: say }, { bgp, isSimulated: advice !== undefined })
+  const notices =
+    advice !== undefined
+      ? ["This is a simulated network, without BGP and HTTP.", `For real packets, ${advice}.`]
+      : lab.hasRouter
+        ? []
+        : ["BGP is off because it needs BIRD. On Debian, install bird2."]
   try {
+    for (const notice of notices) say(notice)
     if (options.script === "demo")
       return await unattended(() => demo(lab, say), say, lab.layout.directory, stopped.signal)
     return await withPage(lab, (page) => {
       say(page)
-      // The screen covers what was said before it.
       const listen = (listener: Tell) => {
         tell = listener
-        say(page)
       }
-      return interact(lab, listen, stopped.signal)
+      return interact(lab, { banner: [...notices, page], listen }, stopped.signal)
     })
   } finally {
     tell = console.log
     await lab.stop()
   }
+}
+
+/** Gets access to network namespaces. If the network has to be simulated, returns advice on how to get a real one. */
+async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | undefined> {
+  const access =
+    network === "simulated"
+      ? ({ kind: "unavailable", advice: "omit --network simulated" } as const)
+      : await detectNamespaceAccess()
+  if (bgp === "frr" && access.kind !== "direct") throw new UserError("--bgp frr needs root and a real network.")
+  if (access.kind === "user-namespace") restartInUserNamespace()
+  if (access.kind !== "unavailable") return undefined
+  if (network === "real") throw new UserError(`Cannot create network namespaces. For real packets, ${access.advice}.`)
+  return access.advice
 }
 
 /** Shows the lab in a browser, too: there one can also cut links and gossip. `use` gets a line that says where. */
@@ -101,6 +124,6 @@ export async function unattended(
 
 /** What the processes said last: gone with the lab's directory, so it is shown before. */
 async function lastLogLines(directory: string): Promise<string[]> {
-  const { out } = await run("sh", ["-c", `cd ${directory} && tail -n 15 *.log`])
+  const { out } = await run("sh", ["-c", 'cd "$0" && tail -n 15 *.log', directory])
   return out.trim().split("\n")
 }

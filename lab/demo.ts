@@ -28,7 +28,7 @@ export function steps(say: (line: string) => void): Step {
  */
 export async function demo(lab: Lab, say: (line: string) => void): Promise<void> {
   const step = steps(say)
-  await step("pools, advertisements and the BGP peer", async () => {
+  await step(lab.hasRouter ? "pools, advertisements and the BGP peer" : "a pool and its advertisement", async () => {
     await actions.applyConfiguration(lab)
     return "applied"
   })
@@ -42,7 +42,6 @@ export async function demo(lab: Lab, say: (line: string) => void): Promise<void>
     return `${await actions.answersAgain(lab, web.ipv4, leader)} answers again`
   })
   const router = lab.hasRouter ? await routed(lab, step, leader) : undefined
-  if (router === undefined) say("                 BIRD is not installed: the steps with BGP are left out")
 
   const killed = performance.now()
   await step(`kill -9 the speaker on ${leader}`, async () => {
@@ -73,7 +72,8 @@ async function addressed(lab: Lab, step: Step, name: string, pool?: string): Pro
 }
 
 async function reached(lab: Lab, step: Step, { ipv4, ipv6 }: actions.DualStack, how: string): Promise<void> {
-  for (const ip of [ipv4, ipv6]) await step(`curl ${ip} from the client${how}`, () => actions.answered(lab, ip))
+  const verb = lab.network.kind === "real" ? "curl" : "resolve"
+  for (const ip of [ipv4, ipv6]) await step(`${verb} ${ip} from the client${how}`, () => actions.answered(lab, ip))
 }
 
 /**

@@ -3,19 +3,16 @@ import type { Experiments } from "../ui/web/content.ts"
 import type { Experiment } from "../ui/model/picture.ts"
 import { arpAnswerer } from "./actions.ts"
 import type { Lab } from "./lab.ts"
-import type { Host } from "./layout.ts"
 import { systemNamespace } from "./objects.ts"
 import { onSegment, serviceIps } from "./observe.ts"
-import { ipBatch, run } from "./run.ts"
 
-const gossipPort = 7946
 /** A client that waits longer has no other node to go to. */
 const patienceMs = 15_000
 
 /** Speakers, links and gossip: what the page of a lab can break, and mend again. */
 export function experimentsIn(lab: Lab): Experiments {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
-  const { nodes, switch: bridge } = lab.layout
+  const { nodes } = lab.layout
 
   async function change({ what, node, broken }: Experiment): Promise<void> {
     const host = nodes.find(({ name }) => name === node)
@@ -25,8 +22,8 @@ export function experimentsIn(lab: Lab): Experiments {
       else lab.startSpeaker(node)
       return
     }
-    if (what === "link") await ipBatch(bridge.namespace, [`link set ${node} ${broken ? "down" : "up"}`])
-    else await cutGossip(host, nodes, broken)
+    if (what === "link") await lab.network.cutLink(host, broken)
+    else await lab.network.cutGossip(host, broken)
     if (broken) cut[what].add(node)
     else cut[what].delete(node)
   }
@@ -73,15 +70,4 @@ const said: Readonly<Record<Experiment["what"], (node: string, broken: boolean) 
   speaker: (node, broken) => `the speaker on ${node} ${broken ? "was killed" : "starts again"}`,
   link: (node, broken) => `the link of ${node} ${broken ? "was cut" : "is up again"}`,
   gossip: (node, broken) => `gossip with ${node} ${broken ? "was cut" : "works again"}`,
-}
-
-/** The kernel routes no gossip from the node, nor to it. Everything else gets through. */
-async function cutGossip(host: Host, nodes: readonly Host[], broken: boolean): Promise<void> {
-  for (const { namespace } of nodes)
-    for (const protocol of ["udp", "tcp"]) {
-      const to = namespace === host.namespace ? "" : `to ${host.address}`
-      const rule = `${to} ipproto ${protocol} dport ${gossipPort} blackhole`
-      const verb = broken ? "add" : "del"
-      await run("ip", `-n ${namespace} rule ${verb} pref 100 ${rule}`.split(/\s+/))
-    }
 }

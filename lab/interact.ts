@@ -13,13 +13,18 @@ import { hints } from "./view.ts"
  * The live lab: the screen of `troupe top`, with keys that change it. On no terminal, lines instead. `listen` says who hears
  * from now on what the lab has to say. Gives the exit code.
  */
-export async function interact(lab: Lab, listen: Beside["listen"], stopped: AbortSignal): Promise<number> {
+export async function interact(
+  lab: Lab,
+  screen: Pick<Beside, "banner" | "listen">,
+  stopped: AbortSignal,
+): Promise<number> {
   await actions.applyConfiguration(lab)
-  for (const [name, pool] of [["web"], ["shop", "routed"]] as const) await lab.kube.apply(service(name, pool, true))
+  await lab.kube.apply(service("web", undefined, true))
+  if (lab.hasRouter) await lab.kube.apply(service("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
     const options = { lab: lab.layout.name, namespace: systemNamespace }
     const look = async () => besideCluster(lab, await observe(lab))
-    await runTop(options, stopped, { look, keys: keys(lab, []), hints: hints(lab), listen })
+    await runTop(options, stopped, { look, keys: keys(lab, []), hints: hints(lab), ...screen })
   } else await printChanges(lab, stopped)
   console.log("taking the lab down …")
   return 0
@@ -66,8 +71,13 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, Action>> {
         const ip = await actions.addressOf(lab, "web")
         if (ip === undefined) return "Service web has no address yet"
         const leader = await actions.arpAnswerer(lab, ip, { limitMs: 2_000 })
+        const killedMs = performance.now()
         await lab.processes.kill(leader)
-        return `killed the speaker on ${leader}: watch who answers for ${ip} next`
+        if (!lab.layout.nodes.some(({ name }) => lab.processes.isRunning(name)))
+          return `Killed the last speaker, on ${leader}. Press r to restart the speakers.`
+        const successor = await actions.arpAnswerer(lab, ip, { not: leader })
+        const tookMs = Math.round(performance.now() - killedMs)
+        return `Killed the speaker on ${leader}. Fail-over to ${successor} took ${tookMs} ms.`
       },
     },
     r: {

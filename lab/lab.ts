@@ -8,8 +8,8 @@ import { besideFrr, frrPrograms } from "./frr.ts"
 import { endpointController } from "./endpoints.ts"
 import { type Kube, kube } from "./kube.ts"
 import { apiSocket, debugSocket } from "../admin/connect/local-labs.ts"
-import { kubeconfigPath, type Layout, nodeApiPort } from "./layout.ts"
-import { buildNetwork, nodeMacs } from "./network.ts"
+import { type Host, kubeconfigPath, type Layout, nodeApiPort } from "./layout.ts"
+import { type LabNetwork, startRealNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
 import { type Program, type ProcessTable, processTable, troupe } from "./processes.ts"
 import { birdInstalled, router } from "./router.ts"
@@ -18,6 +18,7 @@ import { birdInstalled, router } from "./router.ts"
 export interface Lab {
   readonly layout: Layout
   readonly kube: Kube
+  readonly network: LabNetwork
   readonly processes: ProcessTable
   /** BIRD is there, so routes can be shown. */
   readonly hasRouter: boolean
@@ -39,11 +40,17 @@ export interface LabEvents {
 /** `native`: the speakers themselves. `frr`: a FRR beside each of them. */
 export type LabBgp = "native" | "frr"
 
+interface StartOptions {
+  readonly speakerFlags?: readonly string[]
+  readonly bgp?: LabBgp
+  readonly isSimulated?: boolean
+}
+
 /** Builds it all; when anything fails, what was built is taken down again before the error is thrown. */
 export async function startLab(
   layout: Layout,
   on: LabEvents,
-  { speakerFlags = [], bgp = "native" }: { readonly speakerFlags?: readonly string[]; readonly bgp?: LabBgp } = {},
+  { speakerFlags = [], bgp = "native", isSimulated = false }: StartOptions = {},
 ): Promise<Lab> {
   await lock(layout)
   const undo: (() => Promise<void> | void)[] = [() => unlock(layout)]
@@ -55,8 +62,10 @@ export async function startLab(
     return stopping
   }
   try {
-    on.said(`building ${layout.nodes.length} nodes, a client and a router …`)
-    await buildNetwork(layout)
+    on.said(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)
+    const simulation = isSimulated ? await startSimulation(layout) : undefined
+    undo.push(() => simulation?.network.stop())
+    const network = simulation?.network ?? (await startRealNetwork(layout))
     const api = await startEmbeddedApi({
       listen: [{ host: "127.0.0.1", port: 0 }, { socket: apiSocket(layout) }],
       definitions,
@@ -66,7 +75,10 @@ export async function startLab(
     undo.push(() => api.close())
     const cluster = kube(api.url)
     fs.writeFileSync(kubeconfigPath(layout), kubeconfig(api.url))
-    fs.writeFileSync(`${layout.directory}/node.kubeconfig`, kubeconfig(`http://127.0.0.1:${nodeApiPort}`))
+    fs.writeFileSync(
+      `${layout.directory}/node.kubeconfig`,
+      kubeconfig(isSimulated ? api.url : `http://127.0.0.1:${nodeApiPort}`),
+    )
     await seed(cluster, layout)
     const endpoints = new AbortController()
     undo.push(() => endpoints.abort())
@@ -85,22 +97,37 @@ export async function startLab(
       },
     })
     undo.push(() => processes.stopAll())
-    const hasRouter = await birdInstalled()
+    const hasRouter = !isSimulated && (await birdInstalled())
     if (hasRouter) processes.start(router(layout))
-    for (const node of layout.nodes) processes.start(agent(layout, node.name))
+    if (!isSimulated) for (const node of layout.nodes) processes.start(agent(layout, node.name))
     processes.start(controller(layout))
     if (bgp === "frr")
       for (const node of layout.nodes) for (const one of await frrPrograms(layout, node)) processes.start(one)
     const startSpeaker = (node: string) => {
-      const program = speaker(layout, node, speakerFlags)
+      const host = hostOf(layout, node)
+      const args = speakerArguments(layout, host, speakerFlags)
+      if (simulation !== undefined) return processes.start(simulation.speaker(host, args))
+      const program = { name: node, namespace: host.namespace, ...troupe("speaker", ...args) }
       processes.start(bgp === "frr" ? besideFrr(layout, program) : program)
     }
     for (const node of layout.nodes) startSpeaker(node.name)
-    return { layout, kube: cluster, processes, hasRouter, bgp, macs: await nodeMacs(layout), startSpeaker, stop }
+    return { layout, kube: cluster, processes, hasRouter, bgp, network, macs: network.macs, startSpeaker, stop }
   } catch (error) {
     await stop()
     throw error
   }
+}
+
+/** Loads the speaker's code only where it runs in this process. */
+async function startSimulation(layout: Layout) {
+  const { SimulatedNetwork } = await import("./simulated/network.ts")
+  const { startSimulatedSpeaker } = await import("./simulated/speaker.ts")
+  const network = new SimulatedNetwork(layout)
+  const speaker = (host: Host, args: readonly string[]) => ({
+    name: host.name,
+    start: (logFile: string) => startSimulatedSpeaker(network, host, args, logFile),
+  })
+  return { network, speaker }
 }
 
 async function seed(cluster: Kube, layout: Layout): Promise<void> {
@@ -134,24 +161,18 @@ function controller(layout: Layout): Program {
   }
 }
 
-/** A speaker with the flags that the DaemonSet of a cluster would give it. */
-function speaker(layout: Layout, node: string, flags: readonly string[]): Program {
-  const host = hostOf(layout, node)
-  return {
-    name: node,
-    namespace: host.namespace,
-    ...troupe(
-      "speaker",
-      `--kubeconfig=${layout.directory}/node.kubeconfig`,
-      `--namespace=${objects.systemNamespace}`,
-      `--node-name=${node}`,
-      `--pod-name=${objects.speakerPod(host, true, 0).metadata.name}`,
-      `--ml-bindaddr=${host.address}`,
-      `--ml-labels=${objects.speakerSelector}`,
-      ...flags,
-      ...common(layout, node),
-    ),
-  }
+/** Returns the flags that a cluster's DaemonSet would give the speaker. */
+function speakerArguments(layout: Layout, host: Host, flags: readonly string[]): readonly string[] {
+  return [
+    `--kubeconfig=${layout.directory}/node.kubeconfig`,
+    `--namespace=${objects.systemNamespace}`,
+    `--node-name=${host.name}`,
+    `--pod-name=${objects.speakerPod(host, true, 0).metadata.name}`,
+    `--ml-bindaddr=${host.address}`,
+    `--ml-labels=${objects.speakerSelector}`,
+    ...flags,
+    ...common(layout, host.name),
+  ]
 }
 
 const common = (layout: Layout, name: string): string[] => [

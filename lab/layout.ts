@@ -42,6 +42,7 @@ const subnets = {
   wan6: { client: "2001:db8:3::2", router: "2001:db8:3::1", length: 64, cidr: "2001:db8:3::/64" },
 } as const
 
+export const gossipPort = 7946
 export const nodeAs = 64512
 export const routerAs = 64513
 /** Where the nodes' processes find the API: a relay in their own namespace. */

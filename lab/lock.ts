@@ -1,9 +1,10 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import { ownerOf, startOf } from "../admin/connect/local-labs.ts"
+import { isLabRootTrusted, labRoot, labRootVariable, ownerOf, startOf } from "../admin/connect/local-labs.ts"
 import type { Layout } from "./layout.ts"
 import { removeNetwork } from "./network.ts"
 import { installed } from "./run.ts"
+import { reasonOf } from "../common/output.ts"
 
 /** What a lab needs of the machine; the error says what to do. */
 export async function preflight(): Promise<void> {
@@ -15,8 +16,14 @@ export async function preflight(): Promise<void> {
   ] as const) {
     if (!(await installed(program))) throw new UserError(`the lab needs the program ${program} (${hint})`)
   }
+  const missing = missingCapabilities()
+  if (missing.length > 0) throw new UserError(`the lab needs ${missing.join(", ")}: run it as root`)
+}
+
+/** Lists the capabilities that network namespaces need and this process lacks. Linux only. */
+export function missingCapabilities(): readonly string[] {
   const capabilities = /^CapEff:\s*([0-9a-f]+)/m.exec(fs.readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0"
-  const missing = (
+  return (
     [
       ["CAP_NET_ADMIN", 12n],
       ["CAP_NET_RAW", 13n],
@@ -25,7 +32,6 @@ export async function preflight(): Promise<void> {
   )
     .filter(([, bit]) => (BigInt(`0x${capabilities}`) & (1n << bit)) === 0n)
     .map(([name]) => name)
-  if (missing.length > 0) throw new UserError(`the lab needs ${missing.join(", ")}: run it as root`)
 }
 
 /**
@@ -33,6 +39,13 @@ export async function preflight(): Promise<void> {
  * process is gone) is cleared away first.
  */
 export async function lock(lab: Layout): Promise<void> {
+  try {
+    fs.mkdirSync(labRoot(), { recursive: true, mode: 0o700 })
+  } catch (error) {
+    throw new UserError(`Cannot create ${labRoot()}: ${reasonOf(error)}. Set ${labRootVariable} to another directory.`)
+  }
+  if (!isLabRootTrusted())
+    throw new UserError(`${labRoot()} belongs to another user. Set ${labRootVariable} to a directory of your own.`)
   const owner = ownerOf(lab.name)
   if (owner !== undefined) {
     throw new UserError(

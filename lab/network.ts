@@ -1,6 +1,7 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import { type Host, hostsOf, type Layout } from "./layout.ts"
+import { type Client, namespaceClient } from "./client.ts"
+import { gossipPort, type Host, hostsOf, type Layout } from "./layout.ts"
 import { firstLine, ipBatch, run } from "./run.ts"
 
 /** Builds all namespaces, links, addresses and routes. On failure the caller tears down; nothing is outside the namespaces. */
@@ -26,7 +27,8 @@ export async function buildNetwork(lab: Layout): Promise<void> {
 /** A namespace for each host, all on one segment, and the second link between client and router. */
 export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise<void> {
   for (const host of hosts) {
-    const added = await run("ip", ["netns", "add", host.namespace])
+    // `ip` returns to the namespace in which it started. From a user namespace it may not return to the machine's.
+    const added = await run("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
       throw new UserError(`cannot make the network namespace ${host.namespace}: ${firstLine(added.error)}`)
   }
@@ -113,4 +115,35 @@ export async function nodeMacs(lab: Layout): Promise<ReadonlyMap<string, string>
     if (link) macs.set(link.address, node.name)
   }
   return macs
+}
+
+/** What the lab does with its network, real or simulated. */
+export interface LabNetwork {
+  readonly kind: "real" | "simulated"
+  /** Node names by MAC address. */
+  readonly macs: ReadonlyMap<string, string>
+  readonly client: Client
+  /** Pulls the node's cable, or plugs it in again. */
+  cutLink(node: Host, isCut: boolean): Promise<void>
+  /** Drops gossip from and to the node, or lets it pass again. Other traffic is not affected. */
+  cutGossip(node: Host, isCut: boolean): Promise<void>
+}
+
+/** Builds the lab's network from namespaces. `removeNetwork` removes it. */
+export async function startRealNetwork(lab: Layout): Promise<LabNetwork> {
+  await buildNetwork(lab)
+  return {
+    kind: "real",
+    macs: await nodeMacs(lab),
+    client: namespaceClient(lab),
+    cutLink: ({ name }, isCut) => ipBatch(lab.switch.namespace, [`link set ${name} ${isCut ? "down" : "up"}`]),
+    async cutGossip(node, isCut) {
+      for (const { namespace } of lab.nodes)
+        for (const protocol of ["udp", "tcp"]) {
+          const to = namespace === node.namespace ? "" : `to ${node.address}`
+          const rule = `${to} ipproto ${protocol} dport ${gossipPort} blackhole`
+          await run("ip", `-n ${namespace} rule ${isCut ? "add" : "del"} pref 100 ${rule}`.split(/\s+/))
+        }
+    },
+  }
 }

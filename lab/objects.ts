@@ -69,10 +69,12 @@ export const layer2Pool = (name: string, addresses: readonly string[]): KubeObje
   custom("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),
 ]
 
-/** Two pools, each with its advertisement, and the router as peer. */
-export function configuration(lab: Layout): KubeObject[] {
+/** Returns a layer 2 pool and, if there is a router, a BGP pool and the peer. */
+export function configuration(lab: Layout, hasRouter = true): KubeObject[] {
+  const layer2 = layer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
+  if (!hasRouter) return layer2
   return [
-    ...layer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"]),
+    ...layer2,
     custom("v1beta1", "IPAddressPool", "routed", {
       addresses: ["198.51.100.0/28", "2001:db8:2::1-2001:db8:2::f"],
       autoAssign: false,

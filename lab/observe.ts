@@ -1,4 +1,3 @@
-import { curl, learnedMac } from "./client.ts"
 import type { KubeObject } from "./kube.ts"
 import type { Lab } from "./lab.ts"
 import { type RouterRoute, routerRoutes } from "./router.ts"
@@ -42,8 +41,8 @@ export async function observe(lab: Lab): Promise<Observation> {
 
 async function observeService(lab: Lab, service: KubeObject, ip: string | undefined): Promise<ObservedService> {
   const { name, namespace, annotations } = service.metadata
-  const fetched = ip === undefined ? undefined : await curl(lab.layout, ip, 1)
-  const mac = onSegment(ip) ? await learnedMac(lab.layout, ip) : undefined
+  const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
+  const mac = onSegment(ip) ? await lab.network.client.learnedMac(ip) : undefined
   return {
     name: namespace === "default" ? name : `${namespace}/${name}`,
     ip,

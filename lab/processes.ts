@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from "node:child_process"
+import { spawn } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 
@@ -13,6 +13,20 @@ export interface Program {
   readonly args: readonly string[]
 }
 
+/** A program that runs inside the lab's own process. */
+interface InlineProgram {
+  readonly name: string
+  readonly start: (logFile: string) => RunningProgram
+}
+
+/** One run of a program. */
+export interface RunningProgram {
+  readonly pid?: number | undefined
+  /** Resolves with the signal or the exit code, as text. */
+  readonly ended: Promise<string>
+  kill(signal: NodeJS.Signals): void
+}
+
 /** `troupe` as another process on the same Node. */
 export const troupe = (...args: readonly string[]): Pick<Program, "command" | "args"> => ({
   command: process.execPath,
@@ -21,7 +35,7 @@ export const troupe = (...args: readonly string[]): Pick<Program, "command" | "a
 
 export interface ProcessTable {
   /** Starts it, and again whenever it ends, as a kubelet would, until told otherwise. */
-  start(program: Program): void
+  start(program: Program | InlineProgram): void
   /** `kill -9`, and it stays down until `start`ed again. False when it was not running. */
   kill(name: string): Promise<boolean>
   isRunning(name: string): boolean
@@ -32,8 +46,8 @@ export interface ProcessTable {
 }
 
 interface Entry {
-  readonly program: Program
-  child: ChildProcess | undefined
+  readonly program: Program | InlineProgram
+  child: RunningProgram | undefined
   wanted: boolean
   restarts: number
   startedMs: number
@@ -52,19 +66,13 @@ export function processTable(
 
   function launch(entry: Entry): void {
     const { program } = entry
-    const log = fs.openSync(`${directory}/${program.name}.log`, "a")
-    const [command, args] =
-      program.namespace === undefined
-        ? [program.command, program.args]
-        : ["ip", ["netns", "exec", program.namespace, program.command, ...program.args]]
-    const child = spawn(command, [...args], { stdio: ["pipe", log, log], detached: true })
-    fs.closeSync(log)
+    const logFile = `${directory}/${program.name}.log`
+    const child = "start" in program ? program.start(logFile) : spawnProgram(program, logFile)
     entry.child = child
     // For the next lab of this name, should this one be killed.
-    fs.writeFileSync(`${directory}/${program.name}.pid`, `${child.pid ?? 0}\n`)
+    if (child.pid !== undefined) fs.writeFileSync(`${directory}/${program.name}.pid`, `${child.pid}\n`)
     entry.startedMs = performance.now()
     on.changed?.(program.name, true)
-    child.stdin?.on("error", () => undefined)
     const ended = (how: string) => {
       if (entry.child !== child) return
       entry.child = undefined
@@ -79,15 +87,10 @@ export function processTable(
         launch(entry)
       }, delayMs)
     }
-    child.on("error", (error) => ended(error.message))
-    child.on("exit", (code, signal) => ended(signal ?? `exit code ${code}`))
+    void child.ended.then(ended)
   }
 
-  const gone = (entry: Entry): Promise<void> =>
-    new Promise((resolve) => {
-      if (!entry.child || entry.child.exitCode !== null || entry.child.signalCode !== null) return resolve()
-      entry.child.once("exit", () => resolve())
-    })
+  const gone = async (entry: Entry): Promise<unknown> => entry.child?.ended
 
   return {
     start(program) {
@@ -122,4 +125,18 @@ export function processTable(
       clearTimeout(late)
     },
   }
+}
+
+function spawnProgram({ namespace, command, args }: Program, logFile: string): RunningProgram {
+  const log = fs.openSync(logFile, "a")
+  const [file, words] =
+    namespace === undefined ? [command, args] : ["ip", ["netns", "exec", namespace, command, ...args]]
+  const child = spawn(file, [...words], { stdio: ["pipe", log, log], detached: true })
+  fs.closeSync(log)
+  child.stdin?.on("error", () => undefined)
+  const ended = new Promise<string>((resolve) => {
+    child.on("error", (error) => resolve(error.message))
+    child.on("exit", (code, signal) => resolve(signal ?? `exit code ${code}`))
+  })
+  return { pid: child.pid, ended, kill: (signal) => void child.kill(signal) }
 }

@@ -2,6 +2,7 @@ import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import type { Lab } from "./lab.ts"
 import { kubeconfigPath } from "./layout.ts"
+import { isInUserNamespace } from "./privileges.ts"
 
 /** How to look around, for the help on the screen and for a terminal that is none. */
 export function hints(lab: Lab): readonly string[] {
@@ -10,10 +11,15 @@ export function hints(lab: Lab): readonly string[] {
     `  export KUBECONFIG=${kubeconfigPath(lab.layout)}`,
     "  kubectl get services,ipaddresspools -A",
     `  ${ownCommand()} status`,
-    "be the client:",
-    `  ip netns exec ${lab.layout.client.namespace} curl http://192.0.2.200/`,
+    ...(lab.network.kind === "real" ? clientHints(lab) : []),
   ]
 }
+
+const clientHints = ({ layout }: Lab): readonly string[] => [
+  "be the client:",
+  ...(isInUserNamespace() ? [`  nsenter --target ${process.pid} --user --mount --preserve-credentials \\`] : []),
+  `  ip netns exec ${layout.client.namespace} curl http://192.0.2.200/`,
+]
 
 const program = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs"
-import { apiSocket, isLabName, labDirectory, labOfKubeconfig, runningLabs } from "./local-labs.ts"
+import { apiSocket, isLabName, isLabRootTrusted, labDirectory, labOfKubeconfig, runningLabs } from "./local-labs.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { usualConfig } from "../../kubernetes/client/usual-config.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -28,7 +28,7 @@ export async function placeOf({ kubeconfig, context, lab }: ClusterOptions): Pro
     if (kubeconfig !== undefined || context !== undefined)
       throw new UserError("--lab beside --kubeconfig or --context: give one of them")
     const place = placeOfLab(lab)
-    if (isLabName(lab) && existsSync(place.kubeconfig)) return place
+    if (isLabName(lab) && isLabRootTrusted() && existsSync(place.kubeconfig)) return place
     const running = runningLabs()
     const others = running.length === 0 ? "none runs" : `there is ${running.join(", ")}`
     throw new UserError(`--lab ${lab}: no lab of that name runs on this machine; ${others}`)

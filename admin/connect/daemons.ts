@@ -2,7 +2,7 @@ import fs from "node:fs"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { pods } from "../../kubernetes/client/collections.ts"
 import { usualConfig } from "../../kubernetes/client/usual-config.ts"
-import { debugSocket, labDirectory } from "./local-labs.ts"
+import { debugSocket, labDirectory, labTitle } from "./local-labs.ts"
 import { type OurPod, ourPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { DebugAt } from "./debug-client.ts"
@@ -47,7 +47,7 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: Found)
   }
   const place = await placeOf(options)
   if (place.lab !== undefined) {
-    const daemons = only(node, labDaemons(place.lab), `lab ${place.lab}`)
+    const daemons = only(node, labDaemons(place.lab), labTitle(place.lab))
     return use({ daemons, missing: [], lab: place.lab })
   }
   const usual = usualConfig()

@@ -1,17 +1,24 @@
-import { omitUndefined } from "../../common/omit-undefined.ts"
+import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
 
-/** `troupe lab`. */
+/** Adds `troupe lab`. */
 export function addLabCommand(program: TroupeCommand, exit: (code: number) => void): void {
   program
     .command("lab")
-    .description("a test cluster on this machine: API server, nodes, client, router; needs Linux and root")
-    .option("--name <name>", "name of the lab, for more than one at a time", "lab")
-    .option("--nodes <n>", "how many nodes", "3")
-    .option("--bgp <who>", "who speaks BGP: native (the speakers), or frr (a FRR beside each of them)", "native")
-    .option("--script <name>", "run a story unattended and exit 0 only if every step held; there is: demo")
-    .action(async ({ name, nodes, bgp, script }: { name: string; nodes: string; bgp: string; script?: string }) => {
-      const { labCommand } = await import("../../lab/command.ts")
-      exit(await labCommand(omitUndefined({ name, nodes: Number(nodes), bgp, script })))
-    })
+    .description("Run a test cluster on this machine, without Kubernetes")
+    .option("--name <name>", "Name of the lab, to run several at a time", "lab")
+    .option("--nodes <n>", "Number of nodes, 1 to 9", Number, 3)
+    .addOption(
+      new Option("--network <kind>", "Network between the nodes")
+        .choices(["auto", "real", "simulated"])
+        .default("auto"),
+    )
+    .option("--bgp <mode>", "BGP implementation: native, or frr (needs root)", "native")
+    .option("--script <name>", "Run a scenario and exit. Available: demo")
+    .notes(`
+On Linux with iproute2 and curl, nodes are network namespaces and packets are real. Root is not needed if user namespaces are
+allowed. BGP needs BIRD. Elsewhere the same speakers run on a simulated network, with ARP, NDP and gossip.
+
+Exit code: 0 the lab was stopped, or every step of the script passed; 1 otherwise.`)
+    .action(async (options) => exit(await (await import("../../lab/command.ts")).labCommand(options)))
 }

@@ -20,6 +20,8 @@ export interface SimulatorOptions {
   readonly network?: Partial<Conditions>
   /** Wall clock at the start, milliseconds since 1970. */
   readonly startMs?: number
+  /** The simulation throws after this many steps. Default: 20 million. */
+  readonly maxSteps?: number
 }
 
 export interface Simulator {
@@ -39,7 +41,7 @@ export interface Simulator {
 
 /** An environment in which time and chance come from one seed. Any number may run side by side. */
 export function simulate(seed: number, options: SimulatorOptions = {}): Simulator {
-  const schedule = new Schedule(seed)
+  const schedule = new Schedule(seed, options.maxSteps)
   const fabric = new Fabric(schedule, { delayMs: [0.2, 2], loss: 0, ...options.network })
   const udp = new SimulatedUdp(fabric)
   const tcp = new SimulatedTcp(fabric)

@@ -35,7 +35,10 @@ export class Schedule {
   /** The next one last. */
   readonly #timers: Task[] = []
 
-  constructor(seed: number) {
+  readonly #maxSteps: number
+
+  constructor(seed: number, maxSteps = stepLimit) {
+    this.#maxSteps = maxSteps
     this.random = seeded(seed)
   }
 
@@ -124,7 +127,7 @@ export class Schedule {
       if (Number.isFinite(untilMs)) this.nowMs = Math.max(this.nowMs, untilMs)
       return false
     }
-    if (++this.steps > stepLimit) throw new Error(`simulation: still busy after ${stepLimit} steps`)
+    if (++this.steps > this.#maxSteps) throw new Error(`simulation: still busy after ${this.#maxSteps} steps`)
     const { life, label } = task
     if (life === undefined) task.run?.()
     else

@@ -9,6 +9,7 @@ import { follow } from "./follow.ts"
 import { followPast, type FollowedPast } from "./past.ts"
 import type { Picture } from "./picture.ts"
 import { pictureOf } from "./picture-of.ts"
+import { labTitle } from "../../admin/connect/local-labs.ts"
 
 export interface FollowOptions {
   readonly place: Place
@@ -38,7 +39,7 @@ export function followCluster(
   { place, home, lbClass }: FollowOptions,
   changed: () => void,
 ): FollowedCluster {
-  const title = place.lab === undefined ? cluster.context || cluster.server : `lab ${place.lab}`
+  const title = place.lab === undefined ? cluster.context || cluster.server : labTitle(place.lab)
   const moves = new ChangedHands(changed)
   const followed = follow(cluster, home, (object, before) => {
     if (object?.["kind"] === "ServiceL2Status") moves.written(addressesOf(objects, object))

@@ -21,6 +21,8 @@ export interface Beside {
   /** Asked again and again. */
   readonly look: () => Promise<Pick<Shown, "client" | "tables">>
   readonly keys: Readonly<Record<string, Action>>
+  /** Lines that stay on the screen. */
+  readonly banner: readonly string[]
   readonly hints: readonly string[]
   /** Calls `tell` with what it has to say, from now on. */
   readonly listen: (tell: (text: string) => void) => void
@@ -60,7 +62,14 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, beside?:
         isOld = false
       }
       const happened = happenedIn(followed.past, said, openedMs)
-      const shown = { picture, happened, ...seen, keys, hints: beside?.hints ?? [] }
+      const shown = {
+        picture,
+        happened,
+        ...seen,
+        keys,
+        banner: [...(beside?.banner ?? []), ...said.slice(-1).map(({ text }) => text)],
+        hints: beside?.hints ?? [],
+      }
       looking = withinList(shown, looking, terminal.size())
       terminal.draw(screen(shown, looking, terminal.size()))
     }

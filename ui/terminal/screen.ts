@@ -13,6 +13,7 @@ export interface Shown {
   readonly client?: ReadonlyMap<string, ClientAnswer>
   /** Tables below the Services, a header and its rows each. */
   readonly tables?: readonly (readonly (readonly string[])[])[]
+  readonly banner?: readonly string[]
   /** Lines below the keys in the help. */
   readonly hints?: readonly string[]
   /** Keys besides those of every screen, and what they do. */
@@ -55,8 +56,8 @@ export function withinList(shown: Shown, looking: Looking, size: Size): Looking 
 /** The whole screen, exactly as high and at most as wide as the terminal. */
 export function screen(shown: Shown, looking: Looking, size: Size): readonly string[] {
   const head = headOf(shown, size)
-  const foot = ["", footOf(shown, looking, size)]
-  const room = size.rows - headRows - footRows
+  const foot = ["", ...(shown.banner ?? []).map((line) => cut(line, size.columns)), footOf(shown, looking, size)]
+  const room = size.rows - headRows - foot.length
   const body = looking.isHelpShown ? helpOf(shown, size) : bodyOf(shown, looking, { ...size, rows: room })
   const filled = [...body.slice(0, room), ...Array.from({ length: Math.max(0, room - body.length) }, () => "")]
   return [...head, ...filled, ...foot].slice(0, size.rows)

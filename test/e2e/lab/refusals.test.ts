@@ -2,6 +2,7 @@ import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
 import { labTest, leftovers, troupe } from "../../support/lab/support.ts"
+import { until } from "../../../lab/wait.ts"
 
 const name = `refuse${process.pid}`
 const test = labTest("setpriv")
@@ -58,25 +59,28 @@ test("what a lab that was killed has left is cleared away by the next", async (t
   t.deepEqual(leftovers(name), [])
 })
 
-for (const [what, options, sentence] of [
-  [
-    "without CAP_NET_ADMIN",
-    { under: ["setpriv", "--bounding-set", "-net_admin"] },
-    /^troupe: the lab needs CAP_NET_ADMIN: run it as root\n$/,
-  ],
-  ["without the ip command", { path: "/nowhere" }, /^troupe: the lab needs the program ip \(install iproute2\)\n$/],
-] as const) {
-  test(`${what}: a sentence, exit code 1, and nothing is left`, async (t) => {
-    const { code, out } = await troupe(["lab", "--name", name], options).ended
-    t.regex(out, sentence)
-    t.is(code, 1)
-    t.deepEqual(leftovers(name), [])
-  })
-}
+test("--network real does not fall back to the simulated network", async (t) => {
+  const { code, out } = await troupe(["lab", "--name", name, "--network", "real"], { path: "/nowhere" }).ended
+  t.regex(out, /^troupe: Cannot create network namespaces. For real packets, install iproute2, curl/)
+  t.is(code, 1)
+  t.deepEqual(leftovers(name), [])
+})
+
+test("without CAP_NET_ADMIN the lab uses a user namespace, and its page and API server are reachable", async (t) => {
+  const lab = troupe(["lab", "--name", name, "--nodes", "1"], { under: ["setpriv", "--bounding-set", "-net_admin"] })
+  t.teardown(() => void lab.child.kill())
+  await until("an HTTP response", 90_000, async () => lab.output().includes("node-1 answers at 192.0.2.200"))
+  t.regex(lab.output(), /nsenter/)
+  t.is((await fetch(/http:\/\/127\S+/.exec(lab.output())?.[0] ?? "")).status, 200)
+  await everySpeakerReady(t, 1)
+  lab.child.kill("SIGINT")
+  t.is((await lab.ended).code, 0)
+  t.deepEqual(leftovers(name), [])
+})
 
 test("wrong options: a sentence each", async (t) => {
   for (const [args, sentence] of [
-    [["--script", "tragedy"], /there is no script named tragedy/],
+    [["--script", "tragedy"], /Unknown script "tragedy". Available: demo./],
     [["--nodes", "many"], /--nodes takes a number from 1 to 9/],
     [["--name", "../x"], /use small letters, digits and dashes/],
   ] as const) {

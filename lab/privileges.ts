@@ -1,0 +1,51 @@
+import { labRoot, labRootVariable } from "../admin/connect/local-labs.ts"
+import { UserError } from "../common/user-error.ts"
+import { missingCapabilities } from "./lock.ts"
+import { installed, run } from "./run.ts"
+
+/** How this process can get network namespaces. `advice` tells the user how to get them. */
+export type NamespaceAccess =
+  | { readonly kind: "direct" | "user-namespace" }
+  | { readonly kind: "unavailable"; readonly advice: string }
+
+const userNamespaceVariable = "TROUPE_LAB_USER_NAMESPACE"
+const userNamespaceFlags = ["--map-root-user", "--mount"]
+
+/** `ip netns` needs a writable /run/netns. */
+const mountNetnsDirectory =
+  "if mkdir -p /run/netns 2>/dev/null; then mount -n -t tmpfs lab /run/netns; else mount -n -t tmpfs lab /run; fi"
+
+/** Everything that the lab asks of the kernel, once. It ends with the mount namespace in which it runs. */
+const trial = `${mountNetnsDirectory}
+unshare --net ip netns add trial
+ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'`
+
+/** Returns true after `restartInUserNamespace`. */
+export const isInUserNamespace = (): boolean => process.env[userNamespaceVariable] !== undefined
+
+/** Finds out by trying: containers and security modules forbid namespaces in ways that no setting shows. */
+export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
+  if (isInUserNamespace()) return { kind: "direct" }
+  if (process.platform !== "linux") return { kind: "unavailable", advice: "run the lab on Linux" }
+  const missing: string[] = []
+  for (const [program, name] of Object.entries({ ip: "iproute2", curl: "curl", unshare: "util-linux", mount: "mount" }))
+    if (!(await installed(program))) missing.push(name)
+  if (missing.length > 0) return { kind: "unavailable", advice: `install ${missing.join(", ")}` }
+  const succeeds = async (flags: readonly string[]) => (await run("unshare", [...flags, "sh", "-ec", trial])).code === 0
+  if (missingCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
+  if (await succeeds(userNamespaceFlags)) return { kind: "user-namespace" }
+  const advice = process.getuid?.() === 0 ? "run on a host or with --privileged" : "use sudo or allow user namespaces"
+  return { kind: "unavailable", advice }
+}
+
+/**
+ * Replaces this process by the same command in a new user and mount namespace. It stays in the machine's network namespace,
+ * so that a browser and kubectl reach the web page and the API server.
+ */
+export function restartInUserNamespace(): never {
+  const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
+  const unshare = ["unshare", ...userNamespaceFlags, "sh", "-ec", `${mountNetnsDirectory}; exec "$@"`, "-", ...command]
+  const env = { ...process.env, [userNamespaceVariable]: "true", [labRootVariable]: labRoot() }
+  process.execve?.("/usr/bin/env", ["env", ...unshare], env)
+  throw new UserError("Cannot enter a user namespace. Use --network simulated.")
+}

@@ -1,0 +1,65 @@
+import { setTimeout } from "node:timers/promises"
+import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { formatMac } from "../../protocols/ethernet/mac.ts"
+import { familyOf, parseIp } from "../../protocols/ip.ts"
+import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
+import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
+import type { Client } from "../client.ts"
+import type { Host } from "../layout.ts"
+
+const retransmitMs = 25
+
+/** Returns the only interface of a simulated host. */
+export function interfaceOf({ packets }: Environment): NetworkInterface {
+  const interfaces = packets.interfaces()
+  if (!interfaces.ok || interfaces.value[0] === undefined) throw new Error("a simulated host has no interface")
+  return interfaces.value[0]
+}
+
+/** Returns a client whose requests end with address resolution: the simulated nodes run no application. */
+export function simulatedClient(environment: Environment, host: Host, macs: ReadonlyMap<string, string>): Client {
+  const { index: interfaceIndex, mac } = interfaceOf(environment)
+  const neighbors = new Map<string, string>()
+  const protocols = {
+    ipv4: { name: "ARP", frames: "arp-claim", source: host.address, encode: arpRequestFrame, decode: decodeArpClaim },
+    ipv6: {
+      name: "NDP",
+      frames: "neighbour-advertisement",
+      source: host.address6,
+      encode: solicitationFrame,
+      decode: decodeAdvertisementClaim,
+    },
+  } as const
+  return {
+    async request(ip, timeoutSeconds) {
+      const startMs = performance.now()
+      const target = parseIp(ip)
+      if (target === undefined) return { ok: false, text: "not an IP address", ms: 0 }
+      const { name, frames, source, encode, decode } = protocols[familyOf(target)]
+      const reply = Promise.withResolvers<string>()
+      const frame = (bytes: Uint8Array) => {
+        const claim = decode(bytes)
+        if (claim.ok && claim.value.ip === target) reply.resolve(formatMac(claim.value.mac))
+      }
+      const socket = environment.packets.open({ interfaceIndex, frames }, { frame, error: () => undefined })
+      const senderIp = parseIp(source)
+      if (!socket.ok || senderIp === undefined) throw new Error("the simulated client cannot send")
+      let owner: string | undefined
+      while (owner === undefined && performance.now() - startMs < timeoutSeconds * 1000) {
+        socket.value.send(encode({ mac, senderIp, target, to: undefined }))
+        owner = await Promise.race([reply.promise, setTimeout(retransmitMs, undefined)])
+      }
+      socket.value.close()
+      const ms = performance.now() - startMs
+      if (owner === undefined) {
+        neighbors.delete(ip)
+        return { ok: false, text: `no ${name} reply`, ms }
+      }
+      neighbors.set(ip, owner)
+      return { ok: true, text: `${name} reply from ${macs.get(owner) ?? owner}`, ms }
+    },
+    learnedMac: async (ip) => neighbors.get(ip),
+    // Each request resolves the address anew.
+    forgetMac: async () => undefined,
+  }
+}

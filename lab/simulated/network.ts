@@ -1,0 +1,95 @@
+import { randomInt } from "node:crypto"
+import { setTimeout } from "node:timers/promises"
+import { formatMac } from "../../protocols/ethernet/mac.ts"
+import type { Endpoint, Environment, Network } from "../../supervision/environment.ts"
+import { simulate } from "../../supervision/simulator/environment.ts"
+import type { Client } from "../client.ts"
+import { gossipPort, type Host, type Layout } from "../layout.ts"
+import type { LabNetwork } from "../network.ts"
+import { interfaceOf, simulatedClient } from "./client.ts"
+
+const tickMs = 5
+/** After a longer pause, such as Ctrl-Z, the simulation resumes where it was. */
+const maxCatchUpMs = 1_000
+
+/** The lab's Ethernet segment in the simulator of the tests, with a clock that follows real time. */
+export class SimulatedNetwork implements LabNetwork {
+  readonly kind = "simulated"
+  readonly macs = new Map<string, string>()
+  readonly client: Client
+  readonly #simulator = simulate(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
+  readonly #layout: Layout
+  /** Both hold IPv4 addresses of nodes. */
+  readonly #cutLinks = new Set<string>()
+  readonly #cutGossip = new Set<string>()
+  readonly #clock: Promise<void>
+  #isStopped = false
+
+  constructor(layout: Layout) {
+    this.#layout = layout
+    for (const node of layout.nodes) this.macs.set(formatMac(interfaceOf(this.boot(node)).mac), node.name)
+    this.client = simulatedClient(this.boot(layout.client), layout.client, this.macs)
+    this.#clock = this.#followRealTime()
+  }
+
+  /** Returns the environment for a new process on the host. */
+  boot(host: Host): Environment {
+    const linkLocal = host.address6.replace(/^.*::/, "fe80::")
+    const environment = this.#simulator.environment(host.name, { addresses: [host.address, host.address6, linkLocal] })
+    if (this.#cutLinks.has(host.address)) this.#simulator.network.setLink(host.name, "eth0", false)
+    return {
+      ...environment,
+      clock: { ...environment.clock, wallMs: () => Date.now() },
+      network: this.#filterGossip(host, environment.network),
+    }
+  }
+
+  /** Ends the host's process as SIGKILL would. Its kernel keeps running. */
+  killProcess({ name }: Host): void {
+    this.#simulator.network.killProcess(name)
+  }
+
+  async cutLink({ name, address }: Host, isCut: boolean): Promise<void> {
+    const { network } = this.#simulator
+    this.#cutLinks[isCut ? "add" : "delete"](address)
+    network.setLink(name, "eth0", !isCut)
+    if (isCut) network.partition(name)
+    else network.heal(name)
+  }
+
+  async cutGossip({ address }: Host, isCut: boolean): Promise<void> {
+    this.#cutGossip[isCut ? "add" : "delete"](address)
+  }
+
+  stop(): Promise<void> {
+    this.#isStopped = true
+    return this.#clock
+  }
+
+  async #followRealTime(): Promise<void> {
+    let lastMs = performance.now()
+    while (!this.#isStopped) {
+      await setTimeout(tickMs)
+      const nowMs = performance.now()
+      await this.#simulator.runFor(Math.min(nowMs - lastMs, maxCatchUpMs))
+      lastMs = nowMs
+    }
+  }
+
+  /** Redirects gossip that is cut to an address that no host has. */
+  #filterGossip(host: Host, network: Network): Network {
+    const route = <T extends Endpoint>(to: T): T =>
+      to.port === gossipPort && (this.#cutGossip.has(host.address) || this.#cutGossip.has(to.address))
+        ? { ...to, address: this.#layout.switch.address }
+        : to
+    return {
+      ...network,
+      connectTcp: (to, on) => network.connectTcp(route(to), on),
+      async openUdp(at, on) {
+        const port = await network.openUdp(at, on)
+        if (!port.ok) return port
+        return { ok: true, value: { ...port.value, send: (bytes, to) => port.value.send(bytes, route(to)) } }
+      },
+    }
+  }
+}

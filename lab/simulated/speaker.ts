@@ -1,0 +1,74 @@
+import fs from "node:fs"
+import { bfdActor } from "../../actors/bfd/bfd.ts"
+import { layer2Actor } from "../../actors/layer2/layer2.ts"
+import { bgpActor } from "../../actors/session/bgp.ts"
+import type { SpeakerConfig } from "../../actors/speaker.ts"
+import { gossipActor } from "../../cluster/gossip.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { speakerFlags } from "../../daemon/flags/daemon.ts"
+import { parseFlags } from "../../daemon/flags/parse.ts"
+import { tlsSettings } from "../../daemon/flags/tls.ts"
+import { Ports } from "../../daemon/http/ports.ts"
+import { jsonLog } from "../../daemon/logging.ts"
+import type { Why } from "../../daemon/signals.ts"
+import { speakerMain } from "../../daemon/speaker.ts"
+import type { Actor, ThreadEntry } from "../../supervision/actor.ts"
+import type { Host } from "../layout.ts"
+import type { RunningProgram } from "../processes.ts"
+import type { SimulatedNetwork } from "./network.ts"
+
+/** Runs `troupe speaker` with these flags inside this process, on a host of the simulated network. */
+export function startSimulatedSpeaker(
+  network: SimulatedNetwork,
+  host: Host,
+  args: readonly string[],
+  logFile: string,
+): RunningProgram {
+  const flags = parseFlags(speakerFlags, [...args, "--port=0", "--capture=false"], {})
+  if (!flags.ok) throw new Error(flags.error)
+  const tls = tlsSettings("", "", "")
+  if (!tls.ok) throw new Error(tls.error)
+  const descriptor = fs.openSync(logFile, "a")
+  const log = jsonLog("info", descriptor)
+  const ports = new Ports(log)
+  const killed = Promise.withResolvers<Why>()
+  const ended = speakerMain({
+    flags: flags.value,
+    log,
+    logLevel: "info",
+    tls: tls.value,
+    namespace: flags.value.text("namespace"),
+    ports,
+    answer: () => undefined,
+    signalled: killed.promise,
+    simulation: { environment: network.boot(host), inlineThreads },
+  })
+    .then((code) => `exit code ${code}`, String)
+    .finally(async () => {
+      network.killProcess(host)
+      await ports.close()
+      fs.closeSync(descriptor)
+    })
+  return {
+    ended,
+    kill(signal) {
+      network.killProcess(host)
+      killed.resolve({ reason: signal, gaveUp: true })
+    },
+  }
+}
+
+/** The probe thread is left out: it tests a kernel's data path, which the simulator does not have. */
+const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
+  omitUndefined({
+    layer2: inline(layer2, layer2Actor),
+    bgp: inline(bgp, bgpActor),
+    bfd: bfd && inline(bfd, bfdActor),
+    gossip: gossip && inline(gossip, gossipActor),
+  })
+
+const inline = <Message>({ config }: ThreadEntry<Message>, actor: object): ThreadEntry<Message> => ({
+  kind: "inline",
+  actor: actor as Actor<unknown, unknown, Message>,
+  config,
+})
