@@ -17,7 +17,7 @@ import {
 } from "./interface.ts"
 import type { Layer2Command, Layer2Report } from "./messages.ts"
 import { linksOf, macsOf, nodesHeardOn, reportOf, withNodesHeard } from "./report.ts"
-import { compilePattern, type InterfacePattern, judgeInterface } from "./selection.ts"
+import { compilePattern, type InterfacePattern, judgeInterface, type NamePattern } from "./selection.ts"
 import { requestsHeard } from "./requests-heard.ts"
 import type { Answering, Layer2State } from "./state.ts"
 import { watchOf } from "./watch-of.ts"
@@ -148,7 +148,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
   stop: (state) => state.stopWatching?.(),
 }
 
-function compiled(field: InterfacePattern, pattern: string | undefined): RegExp | undefined {
+function compiled(field: InterfacePattern, pattern: string | undefined): NamePattern | undefined {
   const result = compilePattern(field, pattern)
   if (!result.ok) throw new Error(`${result.error.field}: ${result.error.message}`)
   return result.value

@@ -1,8 +1,8 @@
+import { RE2JS } from "re2js"
 import { familyOf, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Verdict } from "../../decisions/verdict.ts"
-import { goPattern } from "./go-pattern.ts"
 
 /** What this node does on one of its interfaces. */
 export interface InterfaceUse {
@@ -30,7 +30,7 @@ const silent = { present: true, arp: false, ndp: false }
  */
 export function judgeInterface(
   link: NetworkInterface,
-  exclude: RegExp | undefined,
+  exclude: NamePattern | undefined,
 ): Verdict<InterfaceUse, InterfaceBecause> {
   if (exclude?.test(link.name) === true) {
     return { decision: { ...silent, present: false }, because: [{ rule: "excluded", pattern: exclude.source }] }
@@ -52,6 +52,9 @@ function isUsableLinkLocal({ address, tentative }: NetworkInterface["addresses"]
   return ip !== undefined && !tentative && familyOf(ip) === "ipv6" && /^fe[89ab]/.test(ip)
 }
 
+/** A compiled regular expression for interface names. */
+export type NamePattern = Pick<RegExp, "source" | "test">
+
 export type InterfacePattern = "excludeInterfaces" | "promiscuousInterfaces" | "allMulticastInterfaces"
 export interface PatternError {
   readonly field: InterfacePattern
@@ -66,10 +69,11 @@ export interface PatternError {
 export function compilePattern(
   field: InterfacePattern,
   pattern: string | undefined,
-): Result<RegExp | undefined, PatternError> {
+): Result<NamePattern | undefined, PatternError> {
   if (pattern === undefined || pattern === "") return ok(undefined)
   try {
-    return ok(goPattern(pattern))
+    const compiled = RE2JS.compile(pattern)
+    return ok({ source: pattern, test: (name) => compiled.test(name) })
   } catch (error) {
     return err({ field, pattern, message: error instanceof Error ? error.message : String(error) })
   }

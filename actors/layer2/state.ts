@@ -6,6 +6,7 @@ import type { Counts } from "./counts.ts"
 import type { HandingOver } from "./handing-over.ts"
 import type { InterfaceMessage, InterfaceSettings } from "./interface.ts"
 import type { Layer2Happened, Layer2NodesHeard, Layer2Report, Layer2Wire } from "./messages.ts"
+import type { NamePattern } from "./selection.ts"
 import type { WatchCounted } from "./watch.ts"
 
 /** An interface that answers, and the actor that does it. */
@@ -17,7 +18,7 @@ export interface Answering {
 }
 
 export interface Layer2State {
-  readonly exclude: RegExp | undefined
+  readonly exclude: NamePattern | undefined
   readonly settingsOf: (name: string) => InterfaceSettings
   readonly stopWatching: Cancel | undefined
   readonly table: Table

@@ -1,6 +1,6 @@
 import type { Hindrance, HindranceReason, Looked, Observations, Question } from "../../diagnosis/observations.ts"
 import type { HostPort, NetworkError, NetworkInterface, Environment } from "../../supervision/environment.ts"
-import { judgeInterface } from "../layer2/selection.ts"
+import { judgeInterface, type NamePattern } from "../layer2/selection.ts"
 import type { Subject } from "./messages.ts"
 
 /** What every question is answered with. */
@@ -16,7 +16,7 @@ export interface Link extends NetworkInterface {
   readonly canAnnounce: boolean
 }
 
-export function linksOf(interfaces: readonly NetworkInterface[], exclude: RegExp | undefined): readonly Link[] {
+export function linksOf(interfaces: readonly NetworkInterface[], exclude: NamePattern | undefined): readonly Link[] {
   return interfaces.map((link) => {
     const { arp, ndp } = judgeInterface(link, exclude).decision
     return { ...link, canAnnounce: arp || ndp }

@@ -1,7 +1,7 @@
 import type { Answers, Looked, Observations } from "../../diagnosis/observations.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { describe } from "../../supervision/describe.ts"
-import { compilePattern } from "../layer2/selection.ts"
+import { compilePattern, type NamePattern } from "../layer2/selection.ts"
 import { hindered, linksOf, type Looking, refused } from "./looking.ts"
 import type { Look, ObserverQuestion } from "./messages.ts"
 import { lookForAnswerers } from "./questions/answerers.ts"
@@ -19,7 +19,7 @@ export interface ObserverConfig {
 }
 
 interface ObserverState {
-  readonly exclude: RegExp | undefined
+  readonly exclude: NamePattern | undefined
 }
 
 const questions: {

@@ -1,7 +1,7 @@
 import { Session } from "node:inspector/promises"
 import { gzipSync } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
-import { encodeProfile, type Frame, type StackSample } from "./pprof-format.ts"
+import type { Frame, Profile, StackSample } from "./pprof-format.ts"
 import { type Answer, type Handler, type ListenAt, text } from "./serve.ts"
 
 /** As Go's: a hundred times a second, and one of every 512 KiB. */
@@ -40,7 +40,7 @@ export async function startProfiling(): Promise<Profiling> {
     if (busy) return text("Could not enable CPU profiling: cpu profiling already in use", 500)
     busy = true
     try {
-      return binary(await cpuProfile(session, seconds * 1000))
+      return await binary(await cpuProfile(session, seconds * 1000))
     } finally {
       busy = false
     }
@@ -48,12 +48,10 @@ export async function startProfiling(): Promise<Profiling> {
   return { handler, stop: () => session.disconnect() }
 }
 
-const binary = (profile: Uint8Array): Answer => ({
-  status: 200,
-  type: "application/octet-stream",
-  body: "",
-  bytes: gzipSync(profile),
-})
+async function binary(profile: Profile): Promise<Answer> {
+  const { encodeProfile } = await import("./pprof-format.ts")
+  return { status: 200, type: "application/octet-stream", body: "", bytes: gzipSync(encodeProfile(profile)) }
+}
 
 interface CallFrame {
   readonly functionName: string
@@ -67,7 +65,7 @@ const frameOf = ({ functionName, url, lineNumber }: CallFrame): Frame => ({
   line: lineNumber + 1,
 })
 
-async function cpuProfile(session: Session, durationMs: number): Promise<Uint8Array> {
+async function cpuProfile(session: Session, durationMs: number): Promise<Profile> {
   const startNs = BigInt(Date.now()) * 1_000_000n
   await session.post("Profiler.enable")
   await session.post("Profiler.setSamplingInterval", { interval: cpuPeriodUs })
@@ -94,7 +92,7 @@ async function cpuProfile(session: Session, durationMs: number): Promise<Uint8Ar
     // Go's profiles know no waiting either.
     if (frames[0] !== undefined && frames[0].function !== "(idle)") stacks.push({ frames, values: [count, us * 1000] })
   }
-  return encodeProfile({
+  return {
     valueTypes: [
       ["samples", "count"],
       ["cpu", "nanoseconds"],
@@ -104,10 +102,10 @@ async function cpuProfile(session: Session, durationMs: number): Promise<Uint8Ar
     period: cpuPeriodUs * 1000,
     startNs,
     durationNs: BigInt(Math.round(durationMs * 1e6)),
-  })
+  }
 }
 
-async function heapProfile(session: Session): Promise<Uint8Array> {
+async function heapProfile(session: Session): Promise<Profile> {
   const { profile } = await session.post("HeapProfiler.getSamplingProfile")
   const stacks: StackSample[] = []
   const walk = (node: typeof profile.head, above: readonly Frame[]): void => {
@@ -116,12 +114,12 @@ async function heapProfile(session: Session): Promise<Uint8Array> {
     for (const child of node.children) walk(child, frames)
   }
   walk(profile.head, [])
-  return encodeProfile({
+  return {
     valueTypes: [["inuse_space", "bytes"]],
     samples: stacks,
     periodType: ["space", "bytes"],
     period: heapPeriodBytes,
     startNs: BigInt(Date.now()) * 1_000_000n,
     durationNs: 0n,
-  })
+  }
 }

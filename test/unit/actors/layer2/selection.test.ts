@@ -94,6 +94,11 @@ test("Go's own syntax matches the same names as in MetalLB", (t) => {
     ["\\Aeth0\\z", "eth0", "Aeth0z"],
     ["^\\Qeth0.5\\E$", "eth0.5", "eth005"],
     ["((?i)^eth|^ens)|(^lo$)", "ENS3", "LO"],
+    ["^(?i)eth", "ETH0", "veth0"],
+    ["[^]]x", "ax", "]x"],
+    ["^\\pL+$", "eth", "eth0"],
+    ["\\x{65}th", "eth0", "ath0"],
+    ["[[:^alpha:]]", "eth0", "eth"],
     ["^(?P<kind>veth)\\d", "veth1", "vethd"],
     ["^a\\\\A$", "a\\A", "a"],
   ] as const
@@ -101,8 +106,7 @@ test("Go's own syntax matches the same names as in MetalLB", (t) => {
     t.false(judge({ name: matches }, pattern).present, pattern)
     t.true(judge({ name: other }, pattern).present, pattern)
   }
-  for (const pattern of ["\\pL", "\\x{65}th", "[[:^alpha:]]"])
-    t.throws(() => judge({}, pattern), { message: /is not supported: list the characters/ })
+  t.false(compilePattern("excludeInterfaces", "eth(?!0)").ok, "Go has no lookahead")
 })
 
 test("a pattern that is none names the field and itself", (t) => {
