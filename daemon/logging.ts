@@ -1,6 +1,7 @@
 import fs from "node:fs"
 import { plainText, shortened } from "../common/plain-text.ts"
 import type { Log } from "../supervision/actor.ts"
+import { findLogCaller } from "./log-caller.ts"
 
 /** Each with how much it tells. */
 const levels = { all: 0, debug: 0, info: 1, warn: 2, error: 3, none: 4 } as const
@@ -21,7 +22,7 @@ export function jsonLog(level: LogLevel, fd = 1): Log {
     (at: "debug" | "info" | "warn" | "error"): Log["info"] =>
     (message, fields) => {
       if (levels[at] < levels[level]) return
-      const head = { level: at, ts: new Date().toISOString(), caller: caller() }
+      const head = { level: at, ts: new Date().toISOString(), caller: findLogCaller() }
       write(fd, plainText(`${jsonText({ ...head, ...fields, msg: message })}\n`))
     }
   const debugs = levels.debug >= levels[level]
@@ -72,18 +73,4 @@ function write(fd: number, text: string): void {
       waited++
     }
   }
-}
-
-/** `announcer.ts:120`: the first frame that is neither this file nor the kernel that binds an actor's path to its log. */
-function caller(): string {
-  const limit = Error.stackTraceLimit
-  Error.stackTraceLimit = 8
-  const stack = new Error().stack ?? ""
-  Error.stackTraceLimit = limit
-  for (const frame of stack.split("\n").slice(1)) {
-    const place = /([^/\\]+\.ts):(\d+):\d+\)?$/.exec(frame)
-    if (place && !frame.includes("/daemon/logging.ts") && !frame.includes("/supervision/"))
-      return `${place[1]}:${place[2]}`
-  }
-  return "troupe"
 }

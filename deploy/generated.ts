@@ -11,6 +11,7 @@ import {
   webhooksTemplate,
 } from "./chart-templates.ts"
 import pkg from "../package.json" with { type: "json" }
+import { placeholderRepository } from "./image/repository.ts"
 import { valuesPage } from "./values-page.ts"
 import { valuesSchema } from "./values-schema.ts"
 
@@ -54,7 +55,7 @@ function kustomization(): string {
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 images:
-  - name: troupe.invalid/troupe
+  - name: ${placeholderRepository}
     newTag: ${pkg.version}
 resources:
 ${resources.map((file) => `  - ${file}\n`).join("")}`

@@ -6,6 +6,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { Bodies } from "./bodies.ts"
 import { Connections } from "./connections.ts"
 import { create, reasonOf, secureOptions, type Tls } from "./http-server.ts"
+import { removeStaleSocket } from "./stale-socket.ts"
 
 export interface Answer {
   readonly status: number
@@ -103,8 +104,7 @@ export async function serve(at: ListenAt, handlers: readonly Handler[]): Promise
   if (!made.ok) return made
   const server = made.value
   server.on("connection", (socket: Socket) => connections.add(socket))
-  // Left over from a process that was killed: nobody can be listening on it, or connecting would be refused below.
-  if ("socket" in at) fs.rmSync(at.socket, { force: true })
+  if ("socket" in at) await removeStaleSocket(at.socket)
   const place = "socket" in at ? at.socket : `${at.host}:${at.port}`
   return new Promise((resolve) => {
     server.once("error", (error: NodeJS.ErrnoException) =>

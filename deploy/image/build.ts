@@ -22,6 +22,12 @@ const wanted = platform.split(",").map((name) => {
   process.exit(1)
 })
 
+// The archive is renamed into place, which would replace a device such as /dev/null or a link such as /dev/stdout.
+if (fs.lstatSync(output, { throwIfNoEntry: false })?.isFile() === false) {
+  console.error(`--output ${output} exists and is not a regular file.`)
+  process.exit(1)
+}
+
 const { name, digest, file } = await buildImage(output, wanted)
 console.log(
   `${name}@${digest}\n${file}: ${(fs.statSync(file).size / 1e6).toFixed(1)} MB, for ${wanted.map(nameOf).join(", ")}`,

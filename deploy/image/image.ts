@@ -6,6 +6,7 @@ import { type LayerFile, layerTar } from "./layer.ts"
 import { npmFiles } from "./npm-package.ts"
 import { type Platform, type PlatformImage, writeArchive } from "./oci.ts"
 import { bundle, entrypoint, koffi, nodeArchitecture, programs } from "./program.ts"
+import { placeholderRepository } from "./repository.ts"
 
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
 
@@ -17,19 +18,23 @@ export const platforms: readonly Platform[] = [
 export interface Built {
   /** The archive: an OCI image layout as tar, as `ctr images import` and `skopeo` read it. */
   readonly file: string
-  /** `troupe.invalid/troupe:<version>` */
+  /** `<repository>:<version>` */
   readonly name: string
   readonly digest: string
 }
 
 /** The name of the image of this version. */
-export function imageName(): string {
+export function imageName(repository = placeholderRepository): string {
   const { version } = JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as { version: string }
-  return `troupe.invalid/troupe:${version}`
+  return `${repository}:${version}`
 }
 
 /** Puts the image together for these platforms. The same sources give the same digest. */
-export async function buildImage(file: string, wanted: readonly Platform[] = platforms): Promise<Built> {
+export async function buildImage(
+  file: string,
+  wanted: readonly Platform[] = platforms,
+  name = imageName(),
+): Promise<Built> {
   const program = [...(await bundle(project)), ...programs()]
   const images: PlatformImage[] = []
   for (const platform of wanted) {
@@ -43,7 +48,6 @@ export async function buildImage(file: string, wanted: readonly Platform[] = pla
       environment: ["PATH=/bin:/", "NODE_ENV=production"],
     })
   }
-  const name = imageName()
   return { file, name, digest: await writeArchive(file, name, images) }
 }
 

@@ -2,8 +2,10 @@ import fs from "node:fs"
 import { builtinModules } from "node:module"
 import path from "node:path"
 import { build, type BuildOptions, type Plugin } from "esbuild"
+import { callSitesFile } from "../../daemon/log-caller.ts"
 import { pageFilesFromSources } from "../../ui/web/page-files.ts"
 import type { LayerFile } from "./layer.ts"
+import { findLogCallSites } from "./log-call-sites.ts"
 import { npmFiles } from "./npm-package.ts"
 import type { Platform } from "./oci.ts"
 
@@ -13,6 +15,8 @@ export const nodeArchitecture = { amd64: "x64", arm64: "arm64" }
 /** Where the bundle lies in the image. */
 const home = "app"
 const mainFile = `/${home}/main.mjs`
+/** The file of the bundle that holds our licence and those of the bundled libraries. */
+export const licencesFile = "usr/share/doc/troupe/copyright"
 
 /**
  * With this flag of V8 the young part of each heap is 1 MB at most: a speaker takes 6 MB less. `--optimize-for-size` would save
@@ -97,17 +101,24 @@ export async function bundle(project: string): Promise<LayerFile[]> {
     banner: { js: commonJs },
     logLevel: "warning",
     metafile: true,
+    sourcemap: "external",
+    sourcesContent: false,
     write: false,
   } as const satisfies BuildOptions
   const built = await Promise.all(entries.map((entry) => build({ ...options, entryPoints: [entry] })))
   // The name of a part tells its content: what two entries have in common can be the same file.
-  const files = new Map(built.flatMap(({ outputFiles }) => outputFiles.map((file) => [file.path, file.contents])))
+  const files = new Map(built.flatMap(({ outputFiles }) => outputFiles.map((file) => [file.path, file])))
+  const scripts = [...files.values()].filter((file) => !file.path.endsWith(".map"))
+  const callSites = scripts.flatMap((file) =>
+    findLogCallSites(file.path, file.text, files.get(`${file.path}.map`)?.text ?? ""),
+  )
   const inputs = built.flatMap(({ metafile }) => Object.keys(metafile.inputs))
   return [
-    ...[...files].map(([file, content]) => ({ path: path.relative(project, file), content })),
+    ...scripts.map((file) => ({ path: path.relative(project, file.path), content: file.contents })),
+    { path: `${home}/${callSitesFile}`, content: Buffer.from(JSON.stringify(Object.fromEntries(callSites))) },
     { path: `${home}/page.json`, content: Buffer.from(JSON.stringify(pageFilesFromSources())) },
     {
-      path: `usr/share/doc/troupe/copyright`,
+      path: licencesFile,
       content: licences(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
     },
   ]

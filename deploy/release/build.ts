@@ -1,41 +1,54 @@
-import { createHash } from "node:crypto"
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { Command } from "commander"
+import { digestOf, writeWhole } from "../image/cache.ts"
 import { debianFiles } from "../image/debian.ts"
-import { buildImage } from "../image/image.ts"
+import { buildImage, imageName, platforms } from "../image/image.ts"
+import { isQualifiedRepository, placeholderRepository } from "../image/repository.ts"
 import { chartArchive, commandArchive, manifests, packageOf } from "./files.ts"
 import { billOfMaterials } from "./sbom.ts"
 
 // npm run release
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
 const { version } = packageOf(project)
-const { output } = new Command("npm run release --")
-  .description(`makes all files of release ${version}`)
-  .option("--output <directory>", "where they go", "dist")
+const command = new Command("npm run release --")
+  .description(`Build all files of release ${version}`)
+  .option("--output <directory>", "where to write them; other files there are kept", "dist")
+  .option("--repository <name>", "image repository for the chart and the manifests", placeholderRepository)
   .showHelpAfterError()
   .parse()
-  .opts<{ output: string }>()
+const { output, repository } = command.opts<{ output: string; repository: string }>()
 
-fs.rmSync(output, { recursive: true, force: true })
-fs.mkdirSync(output, { recursive: true })
-const write = (name: string, content: string | Buffer) => fs.writeFileSync(path.join(output, name), content)
+if (!isQualifiedRepository(repository)) {
+  command.error(
+    `--repository ${repository} must be a lowercase registry host and path without a tag, as in registry.example/troupe.`,
+  )
+}
+try {
+  fs.mkdirSync(output, { recursive: true })
+} catch (error) {
+  command.error(`--output ${output} cannot be used as a directory (${(error as NodeJS.ErrnoException).code}).`)
+}
 
-await buildImage(path.join(output, `troupe-${version}-image.tar`))
-write(`troupe-${version}.tgz`, await chartArchive(project))
-write(`troupe-${version}.yaml`, manifests(project))
-write(`troupe-${version}-fence-dead-nodes.yaml`, fs.readFileSync(path.join(project, "deploy/fence-dead-nodes.yaml")))
-write(`troupe-command-${version}.tgz`, await commandArchive(project))
+const image = `troupe-${version}-image.tar`
+await buildImage(path.join(output, image), platforms, imageName(repository))
 const debian = [...(await debianFiles("amd64")), ...(await debianFiles("arm64"))]
-write(`troupe-${version}.cdx.json`, billOfMaterials(project, debian))
+const files = {
+  [`troupe-${version}.tgz`]: await chartArchive(project, repository),
+  [`troupe-${version}.yaml`]: manifests(project, repository),
+  [`troupe-${version}-fence-dead-nodes.yaml`]: fs.readFileSync(path.join(project, "deploy/fence-dead-nodes.yaml")),
+  [`troupe-command-${version}.tgz`]: await commandArchive(project),
+  [`troupe-${version}.cdx.json`]: billOfMaterials(project, debian),
+}
+for (const [name, content] of Object.entries(files)) writeWhole(path.join(output, name), Buffer.from(content))
 
-const names = fs.readdirSync(output).sort()
-const sums = names.map((name) => {
-  const digest = createHash("sha256")
-    .update(fs.readFileSync(path.join(output, name)))
-    .digest("hex")
-  return `${digest}  ${name}\n`
-})
-write("SHA256SUMS", sums.join(""))
-process.stdout.write(sums.join(""))
+const checksums = [image, ...Object.keys(files)]
+  .sort()
+  .map((name) => `${digestOf("sha256", fs.readFileSync(path.join(output, name)))}  ${name}\n`)
+  .join("")
+writeWhole(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
+process.stdout.write(checksums)
+if (repository === placeholderRepository) {
+  console.error(`Nodes cannot pull ${imageName()}. Import ${image} on each node, or set --repository.`)
+}

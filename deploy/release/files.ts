@@ -4,7 +4,8 @@ import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { parse } from "yaml"
 import { type LayerFile, layerTar } from "../image/layer.ts"
-import { bundle } from "../image/program.ts"
+import { bundle, licencesFile } from "../image/program.ts"
+import { placeholderRepository } from "../image/repository.ts"
 
 interface Package {
   readonly name: string
@@ -25,19 +26,22 @@ const archive = async (files: readonly LayerFile[]): Promise<Buffer> =>
   promisify(gzip)(await layerTar(files), { level: 9 })
 
 /** The chart as `helm package` lays it out: everything in a directory with its name. */
-export function chartArchive(project: string): Promise<Buffer> {
+export function chartArchive(project: string, repository = placeholderRepository): Promise<Buffer> {
   const chart = path.join(project, "deploy/chart")
   const files = fs
     .readdirSync(chart, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && entry.name !== ".helmignore")
     .map((entry) => path.join(entry.parentPath, entry.name))
   return archive(
-    files.map((file) => ({ path: `troupe/${path.relative(chart, file)}`, content: fs.readFileSync(file) })),
+    files.map((file) => ({
+      path: `troupe/${path.relative(chart, file)}`,
+      content: Buffer.from(fs.readFileSync(file, "utf8").replaceAll(placeholderRepository, repository)),
+    })),
   )
 }
 
 /** All that `kubectl apply -k deploy` applies, as one file, in the same order. */
-export function manifests(project: string): string {
+export function manifests(project: string, repository = placeholderRepository): string {
   const directory = path.join(project, "deploy")
   const kustomization = parse(fs.readFileSync(path.join(directory, "kustomization.yaml"), "utf8")) as {
     readonly images: readonly { readonly name: string; readonly newTag: string }[]
@@ -49,7 +53,7 @@ export function manifests(project: string): string {
       .replace(/^---\n/, "")
       .trimEnd()
     return kustomization.images.reduce(
-      (changed, { name, newTag }) => changed.replaceAll(`image: ${name}\n`, `image: ${name}:${newTag}\n`),
+      (changed, { name, newTag }) => changed.replaceAll(`image: ${name}\n`, `image: ${repository}:${newTag}\n`),
       `${text}\n`,
     )
   })
@@ -86,6 +90,9 @@ export async function commandArchive(project: string): Promise<Buffer> {
       content: Buffer.from(content),
       executable: programs.includes(file),
     })),
-    ...(await bundle(project)).map((file) => ({ ...file, path: `package/${file.path}` })),
+    ...(await bundle(project)).map((file) => ({
+      ...file,
+      path: `package/${file.path === licencesFile ? "THIRD-PARTY-LICENSES.txt" : file.path}`,
+    })),
   ])
 }

@@ -32,6 +32,23 @@ live("built twice, the image is the same to the byte", async (t) => {
   t.true(fs.readFileSync(again).equals(fs.readFileSync(archive)))
 })
 
+live("a release names the given repository, and keeps other files in its output directory", (t) => {
+  t.timeout(300_000)
+  const output = path.join(directory, "release")
+  fs.mkdirSync(output)
+  fs.writeFileSync(path.join(output, "notes.txt"), "mine")
+  fs.symlinkSync("notes.txt", path.join(output, "SHA256SUMS"))
+  const repository = "registry.example:5000/lb/troupe"
+  execFileSync(process.execPath, ["deploy/release/build.ts", "--output", output, "--repository", repository])
+  const shell = (script: string) => execFileSync("sh", ["-ec", script], { cwd: output, encoding: "utf8" })
+  t.is(shell("cat notes.txt"), "mine")
+  t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){6}$/)
+  for (const script of ["cat *.yaml", "tar xzOf troupe-[0-9]*.tgz", "tar xOf *-image.tar index.json"]) {
+    t.true(shell(script).includes(repository), script)
+    t.false(shell(script).includes("troupe.invalid"), script)
+  }
+})
+
 const files = (root: string): string[] =>
   fs
     .readdirSync(root, { recursive: true, withFileTypes: true })
@@ -56,6 +73,7 @@ for (const [architecture, triplet, loader, node] of [
         ),
         ...["index.js", "package.json", `linux_${node}/koffi.node`].map((file) => `${native}/${file}`),
         "app/page.json",
+        "app/log-call-sites.json",
         "bin/node",
         "controller",
         "speaker",

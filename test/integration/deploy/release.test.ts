@@ -1,13 +1,17 @@
-import { execFile, spawnSync } from "node:child_process"
+import { execFile, spawn, spawnSync } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
+import { text as readText } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
 import { chartArchive, commandArchive, manifests, packageOf } from "../../../deploy/release/files.ts"
-import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
+import { addresses, namespace, pool, service, stage } from "../../support/controller/processes.ts"
+import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
+import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
+import { until } from "../../support/supervision/help.ts"
 
 const project = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "")
 const { version } = packageOf(project)
@@ -63,4 +67,51 @@ test("the command runs where npm installs it, from any directory", async (t) => 
     promisify(execFile)(process.execPath, [path.join(home, "bin", program), ...args], { cwd: "/" })
   t.is((await run("troupe.mjs", "version", "--client")).stdout, `troupe  ${version}\n`)
   t.is((await run("kubectl_complete-troupe.mjs", "sta")).stdout, "status\n")
+  const licences = fs.readFileSync(path.join(home, "THIRD-PARTY-LICENSES.txt"), "utf8")
+  for (const name of ["commander", "nact", "preact", "re2js", "pprof-format", "@kubernetes/client-node"]) {
+    t.regex(licences, new RegExp(`^${name} \\d.*\\n-+\\n\\s*\\w`, "m"))
+  }
+})
+
+requires(linux)("the bundled controller assigns an address, and its log names the source of each line", async (t) => {
+  const root = path.join(temporaryDirectory(), "root")
+  await promisify(execFile)(process.execPath, ["deploy/image/write-program.ts", root])
+  const { api, close } = await stage()
+  t.teardown(close)
+  api.objects.put(pool("p", "10.0.0.0/24"))
+  api.objects.put(service("a"))
+  const config = path.join(root, "kubeconfig")
+  fs.writeFileSync(config, kubeconfig(api.url))
+  const flags = [
+    `--kubeconfig=${config}`,
+    `--namespace=${namespace}`,
+    "--port=0",
+    "--health-probe-port=0",
+    "--webhook-mode=disabled",
+  ]
+  const controller = spawn(process.execPath, [path.join(root, "app/main.mjs"), "controller", ...flags])
+  t.teardown(() => controller.kill("SIGKILL"))
+  const log = readText(controller.stdout)
+  await until(() => addresses(api).get("a") === "10.0.0.0", 60_000)
+  controller.kill()
+
+  const lines = (await log).trim().split("\n")
+  t.true(lines.length > 2)
+  for (const line of lines) {
+    const [name, lineNumber] = (JSON.parse(line) as { caller: string }).caller.split(":")
+    const sources = fs.globSync(`{actors,daemon,kubernetes}/**/${name}`)
+    const candidates = sources.map((file) => fs.readFileSync(file, "utf8").split("\n")[Number(lineNumber) - 1])
+    t.regex(candidates.join("\n"), /(info|warn|error|\])\(/, line)
+  }
+})
+
+test("the build commands refuse an output or a repository that could do harm", (t) => {
+  const run = (...args: readonly string[]) => spawnSync(process.execPath, args, { encoding: "utf8" }).stderr
+  const [file, link] = [path.join(temporaryDirectory(), "file"), path.join(temporaryDirectory(), "link")]
+  fs.writeFileSync(file, "mine")
+  fs.symlinkSync("/dev/null", link)
+  t.regex(run("deploy/release/build.ts", "--output", file), /cannot be used as a directory/)
+  t.is(fs.readFileSync(file, "utf8"), "mine")
+  t.regex(run("deploy/release/build.ts", "--repository", "team/troupe"), /must be a lowercase registry host/)
+  t.regex(run("deploy/image/build.ts", "--output", link), /is not a regular file/)
 })

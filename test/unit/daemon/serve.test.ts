@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import http from "node:http"
 import os from "node:os"
@@ -28,7 +29,9 @@ test.serial("readiness says why not, liveness does not care", async (t) => {
 })
 
 test.serial("a socket that a killed process left is taken over", async (t) => {
-  fs.writeFileSync(socket, "")
+  const listenAndDie = 'net.createServer().listen(process.argv[1], () => process.kill(process.pid, "SIGKILL"))'
+  spawnSync(process.execPath, ["-e", listenAndDie, socket])
+  t.true(fs.statSync(socket).isSocket())
   const served = await serve({ socket }, [() => text("here")])
   if (!served.ok) return t.fail(served.error)
   t.like(await get({ socketPath: socket }, "/"), { body: "here\n" })
@@ -66,4 +69,18 @@ test("a port in use is a sentence that names it", async (t) => {
   const served = await serve({ host: "127.0.0.1", port }, [])
   t.deepEqual(served, { ok: false, error: `cannot listen on 127.0.0.1:${port}: the address is in use` })
   blocker.close()
+})
+
+test.serial("a file or a socket in use at the socket's path is kept", async (t) => {
+  const file = path.join(path.dirname(socket), "notes.txt")
+  fs.writeFileSync(file, "mine")
+  t.like(await serve({ socket: file }, []), { ok: false })
+  t.is(fs.readFileSync(file, "utf8"), "mine")
+
+  const used = path.join(path.dirname(socket), "used.sock")
+  const first = await serve({ socket: used }, [() => text("first")])
+  if (!first.ok) return t.fail(first.error)
+  t.teardown(() => first.value.close())
+  t.like(await serve({ socket: used }, []), { error: `cannot listen on ${used}: the address is in use` })
+  t.like(await get({ socketPath: used }, "/"), { body: "first\n" })
 })
