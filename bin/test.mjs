@@ -1,67 +1,118 @@
-// `npm test`: the static checks, then ava, then one closing line "N passed, N failed, N skipped".
-// ava prints its counts on several lines and leaves some out; people and CI want one.
-// `npm test -- test/unit/config` runs only what matches, without the static checks.
+// Runs tests in stages and ends with one line: "N passed, N failed, N skipped". A failure does not stop later stages.
+//
+//   npm test                    static checks, unit tests and simulations
+//   npm run test:all            the same, then integration and end-to-end tests
+//   npm test -- --slow          only the stages that test:all adds
+//   npm test -- PATH… [FLAG…]   only these files or directories; flags go to ava
 import { spawn } from "node:child_process"
 import { readdirSync } from "node:fs"
+import path from "node:path"
 import { createInterface } from "node:readline"
 import { nodeProgram } from "./with-node.mjs"
 
 const args = process.argv.slice(2)
 const { executable, env } = nodeProgram()
-env.NODE_COMPILE_CACHE ??= `${process.cwd()}/node_modules/.cache/compile`
-const done = (child) => new Promise((resolve) => child.on("close", (code) => resolve(code ?? 1)))
+// Every test file is a process. The cache saves each from stripping types again, but it makes coverage imprecise.
+if (!env.NODE_V8_COVERAGE) env.NODE_COMPILE_CACHE ??= path.resolve("node_modules/.cache/compile")
 
-if (args.length === 0) {
-  const code = await done(spawn(executable, ["bin/check.mjs"], { stdio: "inherit", env }))
-  if (code !== 0) {
-    console.log("0 passed, 1 failed, 0 skipped")
-    process.exit(1)
+const counts = { passed: 0, failed: 0, skipped: 0 }
+const skipsByReason = new Map()
+const fileTimes = []
+const failures = []
+
+const quickTiers = ["test/unit", "test/simulation"]
+const labTests = readdirSync("test/e2e").flatMap((name) => (name === "cluster" ? [] : [`test/e2e/${name}`]))
+const quickStages = {
+  "Static checks": () => runNode(["bin/check.mjs"]),
+  "Unit tests and simulations": () => runAva(quickTiers),
+}
+const slowStages = {
+  "Programs built with Go": () => runNode(["test/support/build-programs.ts"]),
+  "Integration and lab tests": () => runAva(["test/integration", ...labTests]),
+  // A Kubernetes cluster would slow down all other tests, so these run last.
+  "Cluster tests": () => runAva(["test/e2e/cluster"]),
+}
+
+for (const [name, run] of Object.entries(selectStages())) {
+  const [startMs, failedBefore] = [performance.now(), counts.failed]
+  console.log(`== ${name}`)
+  const isOk = await run()
+  if (!isOk) failures.push(`${name} failed.`)
+  if (!isOk && counts.failed === failedBefore) counts.failed++
+  console.log(`== ${name}: ${Math.round((performance.now() - startMs) / 1000)} s\n`)
+}
+printSummary()
+process.exitCode = counts.failed === 0 ? 0 : 1
+
+function selectStages() {
+  if (args.length === 0) return quickStages
+  if (args.join() === "--all") return { ...quickStages, ...slowStages }
+  if (args.join() === "--slow") return slowStages
+  const hasPath = args.some((arg) => !arg.startsWith("-"))
+  return { Tests: () => runAva(hasPath ? args : [...quickTiers, ...args]) }
+}
+
+/** Runs Node and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */
+async function runNode(nodeArgs, onLine = console.log) {
+  const child = spawn(executable, nodeArgs, { stdio: ["ignore", "pipe", "pipe"], env })
+  // Ctrl-C reaches the child through the process group. SIGTERM must be forwarded.
+  const terminate = () => {
+    child.once("close", () => process.exit(1))
+    child.kill("SIGTERM")
   }
+  process.once("SIGTERM", terminate)
+  for (const input of [child.stdout, child.stderr]) createInterface({ input }).on("line", onLine)
+  const code = await new Promise((resolve) => child.on("close", resolve))
+  process.removeListener("SIGTERM", terminate)
+  return code === 0
 }
 
-const count = { passed: 0, failed: 0, skipped: 0 }
-const clusters = "test/e2e/cluster"
-let worst = 0
-for (const patterns of args.length > 0 ? [args] : everything()) worst = (await run(patterns)) || worst
-console.log(`${count.passed} passed, ${count.failed} failed, ${count.skipped} skipped`)
-process.exit(worst)
-
-/** Tests with a whole Kubernetes would slow down all others, so they come last. Two clusters at a time mostly wait. */
-function everything() {
-  const others = [
-    "test/unit",
-    "test/simulation",
-    "test/integration",
-    ...readdirSync("test/e2e").map((name) => `test/e2e/${name}`),
-  ]
-  return [others.filter((name) => name !== clusters), [clusters]]
-}
-
-/** Adds to the counts, and gives ava's exit code. */
-async function run(patterns) {
-  const before = count.failed
-  const ava = spawn(executable, ["node_modules/ava/entrypoints/cli.js", "--no-color", ...patterns], {
-    stdio: ["ignore", "pipe", "inherit"],
-    env,
+function runAva(avaArgs) {
+  const total = avaArgs.reduce((sum, arg) => sum + countTestFiles(arg), 0)
+  let finished = 0
+  return runNode(["node_modules/ava/entrypoints/cli.js", "--no-color", ...avaArgs], (line) => {
+    // test/support/file-time.ts writes this line.
+    const [, file, seconds] = /^finished (\S+) in ([\d.]+) s$/.exec(line) ?? []
+    if (file) fileTimes.push({ file, seconds: Number(seconds) })
+    else countResult(line)
+    console.log(file ? `[${++finished}/${Math.max(total, finished)}] ${line}` : line)
   })
-  // Ctrl-C reaches both by itself.
-  const end = () => {
-    ava.once("close", () => process.exit(1))
-    ava.kill("SIGTERM")
+}
+
+function countTestFiles(location) {
+  try {
+    return readdirSync(location).reduce((sum, name) => sum + countTestFiles(path.join(location, name)), 0)
+  } catch {
+    return location.endsWith(".test.ts") ? 1 : 0
   }
-  process.once("SIGTERM", end)
-  const closed = done(ava)
-  for await (const line of createInterface({ input: ava.stdout })) {
-    console.log(line)
-    if (/^\s+✔ /.test(line)) count.passed++
-    else if (/^\s+- \[(skip|todo)\]/.test(line)) count.skipped++
-    else {
-      const found = /^\s+(\d+) (tests? failed|uncaught exceptions?|unhandled rejections?)/.exec(line)
-      if (found) count.failed += Number(found[1])
-    }
+}
+
+function countResult(line) {
+  if (/^\s+✔ /.test(line)) counts.passed++
+  else if (/^\s+✘ /.test(line)) failures.push(line)
+  else if (/^\s+- \[(skip|todo)\]/.test(line)) {
+    const reason = /\(((?:needs|this kernel) .*)\)$/.exec(line)?.[1] ?? "see above"
+    skipsByReason.set(reason, (skipsByReason.get(reason) ?? 0) + 1)
+    counts.skipped++
   }
-  const code = await closed
-  process.removeListener("SIGTERM", end)
-  if (code !== 0 && count.failed === before) count.failed++
-  return code
+  const failed =
+    /^\s+(\d+) ((?:test|hook)s? failed|tests? remained pending|uncaught exception|unhandled rejection)/.exec(line)
+  if (failed) counts.failed += Number(failed[1])
+}
+
+function printSummary() {
+  if (fileTimes.length > 20) {
+    console.log("Slowest files:")
+    const slowest = fileTimes.sort((a, b) => b.seconds - a.seconds).slice(0, 5)
+    for (const { file, seconds } of slowest) console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`)
+  }
+  for (const [reason, count] of skipsByReason) console.log(`Skipped ${count}: ${reason}`)
+  for (const line of failures) console.log(line)
+  if (args.length === 0) {
+    console.log(`More tests (see test/README.md):
+  npm run test:all      also real routers, labs and Kubernetes; needs root
+  npm run test:kernel   VLAN, VRF and other features, in a virtual machine
+  npm run coverage      these tests, with a coverage report`)
+  }
+  console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`)
 }

@@ -29,7 +29,7 @@ const stamped = {
   "helm.sh/helm/v3/pkg/lint/rules.k8sVersionMinor": minor,
 }
 
-const programs = goPrograms({
+export const kubernetesPrograms = goPrograms({
   directory: import.meta.dirname,
   name: `kubernetes-${kubernetesVersion}`,
   sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
@@ -41,9 +41,10 @@ const programs = goPrograms({
   },
 })
 
-export const programsMissing = programs.missing
-export const programsBuilt = programs.built
+export const programsMissing = kubernetesPrograms.missing
+export const programsBuilt = kubernetesPrograms.built
 /** The path of a program. */
-export const program = async (name: ProgramName): Promise<string> => path.join(await programs.directory(), name)
+export const program = async (name: ProgramName): Promise<string> =>
+  path.join(await kubernetesPrograms.directory(), name)
 
-await buildIfMain(import.meta.url, "Kubernetes", programs)
+await buildIfMain(import.meta.url, "Kubernetes", kubernetesPrograms)

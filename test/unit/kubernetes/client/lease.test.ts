@@ -1,5 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
+import { err } from "../../../../common/result.ts"
+import { unreachable } from "../../../../kubernetes/client/failure.ts"
 import { objectAt } from "../../../../kubernetes/client/json.ts"
 import { type Election, elect, type ElectionOptions } from "../../../../kubernetes/client/lease.ts"
 import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
@@ -294,3 +296,31 @@ test("against the lab's API server: two clients, one leads, and hands over", asy
   t.like(objectAt(stored, "spec"), { holderIdentity: "b", leaseDurationSeconds: 15, leaseTransitions: 1 })
   t.regex(String(objectAt(stored, "spec")["renewTime"]), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/)
 })
+
+for (const [action, answeredWrites] of [
+  ["acquisition", 1],
+  ["renewal", 2],
+] as const) {
+  test(`after a slow ${action}, the renew deadline counts from the request and not from the response`, async (t) => {
+    const environment = new LeaseWorld(1)
+    const machine = environment.machine()
+    const writesSentMs: number[] = []
+    let stoppedMs = Number.NaN
+    const slowThenDown: Machine["cluster"] = {
+      async request(request) {
+        if (writesSentMs.length === answeredWrites) return err(unreachable("refused"))
+        const response = environment.serve(request)
+        if (request.verb === "get") return response
+        writesSentMs.push(machine.monotonicMs())
+        await new Promise<void>((resolve) => machine.after(3_000, resolve))
+        return response
+      },
+    }
+    const stopped = () => {
+      stoppedMs = machine.monotonicMs()
+    }
+    elect(slowThenDown, { ...lease, identity: "a" }, { started: () => undefined, stopped }, memoryLog(), machine)
+    await environment.runUntil(30_000, () => undefined)
+    t.is(Math.round(stoppedMs - Number(writesSentMs[answeredWrites - 1])), 10_000)
+  })
+}
