@@ -69,7 +69,7 @@ test("the command runs where npm installs it, from any directory", async (t) => 
   t.is((await run("kubectl_complete-troupe.mjs", "sta")).stdout, "status\n")
   const licences = fs.readFileSync(path.join(home, "THIRD-PARTY-LICENSES.txt"), "utf8")
   for (const name of ["commander", "nact", "preact", "re2js", "pprof-format", "@kubernetes/client-node"]) {
-    t.regex(licences, new RegExp(`^${name} \\d.*\\n-+\\n\\s*\\w`, "m"))
+    t.regex(licences, new RegExp(`^${name} \\d.*\\n-+\\n\\s*[^\\s-]`, "m"))
   }
 })
 
