@@ -28,6 +28,11 @@ for (const [name, command] of Object.entries(checks)) {
   if (wanted.length > 0 && !wanted.includes(name)) continue
   const run = spawnSync(process.execPath, command, { encoding: "utf8", env: { ...process.env, NO_COLOR: "1" } })
   const ok = run.status === 0
+  // npm leaves out the native parts of oxlint and knip if it runs on a Node that they do not support, such as Debian 12's.
+  if (!ok && run.stderr.includes("Cannot find native binding")) {
+    console.log(`  - [skip] ${name} (needs a native package, which npm ci installs with Node 22.12 or newer)`)
+    continue
+  }
   console.log(`${ok ? "ok    " : "FAILED"} ${name}`)
   if (!ok) {
     failed++

@@ -53,7 +53,7 @@ function selectStages() {
 }
 
 /** Runs Node and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */
-async function runNode(nodeArgs, onLine = console.log) {
+async function runNode(nodeArgs, onLine = printAndCount) {
   const child = spawn(executable, nodeArgs, { stdio: ["ignore", "pipe", "pipe"], env })
   // Ctrl-C reaches the child through the process group. SIGTERM must be forwarded.
   const terminate = () => {
@@ -73,9 +73,9 @@ function runAva(avaArgs) {
   return runNode(["node_modules/ava/entrypoints/cli.js", "--no-color", ...avaArgs], (line) => {
     // test/support/file-time.ts writes this line.
     const [, file, seconds] = /^finished (\S+) in ([\d.]+) s$/.exec(line) ?? []
-    if (file) fileTimes.push({ file, seconds: Number(seconds) })
-    else countResult(line)
-    console.log(file ? `[${++finished}/${Math.max(total, finished)}] ${line}` : line)
+    if (file === undefined) return printAndCount(line)
+    fileTimes.push({ file, seconds: Number(seconds) })
+    console.log(`[${++finished}/${Math.max(total, finished)}] ${line}`)
   })
 }
 
@@ -87,7 +87,8 @@ function countTestFiles(location) {
   }
 }
 
-function countResult(line) {
+function printAndCount(line) {
+  console.log(line)
   if (/^\s+✔ /.test(line)) counts.passed++
   else if (/^\s+✘ /.test(line)) failures.push(line)
   else if (/^\s+- \[(skip|todo)\]/.test(line)) {
