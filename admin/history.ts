@@ -3,6 +3,7 @@ import type { History } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
 import { history, type HistoryQuestion } from "./connect/debug-client.ts"
 import type { Daemon } from "./connect/daemons.ts"
+import { isAbout } from "../actors/history/entry.ts"
 
 export interface HeardHistory extends Heard {
   readonly daemon: Daemon
@@ -17,6 +18,8 @@ export interface Histories {
 
 // Each is a connection of its own through the API server.
 const askedAtOnce = 16
+/** With more names, the entries are filtered here: request headers have a size limit. */
+const maxNamesInUrl = 40
 
 /** What all of them have written down. */
 export async function askAll(daemons: readonly Daemon[], question: HistoryQuestion): Promise<Histories> {
@@ -33,7 +36,10 @@ export async function askAll(daemons: readonly Daemon[], question: HistoryQuesti
 
 export async function askOne(daemon: Daemon, question: HistoryQuestion): Promise<HeardHistory | string> {
   try {
-    return { daemon, ...(await history(daemon.at, question)) }
+    if (question.about.length <= maxNamesInUrl) return { daemon, ...(await history(daemon.at, question)) }
+    const all = await history(daemon.at, { ...question, about: [] })
+    const entries = all.history.entries.filter((entry) => isAbout(entry, question.about))
+    return { daemon, ...all, history: { ...all.history, entries } }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
     return `${daemon.name || "the daemon"}: ${thrown.message}`

@@ -1,4 +1,7 @@
-import { Command } from "commander"
+import { Command, type ErrorOptions } from "commander"
+
+const pathOf = (command: Command): string =>
+  command.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name()
 
 /**
  * A command that behaves as kubectl's do: where it can do nothing by itself it shows its help on standard output and ends
@@ -7,6 +10,15 @@ import { Command } from "commander"
 export class TroupeCommand extends Command {
   override createCommand(name?: string): TroupeCommand {
     return new TroupeCommand(name)
+  }
+
+  /** Returns the line that follows an error, such as `See 'troupe status bgp --help'.` */
+  helpHint(): string {
+    return `See '${pathOf(this)} --help'.`
+  }
+
+  override error(message: string, options?: ErrorOptions): never {
+    return super.error(`${message}\n${this.helpHint()}`, options)
   }
 
   /** Called, as for an error, where a group of commands is named without one of them. It is none. */
@@ -26,5 +38,16 @@ export class TroupeCommand extends Command {
         "\n",
       )
     })
+  }
+}
+
+/** Rewrites what kubectl accepts and commander does not: `-o=json`, and flags such as `-n shop` before the command. */
+export function normalizeArguments(args: readonly string[]): string[] {
+  const words = args.flatMap((word) => /^(-[nolf])=(.*)$/s.exec(word)?.slice(1) ?? word)
+  const leading: string[] = []
+  for (;;) {
+    const flag = /^(?:-n|--(?:namespace|troupe-namespace|kubeconfig|context|lab))(=|$)/.exec(words[0] ?? "")
+    if (flag === null) return [...words, ...leading]
+    leading.push(...words.splice(0, flag[1] === "=" ? 1 : 2))
   }
 }

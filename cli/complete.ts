@@ -1,26 +1,86 @@
 import type { Command, Option } from "commander"
+import { type ResourceType, resourceTypeOf, typeNames } from "../admin/connect/target.ts"
+import { normalizeArguments } from "./command.ts"
+import type { NameKind } from "./live-names.ts"
 
-/** What may stand in place of the last word; nothing where it is a file or a name that only a cluster knows. */
-export function completions(program: Command, words: readonly string[]): readonly string[] {
-  const last = words.at(-1) ?? ""
-  let command = program
-  let before: Option | undefined
-  for (const word of words.slice(0, -1)) {
-    if (word === "--") return []
-    const waits = before !== undefined && (before.required || before.variadic)
-    before = word.startsWith("-")
-      ? optionsOf(command).find((option) => option.long === word || option.short === word)
-      : undefined
-    if (!waits && before === undefined) command = visible(command).find((one) => isNamed(one, word)) ?? command
-  }
-  const starting = (all: readonly string[]) => all.filter((one) => one.startsWith(last))
-  if (before !== undefined && (before.required || before.variadic)) return starting(before.argChoices ?? [])
-  if (last.startsWith("-")) return starting([...optionsOf(command).flatMap(({ long }) => long ?? []), "--help"])
-  return starting(visible(command).map((one) => one.name()))
+/** By command, the resource types that its arguments name. The first is assumed if the user types none. */
+const argumentTypes: Readonly<Record<string, readonly ResourceType[]>> = {
+  diagnose: ["service"],
+  explain: ["service", "node"],
+  history: ["service", "node", "peer"],
+  capture: ["service", "peer"],
+  drain: ["node"],
+  undrain: ["node"],
+  bgp: ["peer"],
+  get: ["service", "pool", "peer", "node"],
 }
 
-const isNamed = (command: Command, word: string): boolean => command.name() === word || command.aliases().includes(word)
-const visible = (command: Command): readonly Command[] => command.createHelp().visibleCommands(command)
+const optionKinds: Readonly<Record<string, NameKind>> = {
+  namespace: "namespace",
+  troupeNamespace: "namespace",
+  node: "node",
+  context: "context",
+  lab: "lab",
+}
+
+/** Returns the candidates for the last word. An empty list lets the shell offer files. */
+export async function completions(program: Command, words: readonly string[]): Promise<readonly string[]> {
+  const last = words.at(-1) ?? ""
+  return (await candidates(parseLine(program, words.slice(0, -1)), last)).filter((one) => one.startsWith(last))
+}
+
+async function candidates({ command, pending, values, operands }: Line, last: string): Promise<readonly string[]> {
+  const live = async (kind: NameKind | undefined) =>
+    kind === undefined ? [] : (await import("./live-names.ts")).liveNames(kind, values)
+  if (pending !== undefined) return pending.argChoices ?? live(optionKinds[pending.attributeName()])
+  if (last.startsWith("-"))
+    return [...optionsOf(command).flatMap(({ long, hidden }) => (hidden ? [] : (long ?? []))), "--help"]
+  const types = argumentTypes[command.name()] ?? []
+  const typeOf = (word: string) => types.find((type) => type === resourceTypeOf(word))
+  if (operands.length > 0) return live(typeOf(operands.join(" ")))
+  const [prefix = ""] = last.split("/")
+  if (last.includes("/") && typeOf(prefix) !== undefined)
+    return (await live(typeOf(prefix))).map((name) => `${prefix}/${name}`)
+  if (command.name() === "get") return types.map((type) => typeNames[type][0])
+  return [
+    ...subcommandsOf(command).map((one) => one.name()),
+    ...(types.length > 1 ? types : []),
+    ...(await live(types[0])),
+  ]
+}
+
+/** The finished words of a command line. */
+interface Line {
+  command: Command
+  /** The option whose value comes next. */
+  pending: Option | undefined
+  readonly values: Record<string, string>
+  readonly operands: string[]
+}
+
+function parseLine(program: Command, words: readonly string[]): Line {
+  const line: Line = { command: program, pending: undefined, values: {}, operands: [] }
+  // Bash makes a word of the = in --flag=value.
+  for (const word of normalizeArguments(words.filter((one) => one !== "=")).flatMap(
+    (one) => /^(--[^=]+)=(.*)$/.exec(one)?.slice(1) ?? one,
+  )) {
+    if (line.pending !== undefined) {
+      line.values[line.pending.attributeName()] = word
+      line.pending = undefined
+    } else if (word.startsWith("-")) {
+      line.pending = optionsOf(line.command).find(
+        ({ long, short, required }) => required && (long === word || short === word),
+      )
+    } else {
+      const subcommand = subcommandsOf(line.command).find((one) => one.name() === word)
+      if (subcommand === undefined) line.operands.push(word)
+      else line.command = subcommand
+    }
+  }
+  return line
+}
+
+const subcommandsOf = (command: Command): readonly Command[] => command.createHelp().visibleCommands(command)
 
 /** A command takes its parents' options, too. */
 const optionsOf = (command: Command): readonly Option[] => [

@@ -1,36 +1,95 @@
 import { Option } from "commander"
+import { complain } from "../common/output.ts"
+import { UserError } from "../common/user-error.ts"
 import type { TroupeCommand } from "./command.ts"
 
-/** How a person names what a command is about. Each is the same, and has the same name, wherever it is taken. */
+/** The options that select a cluster, by their attribute names. Other ways to name a target conflict with them. */
+export const clusterFlags = ["kubeconfig", "context", "lab"]
+
+/** Adds the options that select a cluster. */
 export const clusterOptions = (command: TroupeCommand): TroupeCommand =>
   command
-    .option("--kubeconfig <path>", "ask this cluster (default: the one kubectl takes)")
-    .option("--context <name>", "context of the kubeconfig")
-    .option("--lab <name>", "ask this lab on this machine")
+    .option("--kubeconfig <path>", "Kubeconfig file (default: as kubectl)")
+    .option("--context <name>", "Kubeconfig context")
+    .option("--lab <name>", "Use this lab on this machine")
 
-export const daemonOptions = (command: TroupeCommand): TroupeCommand =>
+export const troupeNamespace = (): Option =>
+  new Option("--troupe-namespace <name>", "Namespace in which Troupe runs (default: detected)")
+
+/** Adds the options that select a cluster and an installation. `troupeNamespace` is always set when the action runs. */
+export const installationOptions = (command: TroupeCommand): TroupeCommand =>
   clusterOptions(command)
-    .option("--node <name>", "only the speaker of this node")
-    .option("--socket <path>", "ask the daemon with this debug socket")
-    .option("--address <host:port>", "ask the daemon with this health port")
+    .addOption(troupeNamespace())
+    .hook("preAction", async (_, action) => {
+      const { defaultTroupeNamespace, findTroupeNamespace } = await import("../admin/connect/troupe-namespace.ts")
+      const options = action.optsWithGlobals()
+      const hasFiles = action.registeredArguments[0]?.name() === "files" && action.args.length > 0
+      const isOffline =
+        hasFiles ||
+        typeof options["socket"] === "string" ||
+        ["address", "state", "client"].some((name) => name in options)
+      if (options["troupeNamespace"] === undefined)
+        action.setOptionValue(
+          "troupeNamespace",
+          isOffline ? defaultTroupeNamespace : await findTroupeNamespace(options),
+        )
+    })
+
+/** Adds the options that select daemons. */
+export const daemonOptions = (command: TroupeCommand): TroupeCommand =>
+  installationOptions(command)
+    .option("--node <name>", "Only the speaker on this node")
+    .addOption(new Option("--socket <path>", "Connect to this debug socket").conflicts([...clusterFlags, "address"]))
+    .addOption(new Option("--address <host:port>", "Connect to this health port").conflicts(clusterFlags))
+
+/** Adds -n, -A and -l. As in kubectl, -A overrides -n. */
+export const serviceOptions = (command: TroupeCommand): TroupeCommand =>
+  command
+    .option("-n, --namespace <name>", "Namespace of the Services")
+    .option("-A, --all-namespaces", "Services in all namespaces")
+    .option("-l, --selector <labels>", "Label selector, such as app=web")
+    .hook("preAction", () => {
+      if (command.getOptionValue("allNamespaces") === true) command.setOptionValue("namespace", undefined)
+    })
+
+/**
+ * Accepts -n and -A on a command that selects no Services, as kubectl does for cluster-scoped resources. An -n other than
+ * Troupe's namespace gets a warning, or an error where the command deletes something.
+ */
+export const clusterScoped = (command: TroupeCommand, mismatch: "warn" | "refuse" = "warn"): TroupeCommand =>
+  command
+    .addOption(new Option("-n, --namespace <name>").hideHelp())
+    .addOption(new Option("-A, --all-namespaces").hideHelp())
+    .hook("preAction", (_, action) => {
+      const { namespace, troupeNamespace } = action.optsWithGlobals<{ namespace?: string; troupeNamespace?: string }>()
+      command.setOptionValue("namespace", undefined)
+      if (namespace === undefined || namespace === troupeNamespace) return
+      const message = "-n does not apply: this command covers all namespaces. Use --troupe-namespace for Troupe's own."
+      if (mismatch === "refuse") throw new UserError(message)
+      complain(`Warning: ${message}`)
+    })
 
 export const waitOptions = (command: TroupeCommand): TroupeCommand =>
-  command
-    .option("--wait", "ask again and again until nothing is wrong")
-    .option("--timeout <duration>", "how long --wait may take", "5m")
+  command.option("--wait", "Repeat until all checks pass").option("--timeout <duration>", "Time limit", "5m")
 
-export const systemNamespace = (): Option =>
-  new Option("-n, --namespace <namespace>", "where Troupe and its resources live").default("metallb-system")
+export const loadBalancerClass = (): Option =>
+  new Option("--lb-class <class>", "The controller's --lb-class (default: read from its Pod)")
 
-export type Output = "text" | "json"
+const outputs = ["text", "wide", "json", "yaml"] as const
+
+/** `wide` is `text` with more details, where a command has any. */
+export type Output = (typeof outputs)[number]
 
 export const output = (): Option =>
-  new Option("-o, --output <format>", "how to print").choices(["text", "json"]).default("text")
+  new Option("-o, --output <format>", "Output format").choices(outputs).default("text")
 
-/** Said under the options of every command that has them. */
+/** Paragraphs that several help texts share. */
 export const whichCluster = `
-Asks the cluster that kubectl would ask. Where kubectl has none: the lab on this machine, if there is one.`
+Uses the same cluster as kubectl. Without a kubeconfig, uses the lab on this machine.`
 
 export const whichDaemons = `
-Asks the daemons of the cluster that kubectl would ask, by port forwarding to their Pods (rights: list pods, create
-pods/portforward). Where kubectl has no cluster: those of the lab on this machine, or the speaker on this host.`
+Connects to the daemons by port forwarding (rights: list pods, create pods/portforward). Without a kubeconfig, uses the lab or
+the speaker on this machine.`
+
+export const howToNameServices = `
+Name a Service as web, svc/web, service web, shop/web, or by its address.`

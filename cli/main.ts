@@ -1,8 +1,13 @@
-import { UserError } from "../common/user-error.ts"
+import { UsageError, UserError } from "../common/user-error.ts"
 import { completions } from "./complete.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { complain, endWithOutput, print } from "../common/output.ts"
 import { troupeProgram } from "./program.ts"
+import { normalizeArguments, type TroupeCommand } from "./command.ts"
+
+const completionTimeoutMs = 5_000
+
+let running: TroupeCommand | undefined
 
 /** Parses, wires and exits; the work is in `commands/`, `daemon/` and `lab/`, loaded only when asked for. */
 async function main(args: readonly string[]): Promise<number> {
@@ -17,10 +22,15 @@ async function main(args: readonly string[]): Promise<number> {
   })
   // What shells ask when somebody presses Tab: `troupe completion`.
   if (args[0] === "__complete") {
-    for (const word of completions(program, args.slice(1))) print(word)
+    // An unreachable cluster must not block the shell.
+    setTimeout(() => process.exit(), completionTimeoutMs).unref()
+    for (const word of await completions(program, args.slice(1))) print(word)
     return exitCode.fine
   }
-  await program.parseAsync([...args], { from: "user" })
+  program.hook("preAction", (_, action) => {
+    running = action as TroupeCommand
+  })
+  await program.parseAsync(normalizeArguments(args), { from: "user" })
   return code
 }
 
@@ -29,5 +39,8 @@ try {
 } catch (error) {
   if (!(error instanceof UserError)) throw error
   complain(`troupe: ${error.message}`)
+  // A message that begins with a flag is about the value of that flag.
+  if (running !== undefined && (error instanceof UsageError || error.message.startsWith("-")))
+    complain(running.helpHint())
   process.exitCode = exitCode.unknown
 }

@@ -15,9 +15,6 @@ const readable = (text: string): string =>
 /** What a command has to say, on standard output. `console.log` would hide that it could not be written. */
 export const print = (text: string): void => void process.stdout.write(`${readable(text)}\n`)
 
-export const printJson = (value: unknown): void =>
-  void process.stdout.write(`${plainText(JSON.stringify(value, null, 2))}\n`)
-
 /** One sentence on standard error. */
 export const complain = (text: string): void => void process.stderr.write(`${readable(text)}\n`)
 

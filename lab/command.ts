@@ -86,7 +86,7 @@ async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | un
 /** Shows the lab in a browser, too: there one can also cut links and gossip. `use` gets a line that says where. */
 async function withPage<T>(lab: Lab, use: (page: string) => Promise<T>): Promise<T> {
   const closed = new AbortController()
-  const options = { lab: lab.layout.name, namespace: systemNamespace, port: 0, experiments: experimentsIn(lab) }
+  const options = { lab: lab.layout.name, troupeNamespace: systemNamespace, port: 0, experiments: experimentsIn(lab) }
   let page: Promise<void> = Promise.resolve()
   const line = await new Promise<string>((resolve) => {
     page = runDashboard(options, (address) => resolve(`in a browser: ${address}`), closed.signal).catch(

@@ -22,7 +22,7 @@ export async function interact(
   await lab.kube.apply(service("web", undefined, true))
   if (lab.hasRouter) await lab.kube.apply(service("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
-    const options = { lab: lab.layout.name, namespace: systemNamespace }
+    const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
     const look = async () => besideCluster(lab, await observe(lab))
     await runTop(options, stopped, { look, keys: keys(lab, []), hints: hints(lab), ...screen })
   } else await printChanges(lab, stopped)

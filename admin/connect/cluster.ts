@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { apiSocket, isLabName, isLabRootTrusted, labDirectory, labOfKubeconfig, runningLabs } from "./local-labs.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { usualConfig } from "../../kubernetes/client/usual-config.ts"
@@ -24,11 +24,15 @@ export interface Place {
  * is the only one. What is not unique is refused.
  */
 export async function placeOf({ kubeconfig, context, lab }: ClusterOptions): Promise<Place> {
+  // An unset shell variable must not select the default cluster.
+  for (const [flag, value] of Object.entries({ kubeconfig, context, lab }))
+    if (value === "") throw new UserError(`--${flag} needs a value.`)
   if (lab !== undefined) {
     if (kubeconfig !== undefined || context !== undefined)
       throw new UserError("--lab beside --kubeconfig or --context: give one of them")
     const place = placeOfLab(lab)
-    if (isLabName(lab) && isLabRootTrusted() && existsSync(place.kubeconfig)) return place
+    if (isLabName(lab) && isLabRootTrusted() && existsSync(place.kubeconfig))
+      return place.lab === undefined ? place : { ...place, context: labContext }
     const running = runningLabs()
     const others = running.length === 0 ? "none runs" : `there is ${running.join(", ")}`
     throw new UserError(`--lab ${lab}: no lab of that name runs on this machine; ${others}`)
@@ -41,10 +45,22 @@ export async function placeOf({ kubeconfig, context, lab }: ClusterOptions): Pro
   }
   const [file, ...others] = usual === "pod" || usual === undefined ? [] : usual
   const owner = file === undefined || others.length > 0 ? undefined : labOfKubeconfig(file)
+  const isLab = file !== undefined && owner !== undefined && (context ?? currentContextOf(file)) === labContext
   return {
-    ...(owner !== undefined && placeOfLab(owner)),
+    ...(isLab && placeOfLab(owner)),
     ...(kubeconfig !== undefined && { kubeconfig }),
     ...(context !== undefined && { context }),
+  }
+}
+
+/** The context that a lab writes into its kubeconfig. Tools such as `kind create cluster` add theirs, and switch to it. */
+const labContext = "lab"
+
+function currentContextOf(file: string): string | undefined {
+  try {
+    return /current-context"?:\s*"?([^",\s]*)/.exec(readFileSync(file, "utf8"))?.[1] ?? labContext
+  } catch {
+    return undefined
   }
 }
 

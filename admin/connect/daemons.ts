@@ -8,6 +8,7 @@ import { UserError } from "../../common/user-error.ts"
 import type { DebugAt } from "./debug-client.ts"
 import { list } from "../manifests/cluster.ts"
 import { type ClusterOptions, type Place, placeOf, withCluster } from "./cluster.ts"
+import { defaultTroupeNamespace } from "./troupe-namespace.ts"
 
 /** A daemon that can be asked about itself. */
 export interface Daemon {
@@ -19,8 +20,7 @@ export interface Daemon {
 
 /** How a person names daemons, for every command the same. */
 export interface DaemonOptions extends ClusterOptions {
-  /** Where Troupe runs. */
-  readonly namespace?: string
+  readonly troupeNamespace?: string
   /** The speaker of this node alone. */
   readonly node?: string
   readonly socket?: string
@@ -66,12 +66,16 @@ export const daemonsIn = async (cluster: Cluster, place: Place, options: DaemonO
     ? clusterDaemons(cluster, options)
     : { daemons: labDaemons(place.lab), missing: [], lab: place.lab }
 
-async function clusterDaemons(cluster: Cluster, { namespace = "metallb-system", node }: DaemonOptions): Promise<Found> {
+async function clusterDaemons(
+  cluster: Cluster,
+  { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonOptions,
+): Promise<Found> {
   const where = `namespace ${namespace} of ${cluster.context || cluster.server}`
   const listed = await list(cluster, pods(namespace, ""))
   if ("failure" in listed) throw new UserError(`cannot list the Pods of ${where}: ${listed.failure}`)
   const all = ourPods(listed.objects)
-  if (all.length === 0) throw new UserError(`no controller and no speaker in ${where}; -n names another`)
+  if (all.length === 0)
+    throw new UserError(`No controller or speaker found in ${where}. Use --troupe-namespace for another namespace.`)
   const daemonOf = (pod: OurPod): Daemon => ({
     name: nameOf(pod),
     component: pod.component,

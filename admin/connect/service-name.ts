@@ -1,11 +1,11 @@
-import { UserError } from "../../common/user-error.ts"
+import { UsageError } from "../../common/user-error.ts"
 
 /** A Service as a person names it: `NAME`, with or without `-n NAMESPACE`, or `NAMESPACE/NAME`. */
 export function serviceNamed(text: string, given: string | undefined): (usual: string) => string {
   const parts = /^(?:([^/]+)\/)?([^/]+)$/.exec(text)
-  if (parts === null) throw new UserError(`${text}: give a Service as NAME with -n NAMESPACE, or as NAMESPACE/NAME`)
+  if (parts === null) throw new UsageError(`Invalid Service name "${text}". Use NAME, NAMESPACE/NAME or an address.`)
   const [, before, name = ""] = parts
   if (before !== undefined && given !== undefined && before !== given)
-    throw new UserError(`${text} with -n ${given}: these are two namespaces`)
+    throw new UsageError(`The namespace of ${text} does not match -n ${given}.`)
   return (usual) => `${before ?? given ?? usual}/${name}`
 }

@@ -11,6 +11,8 @@ import { lookingBy } from "./look.ts"
 export interface Asked extends ClusterOptions {
   /** Of the Service, or of those that are looked at. */
   readonly namespace?: string
+  /** Keys of the Services to test. Default: all. */
+  readonly only?: ReadonlySet<string>
   readonly troupeNamespace: string
   readonly lbClass?: string
   /** A client's address. */
@@ -38,7 +40,10 @@ export async function diagnoseServices(name: string | undefined, asked: Asked): 
       deadlineMs: Math.max(fromMs + endMs[name === undefined ? "all" : "one"], performance.now() + leastNetworkMs),
     })
     const wanted = keyIn?.(gathered.namespace)
-    const keys = wanted === undefined ? knowledge.services.filter((key) => isIn(key, namespace)) : [wanted]
+    const keys =
+      wanted === undefined
+        ? knowledge.services.filter((key) => isIn(key, namespace) && (asked.only?.has(key) ?? true))
+        : [wanted]
     return Promise.all(
       keys.map(async (key) => {
         const known = knowledge.about(key)

@@ -46,7 +46,7 @@ export async function gather(
 ): Promise<GatheredCluster> {
   const [listed, found] = await Promise.all([
     listObjects(cluster, home, "everything", [...saidCollections(home), assignments]),
-    daemonsIn(cluster, place, { namespace: home }).catch(none),
+    daemonsIn(cluster, place, { troupeNamespace: home }).catch(none),
   ])
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [answers, controller] = await Promise.all([

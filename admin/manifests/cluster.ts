@@ -94,6 +94,8 @@ export async function list(
     const answer = await cluster.request({ verb: "list", path, resource, query, exact })
     // A kind that is not installed has no objects.
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 404) return { objects }
+    if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 403)
+      return { resource, failure: `forbidden (missing right: ${listRight({ path, resource, apiVersion })})` }
     if (!answer.ok) return { resource, failure: answer.error.message }
     const items = listOf(objectAt(answer.value)["items"]).filter(isObject)
     objects.push(...items.map((item) => ({ ...item, apiVersion, kind })))
@@ -101,4 +103,11 @@ export async function list(
     if (next === undefined) return { objects }
   }
   return { resource, failure: `more than ${maxPages * pageSize}` }
+}
+
+/** Names the RBAC right to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */
+function listRight({ path, resource, apiVersion }: Pick<Collection, "path" | "resource" | "apiVersion">): string {
+  const group = apiVersion.split("/").slice(0, -1)
+  const namespace = /\/namespaces\/([^/]+)\//.exec(path)?.[1]
+  return `list ${[resource, ...group].join(".")} ${namespace === undefined ? "cluster-wide" : `in namespace ${namespace}`}`
 }

@@ -2,9 +2,10 @@ import type { TreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { type ActorsAnswer, actorTree, killActor } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { complain, print, printJson } from "../../common/output.ts"
+import { complain, print } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
+import { isStructured, printStructured } from "../output.ts"
 
 export interface ActorsOptions extends DaemonOptions {
   readonly output: Output
@@ -23,7 +24,7 @@ export const actorsCommand = (options: ActorsOptions): Promise<number> =>
         silent.push(thrown.message)
       }
     }
-    if (options.output === "json") printJson(answers)
+    if (isStructured(options.output)) printStructured(options.output, answers)
     else
       for (const [name, { tree, counters }] of Object.entries(answers)) {
         const { actors, messages, restarts, deadLetters } = counters

@@ -3,13 +3,16 @@ import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { parseIp } from "../../protocols/ip.ts"
 import { type NodeFrame, PcapngWriter } from "../capture/pcapng-writer.ts"
-import { UserError } from "../../common/user-error.ts"
+import { UsageError, UserError } from "../../common/user-error.ts"
 import { capture, speakerStatus } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { complain, reasonOf } from "../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import { withCluster } from "../../admin/connect/cluster.ts"
+import type { Target } from "../../admin/connect/target.ts"
+import { fetchServices, ingressAddresses, type ServiceScope } from "../../admin/connect/select-services.ts"
 
-export interface CaptureOptions extends DaemonOptions {
+export interface CaptureOptions extends DaemonOptions, ServiceScope {
   readonly write?: string
   readonly nodes?: string
   readonly seconds?: string
@@ -21,13 +24,13 @@ const askEveryMs = 500
 const patienceMs = 20_000
 
 /** Gives the exit code. */
-export async function captureCommand(name: string, options: CaptureOptions): Promise<number> {
+export async function captureCommand(target: Target, options: CaptureOptions): Promise<number> {
   const mostPackets = positive("--packets", options.packets)
   const seconds = options.seconds === undefined ? Number.POSITIVE_INFINITY : positive("--seconds", options.seconds)
   const write = writeTo(options.write)
   return withDaemons(options, async ({ daemons, missing }) => {
     const speakers = chosen(daemons, options.nodes)
-    const address = parseIp(name) ?? (await addressOfPeer(name, speakers))
+    const address = await addressOf(target, speakers, options)
     const stopped = new AbortController()
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
     const id = randomBytes(8).toString("hex")
@@ -108,13 +111,31 @@ function chosen(daemons: readonly Daemon[], nodes: string | undefined): readonly
   return speakers.filter(({ name }) => names.includes(name))
 }
 
+/** A name without a type is a BGPPeer if one exists, and otherwise a Service. */
+async function addressOf(
+  { type, name }: Target,
+  speakers: readonly Daemon[],
+  options: CaptureOptions,
+): Promise<string> {
+  if (name === undefined) throw new UsageError("Name an address, a Service or a BGPPeer.")
+  const isService = type === "service" || (type === undefined && options.namespace !== undefined)
+  const known = parseIp(name) ?? (isService ? undefined : await addressOfPeer(name, speakers))
+  if (known !== undefined) return known
+  if (type === "peer") throw new UserError(`No speaker has a session with the BGPPeer ${name}.`)
+  const services = await withCluster(options, (cluster) => fetchServices(cluster, name, options))
+  const [first, ...others] = services.flatMap(ingressAddresses)
+  if (first === undefined) throw new UserError(`Service ${name} has no address.`)
+  if (others.length > 0) complain(`Capturing ${first}. To capture ${others.join(" or ")}, name that address.`)
+  return first
+}
+
 /** As the first speaker that has a session with it knows it. */
-async function addressOfPeer(name: string, speakers: readonly Daemon[]): Promise<string> {
+async function addressOfPeer(name: string, speakers: readonly Daemon[]): Promise<string | undefined> {
   for (const { at } of speakers) {
     const status = await speakerStatus(at).catch(() => null)
     const session = status?.sessions.find((one) => one.name === name)
     const address = session && parseIp(session.transport.remote.address)
     if (address !== undefined) return address
   }
-  throw new UserError(`${name} is no IP address, and no speaker has a BGPPeer of that name`)
+  return undefined
 }

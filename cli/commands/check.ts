@@ -6,10 +6,11 @@ import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { list } from "../../admin/manifests/cluster.ts"
 import type { MigrationFinding } from "../migrate/finding.ts"
-import { print, printJson } from "../../common/output.ts"
+import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
 import { filled } from "../../admin/status/table.ts"
+import { isStructured, printStructured } from "../output.ts"
 
 export interface CheckOptions extends ClusterOptions {
   readonly output: Output
@@ -63,7 +64,7 @@ export function checkCommand(options: CheckOptions): Promise<number> {
       }),
     ]
     const ready = findings.every(({ fate }) => fate !== "first")
-    if (options.output === "json") printJson({ ready, findings })
+    if (isStructured(options.output)) printStructured(options.output, { ready, findings })
     else print(describeFindings(findings))
     return ready ? exitCode.fine : exitCode.wrong
   })

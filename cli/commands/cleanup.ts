@@ -10,7 +10,7 @@ import { complain, print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 
 export interface CleanupOptions extends ClusterOptions {
-  readonly namespace: string
+  readonly troupeNamespace: string
   readonly yes?: boolean
 }
 
@@ -28,7 +28,7 @@ const staleMs = 60_000
 /** Gives the exit code. */
 export function cleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
-    const left = await leftovers(cluster, options.namespace)
+    const left = await leftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
       print("nothing of Troupe is left in this cluster")
       return exitCode.fine

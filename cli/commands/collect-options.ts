@@ -1,31 +1,26 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, systemNamespace } from "../connect-options.ts"
+import { clusterScoped, installationOptions } from "../connect-options.ts"
 
-/** `exit` hears the code. */
+/** Adds `troupe collect`. */
 export function addCollectCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  clusterOptions(
-    program.command("collect").description("everything that helps to find a fault, in one archive, without secrets"),
-  )
-    .addOption(systemNamespace())
-    .option("--out <file>", "the archive, - for standard output (default: troupe-collect-<time>.tar.gz)")
-    .option("--since <duration>", "logs of this long only, such as 90m or 24h (default: all there are)")
-    .option("--max-log-size <MiB>", "the newest part of each log, up to this", "10")
-    .option("--max-size <MiB>", "of all files together, before compression", "500")
-    .option("--socket <path...>", "debug sockets of daemons, to ask them as well")
-    .option(
-      "--local",
-      "also of this host: addresses, routes, rules, neighbours, sockets, and the daemon on its loopback",
-    )
+  clusterScoped(installationOptions(program.command("collect")))
+    .description("Create a support archive, without secrets")
+    .option("--out <file>", "Output file, or - (default: troupe-collect-<time>.tar.gz)")
+    .option("--since <duration>", "Only logs newer than this, such as 90m (default: all)")
+    .option("--max-log-size <MiB>", "Size limit of each log. The newest part is kept", "10")
+    .option("--max-size <MiB>", "Size limit of all files, before compression", "500")
+    .option("--socket <path...>", "Also query these debug sockets")
+    .option("--local", "Include this host's addresses, routes, rules, neighbors, sockets and daemon")
     .notes(`
-Objects (metallb.io, Services, EndpointSlices, Nodes, Namespaces; Pods, workloads, ConfigMaps, Leases and Events of the
-namespace), logs of controller and speakers with those of crashed containers, metrics, actor trees and states of the
-daemons, and an explanation for each Service. The daemons are asked by port forwarding (create on pods/portforward), the
-controller else by the API server's proxy (get on pods/proxy). What could not be had is said in errors.txt.
+The archive contains the metallb.io resources, Services, EndpointSlices, Nodes and Namespaces; the Pods, workloads, ConfigMaps,
+Leases and Events of Troupe's namespace; the daemons' current and previous logs, metrics, actor trees and status; and an
+explanation of each Service. errors.txt lists what could not be collected.
 
-Taken out: data of Secrets, passwords, tokens, private keys, environment variables and annotations that sound secret, also
-in what kubectl last applied; and what was found there, wherever else it stands, in base64 too. Look through the archive
-before you give it away all the same: it names your nodes, Services and addresses.
+Querying the daemons needs create pods/portforward. For the controller, get pods/proxy is enough.
 
-Exit code: 0 there is an archive; 1 there is none.`)
+Secret data, passwords, tokens, private keys, and environment variables and annotations with sensitive names are removed
+wherever they occur, also in base64. Review the archive before you share it: it names your nodes, Services and addresses.
+
+Exit code: 0 the archive was written; 1 it was not.`)
     .action(async (options) => exit(await (await import("./collect.ts")).collectCommand(options)))
 }

@@ -25,7 +25,7 @@ import { complain, reasonOf } from "../../common/output.ts"
 import { type ClusterOptions, type Place, placeOf } from "../../admin/connect/cluster.ts"
 
 export interface CollectOptions extends ClusterOptions {
-  readonly namespace: string
+  readonly troupeNamespace: string
   readonly out?: string
   readonly since?: string
   readonly maxLogSize: string
@@ -57,7 +57,7 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
   const file = options.out ?? `${directory}.tar.gz`
   const output = toStdout ? process.stdout : await opened(file)
   const archive = startArchive(output, directory, now.getTime(), limitBytes)
-  const { namespace } = options
+  const { troupeNamespace: namespace } = options
   const errors = cluster.ok ? [] : [`the cluster: ${cluster.error}`]
   const collecting = { archive, scrubber: new Scrubber(), errors, namespace, sinceSeconds, logLimitBytes }
   try {

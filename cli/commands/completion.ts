@@ -1,4 +1,4 @@
-import { UserError } from "../../common/user-error.ts"
+import { UsageError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 
@@ -23,7 +23,7 @@ compdef _troupe troupe`,
 export function completionCommand(shell: string): number {
   const script = Object.hasOwn(scripts, shell) ? scripts[shell] : undefined
   if (script === undefined)
-    throw new UserError(`there is no completion for ${shell}: there is ${Object.keys(scripts).join(", ")}`)
+    throw new UsageError(`Unknown shell "${shell}". Available: ${Object.keys(scripts).join(", ")}.`)
   print(script)
   return exitCode.fine
 }

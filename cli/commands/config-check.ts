@@ -6,24 +6,27 @@ import { exitCode } from "../../common/exit-code.ts"
 import { idOf, isOurs, keyOfId, metallbGroup } from "../../admin/manifests/objects.ts"
 import { type Manifest, parseManifests } from "../../admin/manifests/parse.ts"
 import { readSources } from "../../admin/manifests/sources.ts"
-import { complain, print, printJson } from "../../common/output.ts"
+import { complain, print } from "../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
+import { isStructured, printStructured } from "../output.ts"
+import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 
 export interface ConfigCheckOptions extends ClusterOptions {
   readonly filename?: readonly string[]
   readonly recursive?: boolean
-  readonly namespace: string
+  readonly troupeNamespace?: string
   readonly mode: Mode
   readonly output: Output
 }
 
 /** Gives the exit code. */
 export async function configCheckCommand(options: ConfigCheckOptions): Promise<number> {
-  const { filename = [], recursive = false, namespace: home, mode, output, kubeconfig, context, lab } = options
+  const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
   const parsed = parseManifests(filename.length === 0 ? [] : await readSources(filename, recursive))
   // Without a file the cluster's resources are checked; with both, what the cluster would have after an apply.
   const asked = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
+  const home = options.troupeNamespace ?? (asked ? await findTroupeNamespace(options) : defaultTroupeNamespace)
   const cluster = asked
     ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, home, "configuration")
     : undefined
@@ -41,11 +44,11 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
     for (const one of whole.findings) complain(describeFinding(one))
     throw new UserError(
       filename.length === 0
-        ? `the cluster has no ${metallbGroup} resource in namespace ${home}: nothing was checked; -n names another`
+        ? `the cluster has no ${metallbGroup} resource in namespace ${home}: nothing was checked. Use --troupe-namespace for another namespace.`
         : `no ${metallbGroup} resource in ${filename.join(", ")}${kindsIn(parsed.manifests)}: nothing was checked`,
     )
   }
-  if (output === "json") printJson(whole)
+  if (isStructured(output)) printStructured(output, whole)
   else print(describeReport(whole))
   return report.valid ? exitCode.fine : exitCode.wrong
 }

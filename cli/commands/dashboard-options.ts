@@ -1,23 +1,23 @@
 import { Option } from "commander"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, systemNamespace, whichCluster } from "../connect-options.ts"
+import { installationOptions, loadBalancerClass, serviceOptions, whichCluster } from "../connect-options.ts"
 
-/** `troupe dashboard`. */
+/** Adds `troupe dashboard`. */
 export function addDashboardCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  clusterOptions(program.command("dashboard").description("a web page: which node has which address, and why"))
-    .addOption(systemNamespace())
-    .addOption(new Option("--lb-class <class>", "the controller's --lb-class (default: as its Pod says)"))
-    .addOption(new Option("--port <port>", "on 127.0.0.1").default("0", "any that is free"))
+  serviceOptions(installationOptions(program.command("dashboard")))
+    .description("Show nodes, Services, pools and BGP sessions in a browser")
+    .addOption(loadBalancerClass())
+    .addOption(new Option("--port <port>", "Port on 127.0.0.1").default("0", "any free port"))
     .notes(`${whichCluster}
 
-Serves the page on this machine, and prints its address. Whoever has that address sees what you may see: the page reads the
-cluster with your rights. It writes nothing, and opens no port in the cluster. Ctrl-C ends it.
+Serves a read-only page on this machine and prints its URL. The page uses your rights, so keep the URL private. It shows the
+Services of all namespaces unless you use -n or -l.
 
-Rights: get, list and watch services, endpointslices, nodes, namespaces, pods and what is in metallb.io and ${apiGroup}. With
-create pods/portforward it also asks controllers and speakers: for the timeline, to diagnose a Service, and to show a fail-over
-at once instead of 5 s later. What it may not read, it names.
+Rights: list and watch services, endpointslices, nodes, namespaces, pods, and the resources of metallb.io and ${apiGroup}. The
+timeline and the diagnosis also need create pods/portforward; without it, a fail-over appears about 5 s late. The page names
+missing rights.
 
-Exit code: 0 it was ended with Ctrl-C; 1 the cluster does not answer, or the port is taken.`)
+Exit code: 0 stopped with Ctrl-C; 1 the cluster is unreachable, or the port is in use.`)
     .action(async (options) => exit(await (await import("./dashboard.ts")).dashboardCommand(options)))
 }

@@ -5,7 +5,7 @@ import { print } from "../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 
 export interface DashboardOptions extends ClusterOptions {
-  readonly namespace: string
+  readonly troupeNamespace: string
   readonly lbClass?: string
   readonly port: string
 }

@@ -2,9 +2,10 @@ import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { type Asked, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
 import { describeAll, describeDiagnosis } from "../../admin/diagnose/text.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { print, printJson } from "../../common/output.ts"
+import { print } from "../../common/output.ts"
 import type { Output } from "../connect-options.ts"
 import { untilFine, type Waiting } from "../waiting.ts"
+import { isStructured, printStructured } from "../output.ts"
 
 export interface DiagnoseOptions extends Asked, Waiting {
   readonly verbose?: boolean
@@ -17,7 +18,7 @@ export async function diagnoseCommand(name: string | undefined, options: Diagnos
   const found = await untilFine(options, () => diagnoseServices(name, options), isFine)
   const width = Math.min(process.stdout.columns ?? 100, 120)
   const [only] = found
-  if (output === "json") printJson(name === undefined ? found : only)
+  if (isStructured(output)) printStructured(output, name === undefined ? found : only)
   else if (name !== undefined && only !== undefined) print(describeDiagnosis(only, width, verbose))
   else print(describeAll(found, width, verbose))
   return codeFor(found)

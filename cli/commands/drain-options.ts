@@ -1,41 +1,40 @@
+import { parseTarget } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
-import { daemonOptions, output, systemNamespace } from "../connect-options.ts"
+import { clusterScoped, daemonOptions, output } from "../connect-options.ts"
 
-const codes =
-  "Exit code: 0 done, or begun without --wait; 2 not done in time; 1 refused, or the speaker does not answer."
+const codes = "Exit code: 0 done, or started without --wait; 2 timed out; 1 refused, or the speaker did not respond."
 
-/** `troupe drain` and `troupe undrain`. */
+/** A single word is a name, even if it is `node`. */
+const nodeIn = (words: readonly string[]): string | undefined => parseTarget(words, ["node"]).name ?? words[0]
+
+/** Adds `troupe drain` and `troupe undrain`. */
 export function addDrainCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const common = (command: TroupeCommand): TroupeCommand =>
-    daemonOptions(command)
-      .addOption(systemNamespace())
-      .option("--wait", "until nothing is announced from there (undrain: until it may announce again)")
-      .option("--timeout <duration>", "how long --wait may take", "30s")
+    clusterScoped(daemonOptions(command))
+      .option("--wait", "Wait until it has taken effect")
+      .option("--timeout <duration>", "Time limit for --wait", "30s")
       .addOption(output())
-  common(
-    program
-      .command("drain [node]")
-      .description("moves the addresses and routes of a node to other nodes, until undrain"),
-  )
-    .option("--undo", "the same as undrain")
-    .option("--force", "also where nobody else can announce an address: it is not reachable then")
-    .option("--status", "say how it stands, and change nothing; without a node: on each")
+  common(program.command("drain [node...]"))
+    .description("Move a node's addresses and routes to other nodes")
+    .option("--undo", "Same as undrain")
+    .option("--force", "Drain even if an address becomes unreachable")
+    .option("--status", "Only show the drain status of the node, or of all nodes")
     .notes(`
-In a cluster the node gets the taint ${apiGroup}/drain (rights: get and patch nodes, list pods, create pods/portforward), and
-stays drained until undrain takes the taint away. In a lab, and with --socket, the speaker takes the command itself, and
-forgets it when its process ends.
+In a cluster, adds the taint ${apiGroup}/drain to the node until undrain removes it (rights: get and patch nodes, list pods,
+create pods/portforward). In a lab or with --socket, the speaker stays drained until undrain or its next restart.
 
-Layer 2: the next node announces each address before this node falls silent. That takes a few hundred milliseconds, and at
-most 2 s. BGP: routes get the community GRACEFUL_SHUTDOWN (RFC 8326) and are withdrawn 300 ms later; the sessions stay.
+Layer 2: the standby node announces each address before this node stops. This takes a few hundred milliseconds, and at most
+2 s. BGP: routes get the community GRACEFUL_SHUTDOWN (RFC 8326) and are withdrawn 300 ms later. Sessions stay up.
 
 ${codes}`)
-    .action(async (node: string | undefined, options) =>
-      exit(await (await import("./drain.ts")).drainCommand(node, options)),
+    .action(async (words: string[], options) =>
+      exit(await (await import("./drain.ts")).drainCommand(nodeIn(words), options)),
     )
-  common(program.command("undrain [node]").description("a drained node may announce again"))
+  common(program.command("undrain [node...]"))
+    .description("Let a drained node announce again")
     .notes(codes)
-    .action(async (node: string | undefined, options) =>
-      exit(await (await import("./drain.ts")).drainCommand(node, { ...options, undo: true })),
+    .action(async (words: string[], options) =>
+      exit(await (await import("./drain.ts")).drainCommand(nodeIn(words), { ...options, undo: true })),
     )
 }

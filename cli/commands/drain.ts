@@ -3,13 +3,14 @@ import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { askDrain } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { complain, print, printJson } from "../../common/output.ts"
+import { complain, print } from "../../common/output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
 import { describeDrain } from "../../admin/status/drain.ts"
 import { timeoutMsOf, type Waiting } from "../waiting.ts"
 import { taintForDrain } from "./drain-taint.ts"
+import { isStructured, printStructured } from "../output.ts"
 
 export interface DrainOptions extends DaemonOptions, Waiting {
   readonly undo?: boolean
@@ -43,7 +44,7 @@ export async function drainCommand(named: string | undefined, options: DrainOpti
     }
     // What is announced again is decided in this moment.
     const told = what === "undo" ? { ...status, services: [], routes: {} } : status
-    if (options.output === "json") printJson(told)
+    if (isStructured(options.output)) printStructured(options.output, told)
     else print(describeDrain(told))
     if (options.wait !== true || isDone(status)) return exitCode.fine
     complain(`troupe: not done within ${options.timeout}; it goes on`)
@@ -55,7 +56,7 @@ export async function drainCommand(named: string | undefined, options: DrainOpti
 async function statusOfAll(daemons: readonly Daemon[], missing: readonly string[], output: Output): Promise<number> {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const all = await Promise.all(speakers.map(({ at }) => askDrain(at, "status", false)))
-  if (output === "json") printJson(all.length === 1 ? all[0] : all)
+  if (isStructured(output)) printStructured(output, all.length === 1 ? all[0] : all)
   else print(all.map(describeDrain).join("\n"))
   for (const one of missing) complain(`troupe: ${one}`)
   return missing.length > 0 ? exitCode.unknown : exitCode.fine

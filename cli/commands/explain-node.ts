@@ -2,9 +2,10 @@ import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { deadNodes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { print, printJson } from "../../common/output.ts"
+import { print } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
+import { isStructured, printStructured } from "../output.ts"
 
 export interface ExplainNodeOptions extends DaemonOptions {
   readonly output: Output
@@ -23,7 +24,7 @@ export async function explainNodeCommand(name: string, options: ExplainNodeOptio
   })
   const node = status.nodes.find((one) => one.node === name)
   if (node === undefined) throw new UserError(`there is no Node ${name}`)
-  if (options.output === "json") printJson(node)
+  if (isStructured(options.output)) printStructured(options.output, node)
   else print(describeNode(node, status.fences))
   return node.dead ? exitCode.wrong : exitCode.fine
 }

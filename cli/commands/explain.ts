@@ -5,20 +5,19 @@ import { UserError } from "../../common/user-error.ts"
 import { speakerStatus } from "../../admin/connect/debug-client.ts"
 import { type Gathered, knowledgeOf } from "../../admin/diagnose/knowledge.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { print, printJson } from "../../common/output.ts"
+import { print } from "../../common/output.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 import { saidCollections } from "../../admin/manifests/said.ts"
 import { explainService, type Explanation } from "../../admin/planning/explain.ts"
 import { toldBy } from "../../admin/planning/told.ts"
 import { placeOf } from "../../admin/connect/cluster.ts"
-import { serviceNamed } from "../../admin/connect/service-name.ts"
+import { type ServiceScope, selectServices, serviceKeyOf } from "../../admin/connect/select-services.ts"
 import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
-import { presentObjects, type StateOptions } from "./plan.ts"
+import { type Present, presentObjects, type StateOptions } from "./plan.ts"
+import { isStructured, printStructured } from "../output.ts"
 
-export interface ExplainCommandOptions extends StateOptions {
-  /** Of the Service. */
-  readonly namespace?: string
+export interface ExplainCommandOptions extends StateOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly socket?: readonly string[]
@@ -34,31 +33,35 @@ interface Live {
   readonly sessions: readonly string[]
 }
 
-/** Gives the exit code. */
-export async function explainServiceCommand(service: string, options: ExplainCommandOptions): Promise<number> {
-  const { troupeNamespace: home, namespace: wantedNamespace } = options
-  const keyIn = serviceNamed(service, wantedNamespace)
-  const [{ objects, namespace, warnings }, asked] = await Promise.all([
-    presentObjects(options, home, saidCollections(home)),
-    askSpeakers(options),
-  ])
+/** Explains the Services that the name and the options select. Returns the exit code. */
+export async function explainServiceCommand(name: string | undefined, options: ExplainCommandOptions): Promise<number> {
+  const { troupeNamespace: home, output } = options
+  const present = await presentObjects(options, home, saidCollections(home))
+  const keys = selectServices(present.objects.values(), name, options, present.namespace).map(serviceKeyOf)
+  if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
+  const all: Whole[] = []
+  for (const key of keys) all.push(await explainOne(key, present, options))
+  if (isStructured(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
+  else print(all.map(describeExplanation).join("\n\n"))
+  return all.every(isServed) ? exitCode.fine : exitCode.wrong
+}
+
+async function explainOne(key: string, { objects, warnings }: Present, options: ExplainCommandOptions): Promise<Whole> {
+  const { troupeNamespace: home } = options
+  const asked = await askSpeakers(options)
   const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), home)
-  const key = keyIn(namespace)
   const statuses = asked.flatMap((one) => ("status" in one ? [one.status] : []))
   const told = toldBy(statuses)
   const explanation = explainService(objects, key, omitUndefined({ home, loadBalancerClass, told }))
   if (explanation === undefined) throw new UserError(`there is no Service ${key}`)
   const live = asked.map((one) => ("status" in one ? liveOf(one.status, key) : one))
   const problem = problemWith(key, { objects, home, loadBalancerClass, statuses })
-  const whole: Whole = omitUndefined({
+  return omitUndefined({
     problem,
     ...explanation,
     notes: [...warnings, ...explanation.notes],
     ...(live.length > 0 && { live }),
   })
-  if (options.output === "json") printJson(whole)
-  else print(describeExplanation(whole))
-  return isServed(explanation) ? exitCode.fine : exitCode.wrong
 }
 
 /** What `troupe diagnose` would say first, as far as it needs no look at the network. */

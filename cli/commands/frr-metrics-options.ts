@@ -4,18 +4,17 @@ import type { TroupeCommand } from "../command.ts"
 export function addFrrMetricsCommand(program: TroupeCommand, exit: (code: number) => void): void {
   program
     .command("frr-metrics")
-    .description("exports the numbers of an FRR beside the speaker, by the names of MetalLB's exporter")
+    .description("Export FRR's metrics under MetalLB's names")
     .option("--metrics-port <port>", "HTTPS port of /metrics and /livez", "9121")
-    .option("--metrics-bind-address <address>", "address to listen on", "0.0.0.0")
-    .option("--metrics-cert-dir <path>", "directory with tls.crt and tls.key; empty: self-signed", "")
+    .option("--metrics-bind-address <address>", "Address to listen on", "0.0.0.0")
+    .option("--metrics-cert-dir <path>", "Directory with tls.crt and tls.key; empty: self-signed", "")
     .option("--tls-min-version <version>", "VersionTLS12 or VersionTLS13; empty: VersionTLS13", "")
-    .option("--tls-cipher-suites <names>", "comma-separated cipher suites for TLS 1.2", "")
-    .option("--tls-curve-preferences <ids>", "comma-separated numeric curve ids", "")
-    .option("--frr-directory <path>", "directory of FRR's sockets", "/var/run/frr")
-    .option("--kubeconfig <path>", "for the question who may read /metrics (default: the Pod's service account)")
-    .notes(`/metrics is for those whom the API server lets get it. /livez says whether all daemons of FRR answer, to anybody. It runs until
-SIGTERM.
+    .option("--tls-cipher-suites <names>", "Comma-separated cipher suites for TLS 1.2", "")
+    .option("--tls-curve-preferences <ids>", "Comma-separated numeric curve ids", "")
+    .option("--frr-directory <path>", "Directory of FRR's sockets", "/var/run/frr")
+    .option("--kubeconfig <path>", "Kubeconfig for authorizing requests (default: the Pod's service account)")
+    .notes(`The API server authorizes requests for /metrics. /livez needs no authorization and reports whether all FRR daemons respond.
 
-The speaker exports the same numbers at its own port. Have Prometheus read one of the two.`)
+The speaker exports the same metrics on its own port. Scrape only one of the two.`)
     .action(async (options) => exit(await (await import("./frr-metrics.ts")).frrMetricsCommand(options)))
 }

@@ -1,43 +1,38 @@
+import { parseTarget } from "../../admin/connect/target.ts"
 import type { TroupeCommand } from "../command.ts"
-import { daemonOptions, output, systemNamespace, whichDaemons } from "../connect-options.ts"
+import { daemonOptions, output, serviceOptions, whichDaemons } from "../connect-options.ts"
 
-/** `troupe history [ADDRESS | SERVICE | NODE | PEER]` and `troupe history replay [FILE…]`. */
+/** Adds `troupe history` and `troupe history replay`. */
 export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  const history = daemonOptions(
-    program.command("history [name]").description("what happened, and why: addresses, who answers, sessions"),
-  )
-    .addOption(systemNamespace())
-    .option("--since <duration>", "only what is newer: 90s, 15m, 24h, 7d, or a time as --at takes it", "24h")
-    .option("--at <time>", 'who announced what at that moment: "2026-12-17 03:12", local time, or with Z or an offset')
-    .option("--follow", "go on, and print what happens")
+  const history = serviceOptions(daemonOptions(program.command("history [target...]")))
+    .description("Show past assignments, fail-overs and session changes")
+    .option("--since <duration>", "Only entries newer than 90s, 15m, 7d, or a time as for --at", "24h")
+    .option("--at <time>", 'Show the announcements at this time: "2026-12-17 03:12", local or with an offset')
+    .option("--follow", "Keep printing new entries")
     .addOption(output())
     .notes(`
-NAME is an address, a Service (NAME or NAMESPACE/NAME), a node, or a BGPPeer. Without it: everything.
+TARGET is an address, a Service (web, svc/web, shop/web), a node or a BGPPeer. Without -n, a name matches in every namespace.
+Without a target, -n and -l select among the Services that exist now.
 
-Each controller and each speaker remembers what it did, 10,000 entries by default. This puts them together, in order. When a
-Pod is deleted, its part of the history is gone.
+Merges the histories of all daemons. Each keeps 10,000 entries by default, and loses them when its Pod is deleted.
 ${whichDaemons}
 
-Exit code: 0 all have answered; 1 one did not.`)
-    .action(async (name: string | undefined, options) =>
-      exit(await (await import("./history.ts")).historyCommand(name, options)),
+Exit code: 0 every daemon responded; 1 a daemon did not.`)
+    .action(async (words: string[], options) =>
+      exit(
+        await (await import("./history.ts")).historyCommand(parseTarget(words, ["service", "node", "peer"]), options),
+      ),
     )
-  daemonOptions(
-    history
-      .command("replay [files...]")
-      .description("makes all past decisions again, from the same facts, and shows which come out differently"),
-  )
-    .addOption(systemNamespace())
+  daemonOptions(history.command("replay [files...]"))
+    .description("Recompute past decisions and show those that differ")
     .addOption(output())
     .notes(`
-Each controller and each speaker also writes down the facts that it decides from. This command makes the decisions again from
-these facts: which address a Service gets, and which node announces it. It does not ask the pools again, but uses the answers
-that they gave then.
+The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node
+announces it. It uses the recorded state of the pools.
 
-FILE: from --history-dir, or history.json of a daemon in an archive of troupe collect. Without a file the cluster is asked, as
-for troupe history.
+FILES come from --history-dir, or are the history.json files of troupe collect. Without files, queries the daemons.
 
-Exit code: 0 all decisions come out as they did; 2 some do not; 1 a daemon did not answer, or there is nothing to decide.`)
+Exit code: 0 all decisions match; 2 some differ; 1 a daemon did not respond, or no decision was recorded.`)
     .action(async (files: readonly string[], _: unknown, command: TroupeCommand) =>
       exit(await (await import("./history-replay.ts")).historyReplayCommand(files, command.optsWithGlobals())),
     )

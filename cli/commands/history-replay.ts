@@ -5,10 +5,11 @@ import { exitCode } from "../../common/exit-code.ts"
 import { askAll } from "../../admin/history.ts"
 import { type Recording, readRecording, recorded } from "../history/recordings.ts"
 import { timeText } from "../history/time.ts"
-import { complain, print, printJson, reasonOf } from "../../common/output.ts"
+import { complain, print, reasonOf } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
 import { table } from "../../admin/status/table.ts"
+import { isStructured, printStructured } from "../output.ts"
 
 interface ReplayOptions extends DaemonOptions {
   readonly output: Output
@@ -24,7 +25,7 @@ export async function historyReplayCommand(files: readonly string[], options: Re
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
   const count = (of: (one: Replay) => number) => replays.reduce((sum, one) => sum + of(one), 0)
   const [same, unknown] = [count((one) => one.same), count((one) => one.unknown)]
-  if (options.output === "json") printJson({ same, unknown, differences })
+  if (isStructured(options.output)) printStructured(options.output, { same, unknown, differences })
   else {
     if (differences.length > 0) print(table(differences.flatMap(rowsOf)))
     print(`${same} of ${same + differences.length} decisions come out as they did`)

@@ -8,13 +8,14 @@ import { list } from "../../admin/manifests/cluster.ts"
 import { type MigrationCheck, migrationCheck } from "../migrate/check.ts"
 import { type Fate, fates } from "../migrate/finding.ts"
 import { installedIn } from "../migrate/installed.ts"
-import { print, printJson } from "../../common/output.ts"
+import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
 import { filled } from "../../admin/status/table.ts"
+import { isStructured, printStructured } from "../output.ts"
 
 export interface MigrateCheckOptions extends ClusterOptions {
-  readonly namespace: string
+  readonly troupeNamespace: string
   readonly output: Output
 }
 
@@ -41,11 +42,11 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
       everywhere("apiextensions.k8s.io/v1", "customresourcedefinitions", "CustomResourceDefinition"),
       { ...configMaps("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
     ])
-    const namespace = installedIn(objects)?.namespace ?? options.namespace
+    const namespace = installedIn(objects)?.namespace ?? options.troupeNamespace
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
     await read(wantedObjects(namespace).filter(({ kind }) => !known.has(kind)))
     const check = migrationCheck(objects, namespace, pkg.version)
-    if (options.output === "json") printJson(check)
+    if (isStructured(options.output)) printStructured(options.output, check)
     else print(describeMigration(check))
     return check.ready ? exitCode.fine : exitCode.wrong
   })

@@ -5,18 +5,23 @@ import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.t
 import { objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
 import { readSources } from "../../admin/manifests/sources.ts"
-import { print, printJson } from "../../common/output.ts"
+import { print } from "../../common/output.ts"
 import type { RouteAt } from "../../admin/planning/announcement-change.ts"
 import { plan, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
+import { isStructured, printStructured } from "../output.ts"
+import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
+import { objectAt } from "../../kubernetes/client/json.ts"
 
 export interface StateOptions extends ClusterOptions {
   readonly state?: readonly string[]
 }
 
 export interface PlanCommandOptions extends StateOptions {
-  readonly namespace: string
+  /** For Services whose manifest names no namespace. */
+  readonly namespace?: string
+  readonly troupeNamespace?: string
   readonly filename: readonly string[]
   readonly recursive?: boolean
   readonly lbClass?: string
@@ -26,18 +31,31 @@ export interface PlanCommandOptions extends StateOptions {
 
 /** Gives the exit code, as the help says. */
 export async function planCommand(options: PlanCommandOptions): Promise<number> {
-  const { namespace: home, output } = options
+  const { output } = options
   const manifests = await readManifests(options.filename, options.recursive ?? false)
   if (manifests.length === 0)
     throw new UserError(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
-  const { objects, warnings } = await presentObjects(options, home)
+  const home =
+    options.troupeNamespace ??
+    (options.state === undefined ? await findTroupeNamespace(options) : defaultTroupeNamespace)
+  const { objects, warnings, namespace } = await presentObjects(options, home)
   const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), home)
-  const made = plan(objects, manifests, { home, loadBalancerClass })
+  const made = plan(
+    objects,
+    manifests.map((one) => withNamespace(one, options.namespace ?? namespace)),
+    { home, loadBalancerClass },
+  )
   const whole = { ...made, notes: [...warnings, ...made.notes] }
-  if (output === "json") printJson(whole)
+  if (isStructured(output)) printStructured(output, whole)
   else print(describePlan(whole))
   const unwanted = !made.valid || (options.exitCode === true && made.services.length > 0)
   return unwanted ? exitCode.wrong : exitCode.fine
+}
+
+function withNamespace(manifest: Manifest, namespace: string): Manifest {
+  const { object } = manifest
+  if (object["kind"] !== "Service" && object["kind"] !== "EndpointSlice") return manifest
+  return { ...manifest, object: { ...object, metadata: { namespace, ...objectAt(object, "metadata") } } }
 }
 
 /** The first fault ends it: a plan of half the files would mislead. */
@@ -66,7 +84,7 @@ export async function presentObjects(
   return { objects: objectSet(objects, home), namespace, warnings }
 }
 
-interface Present {
+export interface Present {
   readonly objects: ObjectSet
   /** Where a Service is looked for when nobody says where. */
   readonly namespace: string

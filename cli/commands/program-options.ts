@@ -1,21 +1,22 @@
 import type { TroupeCommand } from "../command.ts"
-import { daemonOptions, output, systemNamespace, whichDaemons } from "../connect-options.ts"
+import { clusterScoped, daemonOptions, output, whichDaemons } from "../connect-options.ts"
 
-/** `troupe version` and `troupe completion`. */
+/** Adds `troupe version` and `troupe completion`. */
 export function addProgramCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  daemonOptions(program.command("version").description("the version of this program, and of the daemons that answer"))
-    .addOption(systemNamespace())
-    .option("--client", "of this program alone")
+  clusterScoped(daemonOptions(program.command("version")))
+    .description("Show the versions of this command and the daemons")
+    .option("--client", "Only the version of this command")
     .addOption(output())
     .notes(`${whichDaemons}
 
-Exit code: 0 all have the same version; 2 they differ; 1 a cluster was found and its daemons do not answer.`)
+Exit code: 0 the versions match; 2 they differ; 1 a daemon did not respond.`)
     .action(async (options) => exit(await (await import("./version.ts")).versionCommand(options)))
   program
     .command("completion <shell>")
-    .description("prints what makes the Tab key work, for bash, zsh or fish")
+    .description("Print the completion script for bash, zsh or fish")
     .notes(`
-For this shell, and to have it in each new one:
+Completes commands, flags, and the names of Services, namespaces, nodes, pools, peers and contexts. Load the script into the
+current shell, or install it:
 
   source <(troupe completion bash)
   troupe completion bash > /etc/bash_completion.d/troupe

@@ -4,7 +4,7 @@ import { UserError } from "../../common/user-error.ts"
 import { bgpRoutes, speakerStatus } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { list } from "../../admin/manifests/cluster.ts"
-import { complain, print, printJson } from "../../common/output.ts"
+import { complain, print } from "../../common/output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, type Found, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
@@ -14,6 +14,7 @@ import { describeSpeakers } from "../../admin/status/speakers.ts"
 import { describeSessionStates, isUp, sessionStateIn } from "../../admin/status/session-states.ts"
 import { wrongWith } from "../../admin/status/wrong.ts"
 import { untilFine, type Waiting } from "../waiting.ts"
+import { isStructured, printStructured } from "../output.ts"
 
 export interface StatusOptions extends DaemonOptions, Waiting {
   readonly output: Output
@@ -83,7 +84,7 @@ export const statusCommand = (options: StatusOptions): Promise<number> =>
   ask(options, ({ asked, silent }) => {
     const statuses = asked.map(({ status }) => status)
     const [only] = statuses
-    if (options.output === "json") printJson(statuses)
+    if (isStructured(options.output)) printStructured(options.output, statuses)
     else
       print(
         only !== undefined && statuses.length === 1 ? describeSpeaker(only) : describeSpeakers(statuses, silent.length),
@@ -94,9 +95,10 @@ export const statusCommand = (options: StatusOptions): Promise<number> =>
 export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
   ask(options, ({ asked }) => {
     const statuses = asked.map(({ status }) => status)
-    if (options.output === "text") print(describeLayer2(statuses))
+    if (!isStructured(options.output)) print(describeLayer2(statuses))
     else
-      printJson(
+      printStructured(
+        options.output,
         statuses.flatMap(({ node, services }) =>
           services.map(({ key, ips, layer2, verdict }) => ({
             node,
@@ -113,7 +115,7 @@ export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
 export interface StatusBgpOptions extends StatusOptions {
   readonly routes?: boolean
   readonly objects?: boolean
-  readonly namespace: string
+  readonly troupeNamespace: string
 }
 
 export async function statusBgpCommand(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
@@ -137,7 +139,7 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
     const problems = asked.flatMap(({ status: { node, problem } }) =>
       problem === undefined ? [] : [`FRR on ${node} does not do what it is told: ${problem}`],
     )
-    if (options.output === "json") printJson(views)
+    if (isStructured(options.output)) printStructured(options.output, views)
     else {
       if (peer !== undefined) print(views.map((view) => describeSession(view, nowMs)).join("\n\n"))
       else print(views.length === 0 ? "no BGP sessions" : describeSessions(views, nowMs))
@@ -151,7 +153,7 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
 
 /** What speakers have written down. */
 function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
-  const { namespace, node } = options
+  const { troupeNamespace: namespace, node } = options
   if (options.routes === true) throw new UserError("--routes: only a speaker knows them; ask it, without --objects")
   return withCluster(options, async (cluster) => {
     const listed = await list(cluster, sessionStateCollection(namespace))
@@ -161,7 +163,7 @@ function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions)
       .filter((state) => (peer ?? state.peerName) === state.peerName && (node ?? state.node) === state.node)
     if (peer !== undefined && states.length === 0)
       throw new UserError(`there is no BGPSessionState of a peer ${peer} in ${namespace}`)
-    if (options.output === "json") printJson(states)
+    if (isStructured(options.output)) printStructured(options.output, states)
     else print(states.length === 0 ? "no BGP sessions" : describeSessionStates(states, Date.now()))
     return states.every(({ bgpStatus }) => isUp(bgpStatus)) ? exitCode.fine : exitCode.wrong
   })

@@ -1,16 +1,15 @@
-import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, systemNamespace, whichCluster } from "../connect-options.ts"
+import { installationOptions, loadBalancerClass, serviceOptions, whichCluster } from "../connect-options.ts"
 
-/** `troupe top`. */
+/** Adds `troupe top`. */
 export function addTopCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  clusterOptions(program.command("top").description("a live screen: which node has which address, and what happens"))
-    .addOption(systemNamespace())
-    .addOption(new Option("--lb-class <class>", "the controller's --lb-class (default: as its Pod says)"))
+  serviceOptions(installationOptions(program.command("top")))
+    .description("Show problems, Services and events live in the terminal")
+    .addOption(loadBalancerClass())
     .notes(`${whichCluster}
 
-/ shows only what has a text, p only Services that clients do not reach, ? the other keys, q ends it.
+Shows the Services of all namespaces unless you use -n or -l. Press / to filter, p for problems only, ? for help, q to quit.
 
-Rights: those of \`troupe dashboard\`; to see what happens also create pods/portforward.`)
+Needs the same rights as troupe dashboard.`)
     .action(async (options) => exit(await (await import("./top.ts")).topCommand(options)))
 }

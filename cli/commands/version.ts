@@ -2,12 +2,13 @@ import pkg from "../../package.json" with { type: "json" }
 import { UserError } from "../../common/user-error.ts"
 import { actorTree } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { complain, print, printJson } from "../../common/output.ts"
+import { complain, print } from "../../common/output.ts"
 import { placeOf } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
 import { table } from "../../admin/status/table.ts"
 import { usualConfig } from "../../kubernetes/client/usual-config.ts"
+import { isStructured, printStructured } from "../output.ts"
 
 export interface VersionOptions extends DaemonOptions {
   readonly client?: boolean
@@ -25,7 +26,8 @@ interface Running {
 export async function versionCommand(options: VersionOptions): Promise<number> {
   const silent: string[] = []
   const daemons = options.client !== true && (await isSomebodyThere(options)) ? await running(options, silent) : []
-  if (options.output === "json") printJson({ troupe: pkg.version, node: process.version, daemons })
+  if (isStructured(options.output))
+    printStructured(options.output, { troupe: pkg.version, node: process.version, daemons })
   else
     print(
       table([

@@ -3,6 +3,7 @@ import { complain, print } from "../../common/output.ts"
 import type { Output } from "../connect-options.ts"
 import { askOne, type HeardHistory } from "../../admin/history.ts"
 import { describeTold } from "./text.ts"
+import { isStructured, printStreamItem } from "../output.ts"
 
 const waitSeconds = 20
 const againMs = 2_000
@@ -43,7 +44,7 @@ export async function follow(heard: readonly HeardHistory[], about: readonly str
   const show = () => {
     const told = merge(gathered)
     gathered = []
-    if (output === "json") for (const entry of told) print(JSON.stringify(entry))
+    if (isStructured(output)) for (const entry of told) printStreamItem(output, entry)
     else print(describeTold(told))
   }
   const silent = new Set<string>()

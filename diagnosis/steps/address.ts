@@ -26,7 +26,7 @@ function noValidPools({ home }: Known, faults: readonly string[]): Finding {
     because: "the configuration of the pools is not valid",
     measured: "none: the controller takes no pools that are not valid",
     why: faults.slice(0, 5),
-    fix: [{ text: "see object, field and rule", run: `troupe config check -n ${home}` }],
+    fix: [{ text: "see object, field and rule", run: `troupe config check --troupe-namespace ${home}` }],
   }
 }
 

@@ -11,6 +11,7 @@ import { nameOf } from "./kubeconfig-name.ts"
 import type { Login, PodPort } from "./login.ts"
 import { forwardPort } from "./port-forward.ts"
 import type { Time } from "./time.ts"
+import { proxyFromEnvironment } from "./proxy.ts"
 
 /** By kubeconfig files, merged as kubectl does. `wanted` is a context; absent: the current one. */
 export function kubeconfigLogin(files: readonly string[], wanted: string | undefined): Result<Login, string> {
@@ -19,6 +20,10 @@ export function kubeconfigLogin(files: readonly string[], wanted: string | undef
   const config = found.value
   const chosen = chooseContext(config, wanted, nameOf(files))
   if (!chosen.ok) return chosen
+  config.clusters = config.clusters.map((cluster) => {
+    const proxyUrl = cluster.proxyUrl || proxyFromEnvironment(cluster.server)
+    return proxyUrl === undefined ? cluster : { ...cluster, proxyUrl }
+  })
   const context = config.getCurrentContext()
   return ok({
     server: (config.getCurrentCluster()?.server ?? "").replace(/\/+$/, ""),

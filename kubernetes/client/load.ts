@@ -6,6 +6,7 @@ import { plainLogin } from "./plain-kubeconfig.ts"
 import { serviceAccount } from "./service-account.ts"
 import { realTime, type Time } from "./time.ts"
 import { homeConfig, usualConfig } from "./usual-config.ts"
+import { proxyFromEnvironment } from "./proxy.ts"
 
 export interface LoadOptions {
   /** Path of a kubeconfig. Absent: `$KUBECONFIG`, then the Pod's service account, then `~/.kube/config`. */
@@ -63,7 +64,8 @@ async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promi
 async function byKubeconfig(files: readonly string[], context: string | undefined): Promise<Result<Found, string>> {
   const [file, ...others] = files
   const plain = file === undefined || others.length > 0 ? undefined : plainLogin(file, context)
-  if (plain !== undefined) return ok({ login: plain, from: nameOf(files) })
+  if (plain !== undefined && proxyFromEnvironment(plain.server) === undefined)
+    return ok({ login: plain, from: nameOf(files) })
   const { kubeconfigLogin } = await import("./kubeconfig.ts")
   const login = kubeconfigLogin(files, context)
   return login.ok ? ok({ login: login.value, from: nameOf(files) }) : login

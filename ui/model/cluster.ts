@@ -48,7 +48,7 @@ export function followCluster(
     changed()
   })
   const { objects, complete } = followed
-  const daemons = () => daemonsIn(cluster, place, { namespace: home })
+  const daemons = () => daemonsIn(cluster, place, { troupeNamespace: home })
   const past = followPast(daemons, (news) => {
     moves.happened(news)
     changed()

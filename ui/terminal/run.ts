@@ -12,7 +12,7 @@ import { openTerminal } from "./terminal.ts"
 
 export interface TopOptions extends ClusterOptions {
   /** Where Troupe and its resources live. */
-  readonly namespace: string
+  readonly troupeNamespace: string
   readonly lbClass?: string
 }
 
@@ -41,7 +41,7 @@ const mostSaid = 100
 
 /** The live screen of a cluster, until somebody quits or the signal. */
 export async function runTop(options: TopOptions, stopped: AbortSignal, beside?: Beside): Promise<void> {
-  const { namespace: home, lbClass } = options
+  const { troupeNamespace: home, lbClass } = options
   const place = await placeOf(options)
   await withCluster(options, async (cluster) => {
     const openedMs = Date.now()

@@ -23,7 +23,7 @@ export interface Experiments {
 
 export interface ContentOptions extends ClusterOptions {
   /** Where Troupe and its resources live. */
-  readonly namespace: string
+  readonly troupeNamespace: string
   readonly lbClass?: string
   readonly experiments?: Experiments
 }
@@ -34,7 +34,7 @@ interface FollowedContent extends Content {
 
 /** What the page shows of a cluster, kept up to date with the rights of whoever opened it. Nothing is written. */
 export async function contentOf(cluster: Cluster, options: ContentOptions): Promise<FollowedContent> {
-  const { namespace: home, lbClass, experiments, ...named } = options
+  const { troupeNamespace: home, lbClass, experiments, ...named } = options
   let explain: ReturnType<typeof explainer> | undefined
   const seen = followCluster(cluster, omitUndefined({ place: await placeOf(named), home, lbClass }), () => {
     explain = undefined

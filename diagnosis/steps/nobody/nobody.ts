@@ -58,7 +58,7 @@ const notInForce = ({ configurationFaults, home }: Known): Omit<Finding, "effect
   because: "the newest configuration is not valid, and the one before it does not announce the address",
   measured: "by nobody: the speakers keep the configuration that was valid last",
   why: configurationFaults.slice(0, 5),
-  fix: [{ text: "see object, field and rule", run: `troupe config check -n ${home}` }],
+  fix: [{ text: "see object, field and rule", run: `troupe config check --troupe-namespace ${home}` }],
 })
 
 function foreignAddress(known: Known, stopped: ServiceVerdict): Omit<Finding, "effect"> {

@@ -29,7 +29,7 @@ test("the page follows a lab: an address moves and was elsewhere before, a Servi
     const leader = await actions.arpAnswerer(lab, ipv4)
 
     const address = await new Promise<string>((resolve, reject) => {
-      const options = { lab: name, namespace: systemNamespace, port: 0, experiments: experimentsIn(lab) }
+      const options = { lab: name, troupeNamespace: systemNamespace, port: 0, experiments: experimentsIn(lab) }
       runDashboard(options, resolve, closed.signal).catch(reject)
     })
     const faults: string[] = []

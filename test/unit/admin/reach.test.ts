@@ -2,12 +2,14 @@ import fs from "node:fs"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import { UserError } from "../../../common/user-error.ts"
-import { placeOf } from "../../../admin/connect/cluster.ts"
+import { type ClusterOptions, placeOf } from "../../../admin/connect/cluster.ts"
 import { withDaemons } from "../../../admin/connect/daemons.ts"
 import { lock, unlock } from "../../../lab/lock.ts"
 import { layout } from "../../../lab/layout.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
+import { drainCommand } from "../../../cli/commands/drain.ts"
 
+process.env["TROUPE_LAB_ROOT"] = temporaryDirectory()
 process.env["HOME"] = "/nowhere"
 delete process.env["KUBECONFIG"]
 
@@ -27,10 +29,31 @@ const refused = async (run: Promise<unknown>): Promise<string> =>
     (thrown: unknown) => (thrown instanceof UserError ? thrown.message : String(thrown)),
   )
 
-const can = process.platform === "linux" && process.getuid?.() === 0
-const inRun = can ? test.serial : test.serial.skip
+test.serial("another context is never replaced by the lab whose kubeconfig is in use", async (t) => {
+  const kubeconfig = `${await pretendLab(t, "mine")}/kubeconfig`
+  process.env["KUBECONFIG"] = kubeconfig
+  t.teardown(() => delete process.env["KUBECONFIG"])
+  const write = (current: string) => {
+    const contexts = ["lab", "staging"].map((name) => ({ name, context: { cluster: "c", user: "u" } }))
+    const clusters = [{ name: "c", cluster: { server: "http://127.0.0.1:1" } }]
+    fs.writeFileSync(
+      kubeconfig,
+      JSON.stringify({ "current-context": current, contexts, clusters, users: [{ name: "u", user: {} }] }),
+    )
+  }
+  const drain = (options: ClusterOptions) =>
+    refused(drainCommand("node-2", { ...options, output: "text", timeout: "1s" }))
+  write("lab")
+  t.regex(await drain({}), /node-2\.debug\.sock/)
+  t.regex(await drain({ context: "production" }), /no context "production"/)
+  t.regex(await drain({ context: "staging" }), /of staging/)
+  t.is(await drain({ context: "" }), "--context needs a value.")
+  write("staging")
+  t.regex(await drain({}), /of staging/)
+  t.like(await placeOf({ lab: "mine" }), { lab: "mine", context: "lab" })
+})
 
-inRun("a lab is named by --lab or by its kubeconfig, its speakers by their node (needs root)", async (t) => {
+test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their node", async (t) => {
   const [one, two] = [`reach-a${process.pid}`, `reach-b${process.pid}`]
   const directories = [await pretendLab(t, one), await pretendLab(t, two)]
   const names = (options: Parameters<typeof withDaemons>[0]) =>

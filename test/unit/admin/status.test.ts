@@ -84,7 +84,11 @@ async function environment(fake: FakePeer) {
 }
 
 const troupe = async (...args: readonly string[]) =>
-  promisify(execFile)(process.execPath, [main, ...args, "--socket", socket]).then(
+  promisify(execFile)(process.execPath, [
+    main,
+    ...args,
+    ...(args.includes("--kubeconfig") ? [] : ["--socket", socket]),
+  ]).then(
     ({ stdout }) => ({ code: 0, out: stdout, error: "" }),
     (failed: { code: number; stdout: string; stderr: string }) => ({
       code: failed.code,

@@ -325,7 +325,7 @@ test.serial("without a cluster: this host and a daemon's socket, or one sentence
     [["--kubeconfig", "/nowhere"], /^troupe: kubeconfig \/nowhere does not exist\n$/],
     [["--kubeconfig", gone, "--out", "/nowhere/x.tar.gz"], /^troupe: \/nowhere\/x\.tar\.gz cannot be written: /],
     [["--since", "soon"], /^troupe: --since soon: give a duration/],
-    [["--max-size", "0"], /^troupe: --max-size 0: give a number of MiB\n$/],
+    [["--max-size", "0"], /^troupe: --max-size 0: give a number of MiB\nSee 'troupe collect --help'.\n$/],
   ] as const) {
     const refused = await collected(args, directory)
     t.is(refused.code, 1)

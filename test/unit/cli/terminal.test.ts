@@ -95,8 +95,8 @@ test("every help fits a terminal of 80 columns, and every command of ours says i
   }
 })
 
-/** `lab` is told how many nodes to build, `capture` which ones to ask. A namespace is the Service's, or ours. */
-const twofold: readonly unknown[] = ["--nodes", "--namespace", "-n"]
+/** `lab` is told how many nodes to build, `capture` which ones to ask. */
+const twofold: readonly unknown[] = ["--nodes"]
 
 test("the same thing has the same name in every command", (t) => {
   const meanings = new Map<string, string>()
@@ -112,14 +112,14 @@ test("the same thing has the same name in every command", (t) => {
     }
 })
 
-test("what the Tab key offers", (t) => {
-  const offered = (line: string) => completions(program, line.split(" ")).join(" ")
-  t.is(offered("st"), "status")
-  t.is(offered("status "), "layer2 bgp")
-  t.is(offered("status -o "), "text json")
-  t.is(offered("status --lab x b"), "bgp")
-  t.is(offered("config check --mo"), "--mode")
-  t.is(offered("config check --mode frr"), "frr frr-k8s")
-  t.is(offered("config check -f "), "", "files are the shell's")
-  t.regex(offered("status bgp --"), /--routes .*--kubeconfig|--kubeconfig .*--routes/)
+test("what the Tab key offers", async (t) => {
+  const offered = async (line: string) => (await completions(program, line.split(" "))).join(" ")
+  t.is(await offered("st"), "status")
+  t.is(await offered("status "), "layer2 bgp")
+  t.is(await offered("status -o "), "text wide json yaml")
+  t.is(await offered("status --lab x b"), "bgp")
+  t.is(await offered("config check --mo"), "--mode")
+  t.is(await offered("config check --mode frr"), "frr frr-k8s")
+  t.is(await offered("config check -f "), "", "files are the shell's")
+  t.regex(await offered("status bgp --"), /--routes .*--kubeconfig|--kubeconfig .*--routes/)
 })

@@ -1,0 +1,97 @@
+import type { KubeObject } from "../../api-server/index.ts"
+import { labelSelector } from "../../api-server/selectors.ts"
+import { UsageError, UserError } from "../../common/user-error.ts"
+import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import { services } from "../../kubernetes/client/collections.ts"
+import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { parseIp } from "../../protocols/ip.ts"
+import { list } from "../manifests/cluster.ts"
+import { serviceNamed } from "./service-name.ts"
+
+/** kubectl's -n, -A and -l. */
+export interface ServiceScope {
+  readonly namespace?: string
+  readonly allNamespaces?: boolean
+  readonly selector?: string
+}
+
+/** Returns `namespace/name`. */
+export function serviceKeyOf(service: JsonObject): string {
+  const { namespace, name } = objectAt(service, "metadata")
+  return `${textOf(namespace) || "default"}/${textOf(name)}`
+}
+
+/** Returns the addresses in a Service's `status.loadBalancer.ingress`. */
+export const ingressAddresses = (service: JsonObject | undefined): readonly string[] =>
+  listOf(objectAt(service, "status", "loadBalancer")["ingress"]).flatMap((one) => textOf(objectAt(one)["ip"]) || [])
+
+/**
+ * Returns a test for objects that match -n and -l. Without -n, every namespace matches.
+ *
+ * @throws {UsageError} if the selector is malformed.
+ */
+export function scopeFilter({ namespace, selector = "" }: ServiceScope): (object: JsonObject) => boolean {
+  try {
+    const hasLabels = labelSelector(selector)
+    return (object) =>
+      (namespace === undefined || serviceKeyOf(object).startsWith(`${namespace}/`)) &&
+      hasLabels(object as unknown as KubeObject)
+  } catch {
+    throw new UsageError(`Invalid label selector "${selector}". Example: -l app=web,tier!=test.`)
+  }
+}
+
+/**
+ * Selects Services by NAME, NAMESPACE/NAME or address; without a name, all LoadBalancer Services in the scope. Several Services
+ * can share an address or, with -A, a name. A plain NAME is looked up in `defaultNamespace` unless -n or -A is given.
+ *
+ * @throws {UserError} if `name` matches no Service.
+ */
+export function selectServices(
+  objects: Iterable<JsonObject>,
+  name: string | undefined,
+  scope: ServiceScope,
+  defaultNamespace: string,
+): readonly JsonObject[] {
+  const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(scopeFilter(scope))
+  if (name === undefined) return inScope.filter((service) => objectAt(service, "spec")["type"] === "LoadBalancer")
+  const ip = parseIp(name)
+  const key = exactKey(name, scope, defaultNamespace)
+  const namesakes = inScope.filter((service) => serviceKeyOf(service).endsWith(`/${name}`))
+  const found =
+    ip !== undefined
+      ? inScope.filter((service) => ingressAddresses(service).some((address) => parseIp(address) === ip))
+      : key === undefined
+        ? namesakes
+        : inScope.filter((service) => serviceKeyOf(service) === key)
+  if (found.length > 0) return found
+  const where = scope.namespace === undefined ? "" : ` in namespace ${scope.namespace}`
+  if (ip !== undefined) throw new UserError(`No Service${where} has the address ${ip}.`)
+  const hint = namesakes[0] === undefined ? "" : ` Did you mean ${serviceKeyOf(namesakes[0])}?`
+  throw new UserError(`Service ${key ?? name} not found.${hint}`)
+}
+
+/** Like `selectServices`, from a cluster. Lists only one namespace where that is enough, which needs fewer rights. */
+export async function fetchServices(
+  cluster: Cluster,
+  name: string | undefined,
+  scope: ServiceScope,
+): Promise<readonly JsonObject[]> {
+  const defaultNamespace = cluster.namespace ?? "default"
+  const namespace =
+    (name === undefined ? undefined : exactKey(name, scope, defaultNamespace)?.split("/")[0]) ?? scope.namespace
+  const path = namespace === undefined ? services.path : `/api/v1/namespaces/${encodeURIComponent(namespace)}/services`
+  const listed = await list(cluster, { ...services, path })
+  if ("failure" in listed) throw new UserError(`cannot list services: ${listed.failure}`)
+  return selectServices(listed.objects, name, scope, defaultNamespace)
+}
+
+/** Returns undefined if the name can match more than one Service. */
+function exactKey(
+  name: string,
+  { namespace, allNamespaces }: ServiceScope,
+  defaultNamespace: string,
+): string | undefined {
+  if (parseIp(name) !== undefined || (allNamespaces === true && !name.includes("/"))) return undefined
+  return serviceNamed(name, namespace)(defaultNamespace)
+}

@@ -1,0 +1,42 @@
+import { UsageError } from "../../common/user-error.ts"
+
+/** The spellings of each resource type. The first is the one that help and completion show. */
+export const typeNames = {
+  service: ["services", "service", "svc"],
+  pool: ["pools", "pool", "ipaddresspools", "ipaddresspool"],
+  peer: ["peers", "peer", "bgppeers", "bgppeer"],
+  node: ["nodes", "node", "no"],
+} as const
+
+export type ResourceType = keyof typeof typeNames
+
+/** What the arguments of a command name. Both fields are absent if there are no arguments. */
+export interface Target {
+  readonly type?: ResourceType
+  /** NAME, NAMESPACE/NAME or an IP address. */
+  readonly name?: string
+}
+
+/** Returns undefined if the word is not a resource type. */
+export const resourceTypeOf = (word: string): ResourceType | undefined =>
+  (Object.keys(typeNames) as ResourceType[]).find((type) => typeNames[type].some((name) => name === word.toLowerCase()))
+
+/**
+ * Parses arguments as kubectl does: `NAME`, `TYPE`, `TYPE NAME` or `TYPE/NAME`.
+ *
+ * @throws {UsageError} if the type is not one of `allowed`, or there is more than one name.
+ */
+export function parseTarget(words: readonly string[], allowed: readonly ResourceType[]): Target {
+  const [first, second] = words
+  if (first === undefined) return {}
+  if (words.length > 2) throw new UsageError(`Expected one name, but got "${words.join(" ")}".`)
+  const [prefix = "", ...rest] = second === undefined ? first.split("/") : [first, second]
+  const type = resourceTypeOf(prefix)
+  if (type === undefined && second === undefined) return { name: first }
+  if (type === undefined || !allowed.includes(type)) throw unknownType(prefix, allowed)
+  return rest.length === 0 ? { type } : { type, name: rest.join("/") }
+}
+
+/** Returns the error for a resource type that a command does not take. */
+export const unknownType = (word: string, allowed: readonly ResourceType[]): UsageError =>
+  new UsageError(`Unknown resource type "${word}". Available: ${allowed.map((type) => typeNames[type][0]).join(", ")}.`)

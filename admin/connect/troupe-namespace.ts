@@ -1,0 +1,51 @@
+import { UserError } from "../../common/user-error.ts"
+import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import { type Collection, pods } from "../../kubernetes/client/collections.ts"
+import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { list } from "../manifests/cluster.ts"
+import { type ClusterOptions, withCluster } from "./cluster.ts"
+import { ourPods } from "./pods.ts"
+
+export const defaultTroupeNamespace = "metallb-system"
+
+const daemonSets: Collection = {
+  path: "/apis/apps/v1/daemonsets",
+  resource: "daemonsets",
+  kind: "DaemonSet",
+  apiVersion: "apps/v1",
+}
+const timeoutMs = 10_000
+
+/**
+ * Returns `options.troupeNamespace`, or else the namespace in which the speakers run. Returns the default if none is found or
+ * the cluster is unreachable, which the command then reports.
+ *
+ * @throws {UserError} if there are several installations and the kubeconfig's context selects none of them.
+ */
+export async function findTroupeNamespace(
+  options: ClusterOptions & { readonly troupeNamespace?: string },
+): Promise<string> {
+  if (options.troupeNamespace !== undefined) return options.troupeNamespace
+  const found = await withCluster(options, speakerNamespaces).catch((error: unknown) => {
+    if (error instanceof UserError) return []
+    throw error
+  })
+  if (found.length > 1)
+    throw new UserError(`Speakers run in several namespaces: ${found.join(", ")}. Select one with --troupe-namespace.`)
+  return found[0] ?? defaultTroupeNamespace
+}
+
+async function speakerNamespaces(cluster: Cluster): Promise<readonly string[]> {
+  const { namespace: current } = cluster
+  const signal = AbortSignal.timeout(timeoutMs)
+  const limited: Pick<Cluster, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
+  let listed = await list(limited, daemonSets)
+  // A user without cluster-wide rights may still read the namespace of the context.
+  if ("failure" in listed && current !== undefined) listed = await list(limited, pods(current, ""))
+  if ("failure" in listed) return []
+  const all = listed.objects.filter(runsSpeaker).map((object) => textOf(objectAt(object, "metadata")["namespace"]))
+  return current !== undefined && all.includes(current) ? [current] : [...new Set(all)].sort()
+}
+
+const runsSpeaker = (object: JsonObject): boolean =>
+  ourPods([object["kind"] === "Pod" ? object : objectAt(object, "spec", "template")])[0]?.component === "speaker"

@@ -1,0 +1,48 @@
+import fs from "node:fs"
+import { parse } from "yaml"
+import { type ClusterOptions, withCluster } from "../admin/connect/cluster.ts"
+import { runningLabs } from "../admin/connect/local-labs.ts"
+import { fetchServices, type ServiceScope, serviceKeyOf } from "../admin/connect/select-services.ts"
+import type { ResourceType } from "../admin/connect/target.ts"
+import { findTroupeNamespace } from "../admin/connect/troupe-namespace.ts"
+import { list } from "../admin/manifests/cluster.ts"
+import { namespaces, nodes } from "../kubernetes/client/collections.ts"
+import { configurationCollections } from "../kubernetes/client/facts/configuration.ts"
+import { listOf, objectAt, textOf } from "../kubernetes/client/json.ts"
+import { usualConfig } from "../kubernetes/client/usual-config.ts"
+
+export type NameKind = ResourceType | "namespace" | "context" | "lab"
+
+/** Lists names for shell completion. Returns none on any error. Leaves out names that a shell would expand. */
+export async function liveNames(kind: NameKind, options: ClusterOptions & ServiceScope): Promise<readonly string[]> {
+  const names = await readNames(kind, options).catch(() => [])
+  return names.filter((name) => /^[\w.:/@-]+$/.test(name))
+}
+
+async function readNames(kind: NameKind, options: ClusterOptions & ServiceScope): Promise<readonly string[]> {
+  if (kind === "lab") return runningLabs()
+  if (kind === "context") return contextNames(options)
+  return withCluster(options, async (cluster) => {
+    if (kind === "service") {
+      const current = options.namespace ?? cluster.namespace ?? "default"
+      const found = await fetchServices(cluster, undefined, options).catch(() =>
+        fetchServices(cluster, undefined, { namespace: current }),
+      )
+      return found.map(serviceKeyOf).map((key) => (key.startsWith(`${current}/`) ? key.slice(current.length + 1) : key))
+    }
+    const collection =
+      kind === "pool" || kind === "peer"
+        ? configurationCollections(await findTroupeNamespace(options))[`${kind}s`]
+        : { node: nodes, namespace: namespaces }[kind]
+    const listed = await list(cluster, collection)
+    return "failure" in listed ? [] : listed.objects.map((object) => textOf(objectAt(object, "metadata")["name"]))
+  })
+}
+
+function contextNames({ kubeconfig }: ClusterOptions): readonly string[] {
+  const files = kubeconfig === undefined ? usualConfig() : [kubeconfig]
+  if (files === undefined || files === "pod") return []
+  return files
+    .flatMap((file) => listOf(objectAt(parse(fs.readFileSync(file, "utf8")))["contexts"]))
+    .map((context) => textOf(objectAt(context)["name"]))
+}

@@ -1,0 +1,39 @@
+import { BlockList, isIP } from "node:net"
+
+/**
+ * Returns the proxy that HTTPS_PROXY, HTTP_PROXY and NO_PROXY select for the URL of an API server, or undefined for a direct
+ * connection. The rules are kubectl's (golang.org/x/net/http/httpproxy), which unlike Node's allow CIDRs in NO_PROXY.
+ */
+export function proxyFromEnvironment(server: string, env: NodeJS.ProcessEnv = process.env): string | undefined {
+  const url = URL.parse(server)
+  const variable = (name: string) => env[name] || env[name.toLowerCase()] || ""
+  const isTls = url?.protocol === "https:"
+  const proxy = variable(isTls ? "HTTPS_PROXY" : "HTTP_PROXY")
+  if (url === null || proxy === "") return undefined
+  const host = withoutBrackets(url.hostname)
+  const port = url.port || (isTls ? "443" : "80")
+  const exclusions = ["localhost", "127.0.0.0/8", "::1", ...variable("NO_PROXY").toLowerCase().split(",")]
+  if (exclusions.some((entry) => matches(entry.trim(), host, port))) return undefined
+  return proxy.includes("://") ? proxy : `http://${proxy}`
+}
+
+function matches(entry: string, host: string, port: string): boolean {
+  if (entry === "" || entry === "*") return entry === "*"
+  const [, pattern = entry, wantedPort = port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? []
+  if (wantedPort !== port) return false
+  if (isIP(host) !== 0) return contains(withoutBrackets(pattern), host)
+  const domain = pattern.replace(/^\*\./, ".")
+  return domain.startsWith(".") ? host.endsWith(domain) : host === domain || host.endsWith(`.${domain}`)
+}
+
+/** `range` is an address or a CIDR. Anything else contains nothing. */
+function contains(range: string, address: string): boolean {
+  const [family, bits] = isIP(address) === 6 ? (["ipv6", 128] as const) : (["ipv4", 32] as const)
+  const [, network = "", length = bits] = /^([^/]+)(?:\/(\d+))?$/.exec(range) ?? []
+  if (isIP(network) !== isIP(address) || Number(length) > bits) return false
+  const list = new BlockList()
+  list.addSubnet(network, Number(length), family)
+  return list.check(address, family)
+}
+
+const withoutBrackets = (host: string): string => host.replace(/^\[(.*)\]$/, "$1")
