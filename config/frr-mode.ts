@@ -2,6 +2,7 @@ import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { ownAnnotations } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
+import { parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, ResourceFacts } from "./facts.ts"
 import type { ConfigurationFault } from "./fault.ts"
 import { matchesAny } from "./selector.ts"
@@ -50,6 +51,25 @@ export function* frrFaults({ peers, nodes }: ConfigurationFacts): Iterable<Confi
       for (const { field, broken } of pairRules) {
         const text = broken(p.spec, q.spec)
         if (text !== undefined) yield { object: { kind: "BGPPeer", name: p.name }, field, text }
+      }
+    }
+}
+
+/** Warns about BGPPeers that connect one node to the same router. The built-in speaker opens a session for each. */
+export function* duplicatePeerWarnings({ peers, nodes }: ConfigurationFacts): Iterable<Note> {
+  const byRouter = Map.groupBy(peers, ({ spec }) =>
+    identity({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
+  )
+  byRouter.delete("")
+  for (const [router, group] of byRouter)
+    for (const [index, peer] of group.entries()) {
+      const other = group.slice(0, index).find((earlier) => shareNode(peer, earlier, nodes))
+      if (other === undefined) continue
+      yield {
+        object: { kind: "BGPPeer", name: peer.name },
+        other: other.name,
+        field: peer.spec.interface ? "interface" : "peerAddress",
+        text: `BGPPeers ${other.name} and ${peer.name} both connect to ${router} from the same node. Most routers accept only one session per neighbor address.`,
       }
     }
 }

@@ -1,7 +1,7 @@
 import { parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec, ConfigurationFacts } from "./facts.ts"
 import type { ConfigurationFault } from "./fault.ts"
-import { frrFaults, type Note, untoldToFrr } from "./frr-mode.ts"
+import { duplicatePeerWarnings, frrFaults, type Note, untoldToFrr } from "./frr-mode.ts"
 import { quote } from "./go-text.ts"
 import { parseCommunity } from "./communities.ts"
 import { blocksOf } from "./pools.ts"
@@ -51,9 +51,9 @@ const rules: Readonly<Record<Mode, readonly ModeRule[]>> = {
 export const modeFaults = (mode: Mode, facts: ConfigurationFacts): ConfigurationFault[] =>
   rules[mode].flatMap((rule) => [...rule(facts)])
 
-/** What a mode leaves out without refusing it. */
+/** Returns warnings about valid settings that may not work in this mode. */
 export const modeNotes = (mode: Mode, facts: ConfigurationFacts): readonly Note[] =>
-  mode === "frr" || mode === "frr-k8s" ? [...untoldToFrr(mode, facts)] : []
+  mode === "frr" || mode === "frr-k8s" ? [...untoldToFrr(mode, facts)] : [...duplicatePeerWarnings(facts)]
 
 function refusedFields(fields: readonly RefusedField[]): ModeRule {
   return function* ({ peers }) {

@@ -49,6 +49,7 @@ function keyFault(
   if (secret.type !== "kubernetes.io/basic-auth")
     return { text: `${what}: its type must be "kubernetes.io/basic-auth"` }
   if (secret.password === undefined) return { text: `${what}: it has no key "password"` }
+  if (secret.password.holds("")) return { text: `${what}: the key "password" must not be empty` }
   return undefined
 }
 

@@ -80,8 +80,10 @@ function readPeer(
     interface: device || undefined,
     vrf: spec.vrf || undefined,
     routerId,
-    password,
-    families: spec.dualStackAddressFamily === true ? ["ipv4", "ipv6"] : undefined,
+    // An empty password in a Secret turns TCP MD5 off, as in MetalLB.
+    password: typeof password === "object" && password.holds("") ? undefined : password,
+    // An unnumbered session carries IPv4 routes with an IPv6 next hop (RFC 8950), as in FRR.
+    families: spec.dualStackAddressFamily === true || device !== "" ? ["ipv4", "ipv6"] : undefined,
     gracefulRestart: spec.enableGracefulRestart === true ? { seconds: restartSeconds } : undefined,
     ...extras,
   })

@@ -115,7 +115,7 @@ export interface PeerSession {
   readonly password?: string | SecretText
   /** TCP-AO (RFC 5925), in place of a password. */
   readonly authentication?: PeerAuthentication
-  /** Whose routes the peer gets. Absent: those of the family of its address; IPv6 for an interface. */
+  /** Address families to advertise. Absent: the family of the peer's address. */
   readonly families?: readonly Family[]
   /** RFC 4724: the peer keeps our routes for so long while we restart, at most 4095 s. Absent: it does not. */
   readonly gracefulRestart?: { readonly seconds: number }

@@ -53,7 +53,9 @@ export function startWebhooks(
     )
     return undefined
   }
-  const answering = webhooks({ cluster, namespace, log })
+  const bgpType = process.env["METALLB_BGP_TYPE"]
+  const bgpMode = bgpType === "frr" || bgpType === "frr-k8s" ? bgpType : "native"
+  const answering = webhooks({ cluster, namespace, mode: bgpMode, log })
   const headOf = ({ method, path, header }: Head) => ({ method, path, contentType: header("content-type") })
   const measured = measuredWebhooks(
     (asked) => answering.answer({ ...headOf(asked), body: asked.body }),

@@ -41,6 +41,9 @@ const internetworkControl = 0xc0
 /** For this machine's own queues, which go by it and not by the DSCP; the highest that needs no right. */
 const highPriority = 6
 
+/** Offset of sin6_scope_id in sockaddr_in6. */
+const scopeIdAt = 24
+
 type Version = 4 | 6
 
 /** A UDP socket that tells of each datagram its TTL, its interface and the address it was sent to. */
@@ -66,11 +69,12 @@ export class UdpSocket {
     this.#unwatch = loop.add(fd, () => this.#read())
   }
 
-  send(bytes: Uint8Array, to: Endpoint): Outcome<void> {
+  send(bytes: Uint8Array, to: Endpoint, scopeId = 0): Outcome<void> {
     if (!this.#open) return failure("sending a datagram", errno.badDescriptor)
     if (bytes.length > longestDatagram) return failure("sending a datagram", errno.messageSize)
     const address = this.#addressOf(to)
     if (address === undefined) return failure(`sending a datagram to ${to.address}`, errno.invalid)
+    if (this.#version === 6) new DataView(address.buffer, address.byteOffset).setUint32(scopeIdAt, scopeId, true)
     this.#out.set(bytes)
     const flags = messageFlag.doNotWait | messageFlag.noSignal
     const sent = transmitTo(this.#fd, this.#out, bytes.length, flags, address, address.length)

@@ -268,7 +268,8 @@ export interface Arrival {
   readonly interfaceIndex: number
 }
 export interface DatagramSocket {
-  send(bytes: Uint8Array, to: Endpoint): Outcome<void>
+  /** `scopeId` is the index of the interface through which a link-local IPv6 address is reached. */
+  send(bytes: Uint8Array, to: Endpoint, scopeId?: number): Outcome<void>
   close(): void
 }
 

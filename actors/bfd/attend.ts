@@ -21,6 +21,7 @@ export function attend(receiver: Receiver, sessions: Iterable<Attended>): void {
     const { peer, local } = plan.value
     const { multihop, profile } = desired
     needed.push(listeningFor(desired))
+    if (!multihop) needed.push({ ...listeningFor(desired), isEcho: true })
     targets.push(
       omitUndefined({
         owner: ref,

@@ -54,6 +54,12 @@ export function findOwner<Owner>(
   return envelope.multihop && envelope.ttl < target.minimumTtl ? "ttl" : target
 }
 
+/** Returns why an Echo packet addressed to this node is dropped, or undefined if it comes from a single-hop peer. */
+export function checkEcho(directory: Directory<unknown>, envelope: Envelope): DropReason | undefined {
+  if (envelope.ttl !== 255) return "ttl"
+  return byPlace(directory, envelope) === undefined ? "no-session" : undefined
+}
+
 function byPlace<Owner>({ byPeer }: Directory<Owner>, envelope: Envelope): Target<Owner> | undefined {
   const fitting = (byPeer.get(envelope.from) ?? []).filter(
     (target) =>

@@ -5,7 +5,7 @@ import type { Family } from "../../protocols/ip.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Arrival, DatagramBinding, DatagramSocket, Endpoint, Environment } from "../../supervision/environment.ts"
-import { type Directory, directoryOf, type DropReason, findOwner, type Target } from "./demultiplex.ts"
+import { checkEcho, type Directory, directoryOf, type DropReason, findOwner, type Target } from "./demultiplex.ts"
 
 /** What a session's actor hears of the wire. */
 export interface Heard {
@@ -21,6 +21,8 @@ export interface Listening {
   readonly family: Family
   readonly multihop: boolean
   readonly vrf?: string
+  /** The socket receives Echo packets instead of Control packets. */
+  readonly isEcho?: true
 }
 type Owner = ActorRef<Heard>
 
@@ -83,11 +85,12 @@ export class Receiver {
   }
 
   #open(key: string, which: Listening): void {
-    const { family, multihop, vrf } = which
+    const { family, multihop, vrf, isEcho } = which
     const at: DatagramBinding = omitUndefined({
       address: family === "ipv4" ? "0.0.0.0" : "::",
-      port: multihop ? port.multihop : port.singleHop,
-      ttl: 255,
+      port: isEcho ? port.echo : multihop ? port.multihop : port.singleHop,
+      // A looped Echo packet has crossed one hop. This also keeps two reflectors from bouncing it between them.
+      ttl: isEcho ? 254 : 255,
       interface: vrf,
       ...(this.#shared ? { shared: true as const } : {}),
     })
@@ -107,11 +110,19 @@ export class Receiver {
     this.#faults.set(key, message)
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint, arrival: Arrival, { multihop, vrf }: Listening): void {
+  #receive(bytes: Uint8Array, from: Endpoint, arrival: Arrival, which: Listening): void {
+    const { multihop, vrf } = which
     const { to, ttl, interfaceIndex } = arrival
+    const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
+    if (which.isEcho) {
+      // The kernel forwards Echo packets that a router addresses to itself (RFC 5881 §4). FRR addresses its IPv6 ones
+      // to the peer instead, and expects the peer's daemon to return them.
+      const reason = checkEcho(this.#directory, envelope)
+      if (reason !== undefined) return this.#drop(reason)
+      return void this.#sockets.get(keyOf(which))?.socket.send(bytes, from, interfaceIndex)
+    }
     const packet = decode(bytes)
     if (!packet.ok) return this.#drop(packet.error.kind)
-    const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
     const found = findOwner(this.#directory, packet.value, envelope)
     if (typeof found === "string") return this.#drop(found)
     this.#deliver(found.owner, { kind: "heard", packet: packet.value, to, interfaceIndex })
@@ -123,5 +134,5 @@ export class Receiver {
   }
 }
 
-const keyOf = ({ family, multihop, vrf }: Listening): string =>
-  `${family}${multihop ? " multihop" : ""}${vrf === undefined ? "" : ` vrf ${vrf}`}`
+const keyOf = ({ family, multihop, vrf, isEcho }: Listening): string =>
+  `${family}${isEcho ? " echo" : ""}${multihop ? " multihop" : ""}${vrf === undefined ? "" : ` vrf ${vrf}`}`

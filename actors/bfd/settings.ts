@@ -70,6 +70,7 @@ export function planOf(desired: DesiredBfdSession): Result<Plan, string> {
         requiredMinRxUs: valueOf(profile, "receiveInterval") * 1000,
         detectMultiplier: valueOf(profile, "detectMultiplier"),
         passive: profile.passiveMode === true,
+        requiredMinEchoRxUs: multihop ? 0 : valueOf(profile, "echoInterval") * 1000,
         ...(echo ? { echoIntervalUs: valueOf(profile, "echoInterval") * 1000 } : {}),
       },
       withoutEcho,

@@ -1,7 +1,7 @@
 import { selectsAny } from "../../config/selector.ts"
 import type { Peer, PeerSession } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { DesiredPeer, SessionSettings } from "../session/messages.ts"
+import type { DesiredPeer, RouteGroup, SessionSettings } from "../session/messages.ts"
 import type { Advertise } from "./messages.ts"
 import { routerIdOf } from "./router-id.ts"
 import { routesOfSession } from "./routes.ts"
@@ -28,12 +28,21 @@ export function desiredPeers(
         omitUndefined({
           name: peer.name,
           session: sessionOf(peer.session, nodeName),
-          routes: routesOfSession(peer.name, routes),
+          routes: withDefaultLocalPref(peer, routesOfSession(peer.name, routes)),
           ...(drained && { drained }),
           frr: peer.frr,
         }),
       )
   )
+}
+
+const defaultLocalPref = 100
+
+/** Gives iBGP routes without a `localPref` FRR's default. In the FRR modes FRR applies it. */
+function withDefaultLocalPref({ session, frr }: Peer, groups: readonly RouteGroup[]): readonly RouteGroup[] {
+  const isInternal = session.peerASN === "internal" || session.peerASN === session.myASN
+  if (!isInternal || frr !== undefined) return groups
+  return groups.map((group) => ({ ...group, localPref: group.localPref || defaultLocalPref }))
 }
 
 /** The settings as the session needs them: with the text of its secrets. */

@@ -1,5 +1,5 @@
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { cease, type Notification } from "../../protocols/bgp/notification.ts"
+import { cease } from "../../protocols/bgp/notification.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -162,7 +162,7 @@ function want(state: BgpState, desired: readonly DesiredPeer[], context: BgpCont
   const names = new Set(desired.map(({ name }) => name))
   let next: BgpState = { ...state, peers }
   for (const name of peers.keys()) {
-    if (!names.has(name)) next = close(next, name, cease(ceaseSubcode.peerDeconfigured), context)
+    if (!names.has(name)) next = close(next, name, deconfigured, context)
   }
   return reportSoon(tellKernel(listen(next, desired, context), context), context)
 }
@@ -224,13 +224,17 @@ const spawnPeer = (state: BgpState, name: string, context: BgpContext): ActorRef
     started: () => ({ kind: "peer-started", name }),
   })
 
-function close(state: BgpState, name: string, notification: Notification, context: BgpContext, drainMs = 0): BgpState {
+type CloseRequest = Extract<PeerMessage, { readonly kind: "close" | "close-for-restart" }>
+
+const deconfigured: CloseRequest = { kind: "close", notification: cease(ceaseSubcode.peerDeconfigured), drainMs: 0 }
+
+function close(state: BgpState, name: string, request: CloseRequest, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined || entry.closing) return state
   const next: BgpState = { ...state, peers: new Map(state.peers).set(name, { ...entry, closing: true }) }
   // The actor of the peer is being restarted and has no connection, so there is nothing to close.
   if (!entry.alive) return closed(next, name, context)
-  context.send(entry.ref, { kind: "close", notification, drainMs })
+  context.send(entry.ref, request)
   return next
 }
 
@@ -271,11 +275,17 @@ function closed(state: BgpState, name: string, context: BgpContext): BgpState {
 }
 
 function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: BgpContext): BgpState {
-  const goodbye = cease(ceaseSubcode.administrativeShutdown, shutdownText)
+  const notification = cease(ceaseSubcode.administrativeShutdown, shutdownText)
+  const goodbye: CloseRequest = { kind: "close", notification, drainMs: state.drainMs }
   let next = listen({ ...state, shutdown: [...(state.shutdown ?? []), replyTo] }, [], context)
-  for (const name of state.peers.keys()) next = close(next, name, goodbye, context, state.drainMs)
+  for (const [name, peer] of state.peers)
+    next = close(next, name, shouldRetainRoutes(peer) ? { kind: "close-for-restart" } : goodbye, context)
   return answerIfDone(next, context)
 }
+
+/** A session that is not established counts too: the peer may still hold the routes of the previous one. */
+const shouldRetainRoutes = ({ desired, report }: PeerEntry): boolean =>
+  desired.session.gracefulRestart !== undefined && desired.drained !== true && report?.agreed?.gracefulRestart !== false
 
 function answerIfDone(state: BgpState, context: BgpContext): BgpState {
   if (state.shutdown === undefined || state.peers.size > 0) return state

@@ -22,7 +22,8 @@ export function logChange(log: Log, peer: DesiredPeer, change: Extract<Effect, {
   }
   const error = describeWhy(why)
   if (from === "established") log.warn("BGP session down", { event: "sessionDown", ...keys(peer), error })
-  else if (why.kind !== "stopped") log.error("failed to connect to peer", { op: "connect", ...keys(peer), error })
+  else if (why.kind !== "stopped" && why.kind !== "restarting")
+    log.error("failed to connect to peer", { op: "connect", ...keys(peer), error })
 }
 
 /** Routes were still to be written when the session ended; they go out with the next one. */

@@ -60,7 +60,8 @@ function ipv6Hop(facts: Facts): NextHop {
   const global = familyOf(local) === "ipv6" && !isLinkLocal(local) ? local : own.find((ip) => !isLinkLocal(ip))
   const link = isLinkLocal(local) ? local : own.find(isLinkLocal)
   if (global === undefined) {
-    if (isLinkLocal(local)) return { kind: "reachable", nextHop: local }
+    // FRR fills both next-hop fields with the link-local address, and routers that peer with MetalLB accept that form.
+    if (isLinkLocal(local)) return { kind: "reachable", nextHop: local, linkLocal: local }
     return { kind: "unreachable", because: "no global IPv6 address on the interface for the next hop" }
   }
   return link !== undefined && onLink(local, peer)

@@ -35,6 +35,8 @@ export type PeerNews =
 export type PeerCommand =
   /** Everything that this peer should be told. Also sent after `close` if the peer is wanted again. */
   | { readonly kind: "desired"; readonly peer: DesiredPeer }
+  /** Closes the connection without a NOTIFICATION, so that the peer keeps the routes (RFC 4724 §4.2). */
+  | { readonly kind: "close-for-restart" }
   /** `drainMs`: an established peer is told to use other routes first, and has this time for it (RFC 8326). */
   | { readonly kind: "close"; readonly notification: Notification; readonly drainMs: number }
   /** What BFD says about the path to the peer. */

@@ -52,6 +52,8 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
       return desire(state, message.peer, context)
     case "close":
       return close({ ...state, closing: true }, message.notification, message.drainMs, context)
+    case "close-for-restart":
+      return closedIfDone(advance({ ...state, closing: true }, { kind: "stop" }, context), context)
     case "path":
       return eventsOfPath(state.path, message.path, state.session).reduce<PeerState>(
         (next, event) => advance(next, event, context),

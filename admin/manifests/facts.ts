@@ -101,6 +101,6 @@ function isSpeaker(pod: JsonObject): boolean {
 /** A manifest may say `stringData`; a server never does. */
 function encoded(secret: JsonObject): JsonObject {
   const { password } = objectAt(secret, "stringData")
-  if (typeof password !== "string") return secret
-  return { ...secret, data: { ...objectAt(secret, "data"), password: Buffer.from(password).toString("base64") } }
+  if (typeof password !== "string" && password !== null) return secret
+  return { ...secret, data: { ...objectAt(secret, "data"), password: Buffer.from(password ?? "").toString("base64") } }
 }

@@ -1,3 +1,4 @@
+import type { Mode } from "../../config/modes.ts"
 import type { Cluster } from "../client/cluster.ts"
 import { exactJsonText, parseExactJson } from "../../common/exact-json.ts"
 import type { Log } from "../client/log.ts"
@@ -32,6 +33,8 @@ export interface WebhookOptions {
   readonly cluster: Cluster
   /** Ours: where the configuration is. */
   readonly namespace: string
+  /** The BGP backend whose validation rules apply. Default `native`. */
+  readonly mode?: Mode
   readonly log: Log
 }
 
@@ -55,7 +58,7 @@ type Outcome = "allowed" | "denied" | "converted" | "bad-request" | "failed" | "
 const maxUnderWay = 32
 
 /** Answers what the API server asks about `metallb.io` objects: reviews before a write, and conversions of BGPPeers. */
-export function webhooks({ cluster, namespace, log }: WebhookOptions): Webhooks {
+export function webhooks({ cluster, namespace, mode, log }: WebhookOptions): Webhooks {
   const rules = new Map(webhookRules.map((rule) => [rule.path, rule]))
   const counted = new Map<string, { readonly path: string; readonly outcome: Outcome; count: number }>()
   let underWay = 0
@@ -139,7 +142,7 @@ export function webhooks({ cluster, namespace, log }: WebhookOptions): Webhooks 
     if ("review" in begun) return begun.review
     const existing = await readExisting(cluster, namespace, begun.needed)
     if (!existing.ok) return { decision: "denied", text: existing.error }
-    return review(request, existing.value, namespace)
+    return review(request, existing.value, namespace, mode)
   }
 
   function convert(asked: unknown, refuse: (status: number, message: string) => WebhookAnswer): WebhookAnswer {

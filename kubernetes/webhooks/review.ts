@@ -1,6 +1,7 @@
 import { compile } from "../../config/compile.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/fault.ts"
+import { type Mode, modeNotes } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Operation } from "./rules.ts"
 
@@ -48,7 +49,12 @@ export function begin(
 }
 
 /** May this be written, given what there is already? Checks the configuration as a whole, as the actors will. */
-export function review(request: ReviewRequest, existing: Partial<ConfigurationFacts>, home: string): Review {
+export function review(
+  request: ReviewRequest,
+  existing: Partial<ConfigurationFacts>,
+  home: string,
+  mode: Mode = "native",
+): Review {
   const { kind, operation, object } = request
   if (kind === "BFDProfile") {
     const user = existing.peers?.find(({ spec }) => operation === "DELETE" && spec.bfdProfile === object.name)
@@ -60,14 +66,17 @@ export function review(request: ReviewRequest, existing: Partial<ConfigurationFa
     ...existing,
     ...(own !== undefined && { [own]: withObject(existing[own] ?? [], object) }),
   }
-  const compiled = compile(withoutForwardReferences(facts), { namespace: home })
+  const compiled = compile(withoutForwardReferences(facts), { namespace: home, mode })
   if (!compiled.ok) {
     const texts = compiled.error.slice(0, faultsShown).map(({ text }) => text)
     const more = compiled.error.length - texts.length
     return denied([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
   }
   const warns = kind === "BGPPeer" && operation === "CREATE" && object.spec["disableMP"] === true
-  return warns ? { decision: "allowed", warnings: [deprecated] } : allowed
+  const notes = modeNotes(mode, facts).filter(
+    (note) => note.object.kind === kind && [note.object.name, note.other].includes(object.name),
+  )
+  return { decision: "allowed", warnings: [...(warns ? [deprecated] : []), ...notes.map(({ text }) => text)] }
 }
 
 const nothing: ConfigurationFacts = {

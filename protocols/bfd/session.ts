@@ -172,7 +172,7 @@ const sameWords = (a: Session, b: Session): boolean =>
   a.desiredMinTxUs === b.desiredMinTxUs &&
   a.requiredMinRxUs === b.requiredMinRxUs &&
   a.settings.detectMultiplier === b.settings.detectMultiplier &&
-  a.settings.echoIntervalUs === b.settings.echoIntervalUs
+  a.settings.requiredMinEchoRxUs === b.settings.requiredMinEchoRxUs
 
 /**
  * RFC 5880 §6.8.3. While Up, the peer must have agreed by a Final before we send more slowly or expect it to send
@@ -241,7 +241,7 @@ function send(session: Session, bit: "poll" | "final" | undefined): Effect {
     yourDiscriminator: remote?.discriminator ?? 0,
     desiredMinTxUs: session.desiredMinTxUs,
     requiredMinRxUs: session.requiredMinRxUs,
-    requiredMinEchoRxUs: settings.echoIntervalUs ?? 0,
+    requiredMinEchoRxUs: settings.requiredMinEchoRxUs ?? 0,
   }
   return { kind: "send", packet }
 }

@@ -6,7 +6,9 @@ export interface Settings {
   readonly detectMultiplier: number
   /** RFC 5880 §6.1: send nothing until the peer has been heard. */
   readonly passive: boolean
-  /** We loop echoes back at this rate and would like to send ours at it. Absent: no echo function either way. */
+  /** Required Min Echo RX Interval (RFC 5880 §4.1). Absent or 0: the peer must not send Echo packets. */
+  readonly requiredMinEchoRxUs?: number
+  /** Desired interval between our own Echo packets. Absent: none are sent. */
   readonly echoIntervalUs?: number
 }
 

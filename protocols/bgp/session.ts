@@ -63,8 +63,8 @@ export interface Session {
 
 export type Event =
   | { readonly kind: "start" }
-  /** For good, until `start`; the NOTIFICATION goes out where there is a connection. */
-  | { readonly kind: "stop"; readonly notification: Notification }
+  /** Stops until the next `start`. Without a NOTIFICATION, a graceful restart helper keeps the routes (RFC 4724 §4.2). */
+  | { readonly kind: "stop"; readonly notification?: Notification }
   | { readonly kind: "retry-timer" }
   | { readonly kind: "hold-timer" }
   | { readonly kind: "keepalive-timer" }
@@ -165,6 +165,7 @@ const connected = {
   fault: (session, { fault }, random) =>
     refuse(session, notification(fault.code, fault.subcode, fault.data), fault.because, random),
   stop: (session, { notification }) => {
+    if (notification === undefined) return stopWith(session, undefined, [])
     const message = outlasting(session, notification) ? hardReset(notification) : notification
     return stopWith(session, notification, [{ kind: "send", message }])
   },
@@ -376,9 +377,9 @@ function fall(session: Session, state: State, why: Why, random: number): Step {
   ]
 }
 
-function stopWith(session: Session, message: Notification, first: readonly Effect[]): Step {
+function stopWith(session: Session, message: Notification | undefined, first: readonly Effect[]): Step {
   const next: Session = { config: session.config, state: "idle", started: false, failures: 0, known: wasKnown(session) }
-  const why: Why = { kind: "stopped", notification: message }
+  const why: Why = message === undefined ? { kind: "restarting" } : { kind: "stopped", notification: message }
   return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, changed(session, next, why)]]
 }
 

@@ -8,6 +8,7 @@ export type Why =
   | { readonly kind: "notification-received"; readonly notification: Notification }
   /** We saw a fault and said so. */
   | { readonly kind: "notification-sent"; readonly notification: Notification; readonly because: string }
+  | { readonly kind: "restarting" }
   | { readonly kind: "stopped"; readonly notification: Notification }
 
 /** In words, for logs, reports and people. */
@@ -21,6 +22,8 @@ export function describeWhy(why: Why): string {
       return `peer sent NOTIFICATION ${describeNotification(why.notification)}`
     case "notification-sent":
       return `${why.because}; sent NOTIFICATION ${describeNotification(why.notification)}`
+    case "restarting":
+      return "closed without a NOTIFICATION for a graceful restart"
     case "stopped":
       return `stopped: ${describeNotification(why.notification)}`
   }

@@ -69,6 +69,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            {{- if or .Values.speaker.frr.enabled .Values.frrk8s.external }}
+            - name: METALLB_BGP_TYPE
+              value: {{ .Values.speaker.frr.enabled | ternary "frr" "frr-k8s" }}
+            {{- end }}
             {{- if and .Values.speaker.enabled .Values.speaker.memberlist.enabled }}
             - name: METALLB_ML_SECRET_NAME
               value: {{ include "troupe.gossipSecretName" . }}

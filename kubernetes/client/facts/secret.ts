@@ -15,8 +15,9 @@ export function keepSecret(): (secret: JsonObject) => SecretFacts {
     const name = textOf(objectAt(secret, "metadata")["name"])
     const type = textOf(secret["type"])
     if (type !== "kubernetes.io/basic-auth") return { name, type }
-    const text = Buffer.from(textOf(objectAt(secret, "data")["password"]), "base64").toString()
-    if (text === "") return { name, type }
+    const encoded = objectAt(secret, "data")["password"]
+    if (encoded === undefined) return { name, type }
+    const text = Buffer.from(textOf(encoded), "base64").toString()
     const before = last.get(name)
     const password = before?.holds(text) ? before : new SecretText(text)
     last.delete(name)

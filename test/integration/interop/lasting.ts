@@ -154,10 +154,10 @@ async function ourWords(session: Session): Promise<Outcome> {
   return works
 }
 
-/** An orderly end is for good, though a lost session would not be: the routes go at once. */
+/** Removing the BGPPeer withdraws the routes at once, despite graceful restart. */
 async function hardReset(session: Session, world: World): Promise<Outcome> {
   const { notifications } = session.report()?.agreed?.restart ?? {}
-  await world.once("end", async () => void world.speakers.restart.shutDown())
+  await world.once("end", async () => world.speakers.restart.want())
   const { stay } = prefixesOf(session.neighbour)
   await session.until("gone", () => stay.every((prefix) => session.route(prefix) === undefined), 15_000)
   return notifications === true
@@ -184,5 +184,5 @@ export const lasting: readonly Feature[] = [
     check: gracefulShutdownRoutes,
   },
   { title: "our shutdown, with words", source: "RFC 8203", variant: "plain", check: ourWords },
-  { title: "our shutdown ends graceful restart", source: "RFC 8538", variant: "restart", check: hardReset },
+  { title: "removing the BGPPeer ends graceful restart", source: "RFC 8538", variant: "restart", check: hardReset },
 ]

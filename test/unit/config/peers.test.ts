@@ -55,8 +55,8 @@ for (const [spec, want] of [
   test(`peer ${JSON.stringify(spec)}`, (t) =>
     t.deepEqual(read(spec), { name: "p", nodeSelectors: [], session: { ...plain, ...want } }))
 
-test("an unnumbered peer goes by its interface", (t) => {
-  const session = { ...plain, address: "eth0", interface: "eth0" }
+test("an unnumbered peer goes by its interface, and gets both address families", (t) => {
+  const session = { ...plain, address: "eth0", interface: "eth0", families: ["ipv4", "ipv6"] }
   t.deepEqual(read({ peerAddress: "", interface: "eth0" })?.session, session)
 })
 

@@ -1,5 +1,5 @@
 import test from "ava"
-import { directoryOf, type Envelope, findOwner, type Target } from "../../../../actors/bfd/demultiplex.ts"
+import { checkEcho, directoryOf, type Envelope, findOwner, type Target } from "../../../../actors/bfd/demultiplex.ts"
 import { bfdKey, type DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
 import { withHops } from "../../../../actors/bfd/hops.ts"
 import { Receiver } from "../../../../actors/bfd/receiver.ts"
@@ -93,7 +93,13 @@ test("an empty profile means FRR's defaults", (t) => {
     ok: true,
     value: {
       peer: "192.0.2.1",
-      settings: { desiredMinTxUs: 300_000, requiredMinRxUs: 300_000, detectMultiplier: 3, passive: false },
+      settings: {
+        desiredMinTxUs: 300_000,
+        requiredMinRxUs: 300_000,
+        detectMultiplier: 3,
+        passive: false,
+        requiredMinEchoRxUs: 50_000,
+      },
     },
   })
 })
@@ -178,4 +184,10 @@ test("a VRF is deleted and made anew: its socket too, since the old one hears no
   t.deepEqual(listen([1, "eth0"], [2, "red"]), ["open any", "open red"])
   t.deepEqual(listen([3, "eth0"], [2, "red"]), [])
   t.deepEqual(listen([3, "eth0"], [4, "red"]), ["close red", "open red"])
+})
+
+test("only Echo packets of a single-hop peer are returned", (t) => {
+  t.is(checkEcho(directory, envelope()), undefined)
+  t.is(checkEcho(directory, envelope({ ttl: 254 })), "ttl")
+  t.is(checkEcho(directory, envelope({ from: "192.0.2.99" })), "no-session")
 })

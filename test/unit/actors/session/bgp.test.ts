@@ -628,3 +628,24 @@ test.serial(
     fake.close()
   },
 )
+
+for (const [title, isHelper, isDrained, expected] of [
+  ["sends no NOTIFICATION", true, false, /^$/],
+  ["of a drained node sends a Hard Reset", true, true, /^Cease\/Hard Reset/],
+  ["sends a Cease to a router without the capability", false, false, /^Cease\/Administrative Shutdown/],
+] as const)
+  test.serial(`with graceful restart, a shutdown ${title}`, async (t) => {
+    const gracefulRestart = { seconds: 120, restarting: false }
+    const fake = await startFakePeer({ offer: { families: ["ipv4"], ...(isHelper && { gracefulRestart }) } })
+    const speaker = startSpeaker()
+    speaker.want({
+      ...peer("a", fake, [route("10.0.0.1/32")], { gracefulRestart }),
+      ...(isDrained && { drained: true }),
+    })
+    await speaker.reached("a", "established")
+    t.true(await speaker.shutDown())
+    await until("closed", () => fake.connections[0]?.ended === true)
+    t.regex(notifications(fake.connections[0]?.messages ?? []).join(), expected)
+    await speaker.system.stop()
+    fake.close()
+  })

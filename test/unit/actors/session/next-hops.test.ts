@@ -47,7 +47,7 @@ test("RFC 2545 §3: the link-local address only for a peer on the link", (t) => 
     hops({ local: "fe80::1", peer: "fe80::2%eth0", addresses: all }).ipv6,
     reachable("2001:db8::1", "fe80::1"),
   )
-  t.deepEqual(hops({ local: "fe80::1", peer: "eth0", addresses: ["fe80::1"] }).ipv6, reachable("fe80::1"))
+  t.deepEqual(hops({ local: "fe80::1", peer: "eth0", addresses: ["fe80::1"] }).ipv6, reachable("fe80::1", "fe80::1"))
 })
 
 test("RFC 8950: IPv4 routes by IPv6 where we have no IPv4 address, or the session is link-local, and the peer takes it", (t) => {

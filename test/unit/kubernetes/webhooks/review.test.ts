@@ -206,3 +206,16 @@ test("a BFD profile in use cannot go; one that nobody names can", (t) => {
   t.deepEqual(gone("fast"), { decision: "denied", text: "failed to delete BFDProfile fast, used by BGPPeer q" })
   t.deepEqual(gone("slow"), { decision: "allowed", warnings: [] })
 })
+
+test("two BGPPeers with one address get a warning, and are denied in the FRR modes", (t) => {
+  const spec = { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1" }
+  const existing = { peers: [peerNamed("a", spec)], nodes: [node("n1")] }
+  const create = (more: object) => request("BGPPeer", "CREATE", peerNamed("b", { ...spec, ...more }))
+  t.regex(JSON.stringify(review(create({}), existing, home)), /"allowed".*BGPPeers a and b both connect to 192.0.2.1/)
+  for (const more of [{ vrf: "red" }, { nodeSelectors: [{ matchLabels: { rack: "2" } }] }])
+    t.deepEqual(review(create(more), existing, home), { decision: "allowed", warnings: [] })
+  const peerAddress = "192.0.2.2"
+  for (const mode of ["frr", "frr-k8s"] as const)
+    for (const more of [{}, { peerAddress, myASN: 3 }, { peerAddress, routerID: "1.1.1.1" }])
+      t.regex(JSON.stringify(review(create(more), existing, home, mode)), /"denied".*FRR mode/)
+})

@@ -1,0 +1,116 @@
+import { readFileSync } from "node:fs"
+import { setTimeout } from "node:timers/promises"
+import ava from "ava"
+import { specs } from "../../../config/resources/specs.ts"
+import { objectAt } from "../../../kubernetes/client/json.ts"
+import { frrSidecar } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
+import { generateCases, type PeerCase } from "./generate.ts"
+import { knownDifferences } from "./known-differences.ts"
+import { type NeighborView, readRouter } from "./router.ts"
+import { Testbed } from "./testbed.ts"
+
+// Sends the same generated configuration through the built-in speaker and through FRR mode, and compares what the router
+// sees. TROUPE_TEST_SEEDS=3,4 selects other configurations.
+
+const seeds = (process.env["TROUPE_TEST_SEEDS"] ?? "1,2").split(",").map(Number)
+const test = requires(frrSidecar)
+const convergenceMs = 60_000
+const pollMs = 500
+
+ava("the generated configurations set every field except vrf, which needs a kernel with VRF devices", (t) => {
+  const cases = generateCases(1)
+  const unsetFields = (schema: unknown, objects: readonly unknown[]) =>
+    Object.keys(objectAt(schema, "properties")).filter((field) => !objects.some((spec) => field in objectAt(spec)))
+  t.deepEqual(
+    unsetFields(
+      specs.BGPPeer,
+      cases.map(({ peer }) => peer),
+    ),
+    ["vrf"],
+  )
+  t.deepEqual(
+    unsetFields(
+      specs.BFDProfile,
+      cases.map(({ bfd }) => bfd),
+    ),
+    [],
+  )
+  t.deepEqual(
+    unsetFields(
+      specs.BGPAdvertisement,
+      cases.map(({ advertisement }) => advertisement),
+    ),
+    [],
+  )
+})
+
+ava("each accepted difference is documented", (t) => {
+  const page = readFileSync(new URL("../../../docs/compatibility.md", import.meta.url), "utf8")
+  for (const title of Object.keys(knownDifferences)) t.true(page.includes(`| ${title} |`), title)
+})
+
+/** Properties that both backends must reach. Without them, two broken sessions would compare as equal. */
+type Expectation = (view: NeighborView, peerCase: PeerCase) => boolean
+
+const isUp: Expectation = (view, { bfd }) =>
+  view["isEstablished"] === true &&
+  view["prefixes"] !== "" &&
+  !Object.keys(view).some((property) => property.endsWith(".stale")) &&
+  (bfd === undefined || (view["bfd.status"] === "up" && view["bfd.returnsEchoes"] !== view["bfd.multihop"]))
+
+const isDown: Expectation = (view, { peer }) =>
+  view["isEstablished"] === false &&
+  view["bfd.status"] !== "up" &&
+  (view["prefixes"] !== "") === peer.enableGracefulRestart
+
+for (const seed of seeds)
+  test(`seed ${seed}: the router sees the same before, during and after a restart`, async (t) => {
+    t.timeout(6 * convergenceMs)
+    const cases = generateCases(seed)
+    const testbeds = [new Testbed("native", seed), new Testbed("frr", seed)]
+    const onBoth = <T>(action: (testbed: Testbed) => Promise<T>) => Promise.all(testbeds.map(action))
+    t.teardown(() => onBoth((testbed) => testbed.stop()))
+
+    async function converge(expectation: Expectation, properties = /./): Promise<void> {
+      const deadlineMs = Date.now() + convergenceMs
+      let problems: readonly string[]
+      do {
+        await setTimeout(pollMs)
+        const [native, frr] = await onBoth(({ routerDirectory }) => readRouter(routerDirectory, cases))
+        problems = cases.flatMap((one, at) =>
+          compare(one, native?.[at] ?? {}, frr?.[at] ?? {}, expectation, properties),
+        )
+      } while (problems.length > 0 && Date.now() < deadlineMs)
+      t.is(problems.length, 0, [expectation.name, ...problems, ...testbeds.map(({ log }) => log)].join("\n"))
+    }
+
+    await onBoth((testbed) => testbed.start())
+    await converge(isUp)
+    await onBoth((testbed) => testbed.stopPod())
+    await converge(isDown, /^routes\./)
+    await onBoth((testbed) => testbed.startPod())
+    await converge(isUp)
+  })
+
+function compare(
+  peerCase: PeerCase,
+  native: NeighborView,
+  frr: NeighborView,
+  expectation: Expectation,
+  properties: RegExp,
+): readonly string[] {
+  const unexpected = Object.entries({ native, frr })
+    .filter(([, view]) => !expectation(view, peerCase))
+    .map(
+      ([backend, { isEstablished, prefixes, "bfd.status": bfd, "bfd.returnsEchoes": echoes }]) =>
+        `  ${backend}: ${JSON.stringify({ isEstablished, prefixes, bfd, echoes })}`,
+    )
+  const differences = Object.keys({ ...native, ...frr })
+    .filter((property) => properties.test(property) && native[property] !== frr[property])
+    .map((property) => ({ property, native: native[property], frr: frr[property] }))
+    .filter((difference) => !Object.values(knownDifferences).some((isKnown) => isKnown({ ...peerCase, ...difference })))
+    .map((difference) => `  ${JSON.stringify(difference)}`)
+  const problems = unexpected.length > 0 ? unexpected : differences
+  return problems.length === 0 ? [] : [JSON.stringify(peerCase), ...problems]
+}

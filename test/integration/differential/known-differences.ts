@@ -1,0 +1,27 @@
+import type { PeerCase } from "./generate.ts"
+
+/** A property of a `NeighborView` that has different values with the two backends. */
+export interface Difference extends PeerCase {
+  readonly property: string
+  readonly native: unknown
+  readonly frr: unknown
+}
+
+/** The accepted differences, by the title of their row in docs/compatibility.md. */
+export const knownDifferences: Readonly<Record<string, (difference: Difference) => boolean>> = {
+  "Default hold time": ({ property, peer, native }) =>
+    property === "bgpTimerHoldTimeMsecs" && (peer.holdTime ?? peer.keepaliveTime) === undefined && native === 90_000,
+  "Default MED": ({ property, native, frr }) => property.endsWith(".metric") && native === undefined && frr === 0,
+  "Capabilities for received routes": ({ property, peer }) =>
+    /^capabilities\.(addPath|longLivedGracefulRestart)/.test(property) ||
+    (peer.enableGracefulRestart !== true && /^capabilities\.(gracefulRestart|addressFamiliesByPeer)/.test(property)),
+  "Host name and pre-standard route refresh": ({ property, native }) =>
+    property.startsWith("capabilities.hostName.") ||
+    (property === "capabilities.routeRefresh" && native === "advertisedAndReceivedNew"),
+  "Extended next hop on a numbered IPv6 session": ({ property, peer, frr }) =>
+    property.startsWith("capabilities.extendedNexthop") && peer.interface === undefined && frr === undefined,
+  "IPv6 routes on an IPv4 session": ({ property, neighbor, native }) =>
+    property.endsWith(".linkLocalNextHop") && neighbor.includes(".") && native === undefined,
+  "BFD Echo on a multihop session": ({ property, peer, native }) =>
+    property === "bfd.remote-echo-receive-interval" && peer.ebgpMultiHop === true && native === 0,
+}

@@ -1,0 +1,148 @@
+import { type ChildProcess, execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import fs from "node:fs"
+import { tmpdir } from "node:os"
+import path from "node:path"
+import { fileURLToPath } from "node:url"
+import { frrReloader } from "../../../lab/frr.ts"
+import { troupe } from "../../../lab/processes.ts"
+import { home } from "../../support/cli/small-cluster.ts"
+import { until } from "../../support/session/system.ts"
+import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
+import { routerConfiguration } from "./router.ts"
+
+type Side = "node" | "router"
+const sides = ["router", "node"] as const
+
+/** A node with the speaker program, and an FRR router. One link for each generated BGPPeer joins their namespaces. */
+export class Testbed {
+  /** Output of the speaker and of FRR's reloader. */
+  log = ""
+  readonly #directory = fs.mkdtempSync(path.join(tmpdir(), "troupe-test-"))
+  /** Holds the VTY sockets of the router. */
+  readonly routerDirectory = `${this.#directory}/router`
+  readonly #backend: "native" | "frr"
+  readonly #seed: number
+  readonly #processes: ChildProcess[] = []
+  #pod: ChildProcess[] = []
+
+  constructor(backend: "native" | "frr", seed: number) {
+    this.#seed = seed
+    this.#backend = backend
+  }
+
+  async start(): Promise<void> {
+    const seed = this.#seed
+    const cases = generateCases(seed)
+    fs.chmodSync(this.#directory, 0o755)
+    this.#createLinks(cases)
+    const api = fileURLToPath(new URL("api-program.ts", import.meta.url))
+    this.#spawn("node", process.execPath, api, String(seed), `${this.#directory}/kubeconfig`)
+    await this.#startFrr("router", routerConfiguration(routerAsnFor(seed), cases))
+    await this.#waitForFile("kubeconfig")
+    await this.startPod()
+  }
+
+  async startPod(): Promise<void> {
+    const directory = this.#directory
+    if (this.#backend === "frr") {
+      this.#pod.push(...(await this.#startFrr("node", {})))
+      const { command, args } = frrReloader(`${directory}/node`, `${directory}/node`)
+      this.#pod.push(this.#spawn("node", command, ...args))
+      await this.#waitForFile("node/lock")
+    }
+    const variables = [
+      `METALLB_BGP_TYPE=${this.#backend}`,
+      `FRR_CONFIG_FILE=${directory}/node/frr.conf`,
+      `FRR_VTY_DIRECTORY=${directory}/node`,
+    ]
+    const flags = [`--kubeconfig=${directory}/kubeconfig`, `--namespace=${home}`, "--node-name=n1", "--port=0"]
+    const { command, args } = troupe("speaker", ...flags, "--log-level=warn")
+    this.#pod.push(this.#spawn("node", "env", ...variables, command, ...args))
+  }
+
+  /** Sends SIGTERM to the built-in speaker. MetalLB's Pod with FRR has no grace period, so that one is killed. */
+  async stopPod(): Promise<void> {
+    await terminate(this.#pod, this.#backend === "frr" ? "SIGKILL" : "SIGTERM")
+    this.#pod = []
+  }
+
+  async stop(): Promise<void> {
+    await terminate(this.#processes, "SIGKILL")
+    for (const side of sides) execFileSync("ip", ["netns", "delete", this.#namespace(side)])
+    fs.rmSync(this.#directory, { recursive: true, force: true })
+  }
+
+  #namespace(side: Side): string {
+    return `troupe-test-${process.pid}-${this.#backend}${this.#seed}-${side}`
+  }
+
+  #createLinks(cases: readonly PeerCase[]): void {
+    const run = (side: Side, commands: readonly string[]) =>
+      execFileSync("ip", ["-n", this.#namespace(side), "-batch", "-"], { input: commands.join("\n") })
+    const settings = ["net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1", "net.ipv6.conf.default.accept_dad=0"]
+    for (const side of sides) {
+      execFileSync("ip", ["netns", "add", this.#namespace(side)])
+      execFileSync("ip", ["netns", "exec", this.#namespace(side), "sysctl", "-qw", ...settings])
+    }
+    run(
+      "node",
+      cases.map(({ name }) => `link add ${name} type veth peer name ${name} netns ${this.#namespace("router")}`),
+    )
+    for (const [position, side] of sides.entries()) {
+      const host = position + 1
+      const links = cases.flatMap(({ name, index, peer }) => [
+        // Fixed MAC addresses give both testbeds the same link-local addresses.
+        `link set ${name} address 02:00:00:00:${index}:${host} up`,
+        ...(peer.interface === undefined ? [`10.0.${index}.${host}/24`, `fd00:${index}::${host}/64`] : []).map(
+          (address) => `address add ${address} dev ${name}`,
+        ),
+      ])
+      run(side, ["link set lo up", ...links])
+    }
+  }
+
+  async #startFrr(side: Side, configuration: Readonly<Record<string, string>>): Promise<readonly ChildProcess[]> {
+    const directory = `${this.#directory}/${side}`
+    fs.rmSync(directory, { recursive: true, force: true })
+    fs.mkdirSync(directory)
+    fs.writeFileSync(`${directory}/vtysh.conf`, "service integrated-vtysh-config\n")
+    execFileSync("chown", ["frr:frrvty", directory])
+    const daemons = {
+      zebra: [],
+      bfdd: ["--bfdctl", `${directory}/bfdd.sock`],
+      bgpd: ["-p", side === "router" ? String(routerPort) : "0"],
+    }
+    const started: ChildProcess[] = []
+    for (const [daemon, flags] of Object.entries(daemons)) {
+      const base = `${directory}/${daemon}`
+      fs.writeFileSync(`${base}.conf`, configuration[daemon] ?? "")
+      const files = ["-f", `${base}.conf`, "-i", `${base}.pid`, "-z", `${directory}/zserv`, "--vty_socket", directory]
+      started.push(this.#spawn(side, `/usr/lib/frr/${daemon}`, ...files, "-P", "0", ...flags))
+      await this.#waitForFile(`${side}/${daemon}.vty`)
+    }
+    return started
+  }
+
+  #waitForFile(file: string): Promise<void> {
+    return until(
+      file,
+      () => fs.existsSync(`${this.#directory}/${file}`),
+      60_000,
+      () => this.log,
+    )
+  }
+
+  #spawn(side: Side, ...command: readonly string[]): ChildProcess {
+    const child = spawn("ip", ["netns", "exec", this.#namespace(side), ...command])
+    for (const stream of [child.stdout, child.stderr])
+      stream.on("data", (data: Buffer) => (this.log = `${this.log}${data.toString()}`.slice(-4000)))
+    child.once("exit", () => child.stdio.forEach((stream) => void stream?.destroy()))
+    this.#processes.push(child)
+    return child
+  }
+}
+
+async function terminate(processes: readonly ChildProcess[], signal: NodeJS.Signals): Promise<void> {
+  await Promise.all(processes.toReversed().flatMap((child) => (child.kill(signal) ? [once(child, "exit")] : [])))
+}
