@@ -3,6 +3,8 @@ import type { ClusterApi } from "../config/cluster-api.ts"
 import type { Snapshot } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, Context, ThreadEntry } from "../supervision/actor.ts"
+import type { Ip } from "../protocols/ip.ts"
+import { Replica } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { refTo } from "../supervision/system.ts"
 import type { WitnessStore } from "../cluster/witness/messages.ts"
@@ -10,8 +12,8 @@ import { witnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
 import type { DrainStatus, Prepared } from "./announcer/drain-messages.ts"
 import type { OnSplit } from "./announcer/yield-to-witness.ts"
-import type { HandedOver, Layer2Command } from "./layer2/messages.ts"
-import type { AnnouncerCommand, LastTold, SpeakerMetrics, SpeakerStatus } from "./announcer/messages.ts"
+import type { HandedOver, Layer2Address, Layer2Command, Layer2Header, Layer2Table } from "./layer2/messages.ts"
+import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
 import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type { BgpThread, Needed, PeersCommand, PeersStatus } from "./peers/messages.ts"
@@ -23,7 +25,7 @@ import { probeActor } from "./probe/probe.ts"
 import type { Secrets } from "./peers/sessions.ts"
 import type { ReportsCommand } from "./reports/messages.ts"
 import { reportsActor } from "./reports/reports.ts"
-import type { BgpCommand, DesiredPeer, RoutesReport } from "./session/messages.ts"
+import type { BgpCommand, PeerList, PeersUpdate, PrefixRoutes, RoutesReport } from "./session/messages.ts"
 
 export interface SpeakerConfig {
   readonly nodeName: string
@@ -60,7 +62,7 @@ export interface SpeakerConfig {
 }
 
 export type SpeakerMessage =
-  | { readonly kind: "status"; readonly replyTo: ActorRef<SpeakerStatus> }
+  | { readonly kind: "status"; readonly query?: StatusQuery; readonly replyTo: ActorRef<SpeakerStatus> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics> }
   /** What the BGP peer of that name has from this node. */
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
@@ -87,7 +89,8 @@ type Message =
   | { readonly kind: "api-started" }
   | { readonly kind: "api-gone" }
   | { readonly kind: "accepted"; readonly snapshot: Snapshot }
-  | ({ readonly kind: "told" } & LastTold)
+  | Layer2Table
+  | PeersUpdate
 
 interface SpeakerState {
   readonly config: SpeakerConfig
@@ -106,9 +109,9 @@ interface SpeakerState {
   /** The configuration last accepted: outlives the announcer. */
   readonly lastValid: Snapshot | undefined
   /** The table that the layer 2 thread got last. A new announcer needs it, too. */
-  readonly lastTold: LastTold
+  readonly lastTable: Replica<Layer2Header, Ip, Layer2Address>
   /** What the BGP thread was told last: outlives the actor of BGP peers. */
-  readonly lastPeers: readonly DesiredPeer[] | undefined
+  readonly lastPeers: Replica<PeerList, string, PrefixRoutes>
   /** By command: likewise. */
   readonly drained: boolean
 }
@@ -227,8 +230,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       nodeWatch,
       api: undefined,
       lastValid: undefined,
-      lastTold: {},
-      lastPeers: undefined,
+      lastTable: new Replica(),
+      lastPeers: new Replica(),
       drained: false,
     }
   },
@@ -257,7 +260,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         if (state.lastValid !== undefined) {
           context.send(state.announcer, { kind: "last-valid", snapshot: state.lastValid })
         }
-        context.send(state.announcer, { kind: "last-told", ...state.lastTold })
+        context.send(state.announcer, { kind: "last-told", saved: state.lastTable.save() })
         if (state.api !== undefined) context.stop(state.api)
         return { ...state, api: spawnApi(state, context) }
       case "api-started":
@@ -268,10 +271,12 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         return state
       case "accepted":
         return { ...state, lastValid: message.snapshot }
-      case "told": {
-        const { kind: _, ...told } = message
-        return { ...state, lastTold: { ...state.lastTold, ...told } }
-      }
+      case "table":
+        state.lastTable.apply(message.update, context)
+        return state
+      case "peers-update":
+        state.lastPeers.apply(message.update, context)
+        return state
       case "drain":
         context.send(state.announcer, message)
         return { ...state, drained: message.drained }
@@ -328,10 +333,10 @@ const withThread = (
 const unneededMs = 60_000
 
 /** A thread costs some 14 MB of memory, and most clusters announce by layer 2 alone. */
-function bgpNeeded(state: SpeakerState, { peers, bfd }: Needed, context: Context<Message>): SpeakerState {
-  let next: SpeakerState = { ...state, lastPeers: peers }
+function bgpNeeded(state: SpeakerState, { hasPeers, bfd }: Needed, context: Context<Message>): SpeakerState {
+  let next = state
   // Without a BGPPeer FRR is told so once: an earlier life may have left it some. It is no thread, and costs nothing.
-  const needed = { bgp: peers.length > 0 || state.config.frr !== undefined, bfd }
+  const needed = { bgp: hasPeers || state.config.frr !== undefined, bfd }
   for (const thread of ["bgp", "bfd"] as const) {
     const is = next.bgpThreads[thread]
     if (needed[thread] === true) {
@@ -361,7 +366,8 @@ function endThread(state: SpeakerState, thread: BgpThread, context: Context<Mess
 
 function peersStarted(state: SpeakerState, context: Context<Message>): SpeakerState {
   const { peers, lastPeers, bgpThreads, announcer } = state
-  if (lastPeers !== undefined) context.send(peers, { kind: "last-told", peers: lastPeers })
+  const saved = lastPeers.save()
+  if (saved !== undefined) context.send(peers, { kind: "last-told", saved })
   for (const thread of ["bgp", "bfd"] as const) {
     if (bgpThreads[thread] === "running") context.send(peers, { kind: "thread-started", thread })
   }

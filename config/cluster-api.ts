@@ -151,6 +151,8 @@ export interface DesiredServiceStatuses {
   readonly nodeName: string
   /** Layer 2: the interfaces, none for all of them. BGP: the names of the BGPPeers; none counts as not announced. */
   readonly services: ReadonlyMap<ServiceKey, readonly string[]>
+  /** Present if `services` lists only new and changed Services. Absent if it lists all, as the first call must. */
+  readonly removed?: readonly ServiceKey[]
 }
 
 /** One entry of `status.conditions` in some Services; those of other types stay. */

@@ -1,6 +1,6 @@
 import { compilePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
-import type { SpeakerMetrics, SpeakerStatus } from "../actors/announcer/messages.ts"
+import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../actors/announcer/messages.ts"
 import type { Probed } from "../actors/probe/messages.ts"
 import type { RoutesReport } from "../actors/session/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors/speaker.ts"
@@ -120,8 +120,8 @@ export async function speakerMain(begun: Begun): Promise<number> {
   const speaker = refTo<SpeakerMessage>("/speaker")
   let synced = false
   let configured = false
-  const status = async () => {
-    const answer = await askSpeaker<SpeakerStatus>(system, speaker, (replyTo) => ({ kind: "status", replyTo }))
+  const status = async (query: StatusQuery = { services: "none" }) => {
+    const answer = await askSpeaker<SpeakerStatus>(system, speaker, (replyTo) => ({ kind: "status", query, replyTo }))
     synced ||= answer?.synced ?? false
     configured ||= answer?.configuration.loaded ?? false
     return answer
@@ -173,7 +173,8 @@ export async function speakerMain(begun: Begun): Promise<number> {
         }),
       access: accessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
       handlers: [
-        async ({ path }) => (path === "/debug/status" ? json((await status()) ?? null) : undefined),
+        async ({ path, query }) =>
+          path === "/debug/status" ? json((await status(statusQueryOf(query))) ?? null) : undefined,
         async ({ path, query }) => {
           if (path !== "/debug/bgp/routes") return undefined
           const name = query.get("peer") ?? ""
@@ -298,3 +299,10 @@ function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): 
   if (!resolved.ok) throw new UserError(resolved.error)
   return config
 }
+
+const statusQueryOf = (query: URLSearchParams): StatusQuery =>
+  omitUndefined({
+    service: query.get("service") ?? undefined,
+    services: (["none", "announced", "all"] as const).find((choice) => choice === query.get("services")),
+    continue: query.get("continue") ?? undefined,
+  })

@@ -2,7 +2,7 @@ import type { Member } from "../../cluster/messages.ts"
 import type { Endpoint, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Facts } from "./facts.ts"
-import { type Decided, leaderOf } from "./service.ts"
+import type { Outcome } from "./service.ts"
 
 /** The facts that this speaker has about one Service. `troupe diagnose` asks for them. */
 export interface AboutService {
@@ -38,13 +38,11 @@ export function aboutService(
 function knownService(
   { ingress, ports }: ServiceFacts,
   endpoints: readonly Endpoint[],
-  decided: Pick<Decided, "verdict" | "standing"> | undefined,
+  decided: Outcome | undefined,
 ): KnownService {
-  const decision = decided?.verdict.decision
-  const considered = decision?.kind === "considered" ? decision : undefined
-  const leader = decided && leaderOf(decided)
+  const { leader, ips = [] } = decided ?? {}
   return omitUndefined({
-    addresses: considered?.ips ?? ingress.map(({ ip }) => ip).filter((ip) => ip !== ""),
+    addresses: ips.length > 0 ? ips : ingress.map(({ ip }) => ip).filter((ip) => ip !== ""),
     tcpPorts: ports.filter(({ protocol }) => protocol === "TCP").map(({ port }) => port),
     endpoints,
     leader,

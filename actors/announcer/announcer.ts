@@ -1,6 +1,10 @@
 import { isDeepStrictEqual } from "node:util"
 import type { EndpointFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
+import { versionCheckMs } from "../../supervision/desired-state.ts"
+import { setOrDelete } from "../../common/collections.ts"
+import { isLocal } from "../../decisions/announcement/endpoints.ts"
+import { parseIp } from "../../protocols/ip.ts"
 import type { ApiMessage } from "../api.ts"
 import type { Layer2Happened, Layer2Report } from "../layer2/messages.ts"
 import { aboutService } from "./about-service.ts"
@@ -24,26 +28,28 @@ import {
   listenToLayer2,
   reportNeighbours,
   reportServices,
+  resend,
   sourcesOf,
   tellLayer2Again,
   tellWitness,
   threadStarted,
+  topics,
 } from "./tell.ts"
 import type { AnnouncerConfig, Message } from "./wiring.ts"
 import { withYielded, logYielded } from "./witness.ts"
-import { countedNow, rulesMs } from "./young-endpoints.ts"
+import { countEndpoints } from "./young-endpoints.ts"
 
 /**
  *     API actor ── facts ──►┌───────────┐── evaluate ──►┌─────────┐ one per Service,
  *     gossip ── members ───►│ announcer │◄── decided ───│ service │ below this actor
  *     threads ── reports ──►└───────────┘               └─────────┘
- *                            │  whole table ──────► layer 2 thread
- *                            │  all routes ───────► ../peers
- *                            └─ all announcements ► ../reports
+ *                            │  addresses ────────► layer 2 thread
+ *                            │  prefixes ─────────► ../peers
+ *                            └─ Services ─────────► ../reports
  *
  * When facts change, Services have to be decided anew, and then the threads are told. The announcer asks itself for either
  * by a message of its own (`evaluate-due`, `flush`). So it first hears everything that waits in its mailbox, and decides
- * and tells once for all of it. A thread is told only when the whole differs from what it was told before.
+ * and tells once for all of it. Recipients get only the keys that changed (`supervision/desired-state.ts`).
  */
 export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, Message> = {
   kind: "announcer",
@@ -60,7 +66,8 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, Message> = {
     }
     listenToLayer2(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    return beginning(config, context.environment)
+    context.timers.every("check-versions", versionCheckMs, { kind: "check-versions" })
+    return beginning(config, context)
   },
   receive(state, message, context) {
     const before = { ...state }
@@ -81,7 +88,7 @@ function notice(before: AnnouncerState, state: AnnouncerState, context: Context<
     joinWhenReady(state, context)
     if (!isSame(sourcesOf(before), sourcesOf(state))) {
       state.pending.untold = true
-      // With another view all Services are decided first, and then the threads are told.
+      // With another view the affected Services are decided first, and then the threads are told.
       if (state.view === before.view) flushSoon(state, context)
     }
   }
@@ -94,18 +101,19 @@ function notice(before: AnnouncerState, state: AnnouncerState, context: Context<
 const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
   (Object.keys(a) as (keyof Parts)[]).every((part) => a[part] === b[part])
 
-/** Only while all speakers hand addresses over on the wire: then the one before answers until this node does. */
-function hearEndpoints(state: AnnouncerState, key: ServiceKey, told: EndpointFacts, context: Context<Message>): void {
-  const { config, facts, view } = state
-  const { records, endpoints, young, synced } = facts
-  const mayWait = synced && view?.standings === true
-  const now = mayWait ? countedNow(records.get(key)?.service, endpoints.get(key), told, config.nodeName) : told
-  if (now === told) young.delete(key)
-  else {
-    if (!young.has(key)) context.timers.set(`endpoints:${key}`, rulesMs, { kind: "endpoints-due", key })
-    young.set(key, told)
-  }
-  noteEndpoints(facts, key, now)
+/** Stores the endpoints of a Service. New ones wait only if all speakers make them wait; see `young-endpoints.ts`. */
+function hearEndpoints(state: AnnouncerState, key: ServiceKey, all: EndpointFacts, context: Context<Message>): void {
+  const { facts, view } = state
+  const { service } = facts.records.get(key) ?? {}
+  const mayWait = facts.synced && view?.standings === true && service !== undefined && isLocal(service)
+  const before = { counted: facts.endpoints.get(key), young: facts.young.get(key) }
+  const nowMs = context.environment.clock.monotonicMs()
+  const { counted, young } = mayWait ? countEndpoints(all, before, nowMs) : { counted: all, young: undefined }
+  setOrDelete(facts.young, key, young)
+  if (young !== undefined)
+    context.timers.set(`endpoints:${key}`, Math.ceil(young.dueMs - nowMs), { kind: "endpoints-due", key })
+  noteEndpoints(facts, key, counted)
+  decideOne(state, key, context)
 }
 
 function handle(state: AnnouncerState, message: Message, context: Context<Message>): void {
@@ -116,14 +124,11 @@ function handle(state: AnnouncerState, message: Message, context: Context<Messag
       return serviceChanged(state, message.key, message.service, context)
     case "endpoints":
       facts.updates++
-      hearEndpoints(state, message.key, message.endpoints, context)
-      return decideOne(state, message.key, context)
+      return hearEndpoints(state, message.key, message.endpoints, context)
     case "endpoints-due": {
-      const all = facts.young.get(message.key)
-      facts.young.delete(message.key)
-      if (all === undefined) return
-      noteEndpoints(facts, message.key, all)
-      return decideOne(state, message.key, context)
+      const young = facts.young.get(message.key)
+      if (young !== undefined) hearEndpoints(state, message.key, young.all, context)
+      return
     }
     case "node":
       facts.updates++
@@ -176,18 +181,22 @@ function handle(state: AnnouncerState, message: Message, context: Context<Messag
     case "thread-started":
       return threadStarted(state, message.thread, context)
     case "peers-started":
-      if (state.advertised !== undefined) context.send(config.peers, state.advertised)
+      return resend(state, "routes", "fullUpdate", context)
+    case "resync":
+      return resend(state, message.topic, "fullUpdate", context)
+    case "check-versions":
+      for (const topic of topics) resend(state, topic, "versionCheck", context)
       return
     case "reports-started":
       if (state.neighbours !== undefined) context.send(config.reports, state.neighbours)
-      return reportServices(state, context)
+      return resend(state, "services", "fullUpdate", context)
     case "last-valid": {
       const { configuration } = state
       if (configuration.snapshot === undefined) state.configuration = { ...configuration, snapshot: message.snapshot }
       return
     }
     case "last-told":
-      state.layer2 = { ...state.layer2, before: message }
+      if (message.saved !== undefined && !state.layer2.table.isPublished) state.layer2.table.restore(message.saved)
       if (state.layer2.waits) tellLayer2Again(state, context)
       return
     case "service-started":
@@ -224,7 +233,7 @@ function handle(state: AnnouncerState, message: Message, context: Context<Messag
     case "about-service":
       return context.send(message.replyTo, aboutService(facts, state.members.byName, message.key))
     case "status":
-      return context.send(message.replyTo, statusOf(state, message.bgp))
+      return context.send(message.replyTo, statusOf(state, message.bgp, message.query))
     case "metrics":
       return context.send(message.replyTo, metricsOf(state, message.bgp))
   }
@@ -234,6 +243,8 @@ const canDecide = ({ facts, view }: AnnouncerState): boolean => facts.synced && 
 
 /** Everything was told: what is known beyond it is gone. */
 function synced(state: AnnouncerState, told: ApiMessage & { kind: "synced" }, context: Context<Message>): void {
+  for (const key of state.facts.records.keys())
+    if (!told.services.has(key)) serviceChanged(state, key, undefined, context)
   state.facts = withOnlyTold(state.facts, told)
   // Nobody looks for speaker Pods here.
   if (state.members.speakerAddresses === undefined) speakersChanged(state, [], context)
@@ -313,6 +324,10 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
   const by = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
   const { next, dueMs } = withYielded(witness, by, nowMs)
   state.witness = next
+  for (const text of next.yielded.symmetricDifference(witness.yielded)) {
+    const ip = parseIp(text)
+    if (ip !== undefined) state.pending.addresses.add(ip)
+  }
   if (dueMs === Number.POSITIVE_INFINITY) timers.cancel("witness")
   else timers.set("witness", dueMs - nowMs, { kind: "witness-due" })
   logYielded(witness, next, log)

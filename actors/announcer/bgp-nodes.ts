@@ -2,7 +2,7 @@ import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.
 import { selectsAny } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { isLocal, nodesOf, servable } from "../../decisions/announcement/endpoints.ts"
+import { isLocal, isReady, nodesOf, servable } from "../../decisions/announcement/endpoints.ts"
 import { nodeFault } from "../../decisions/announcement/node-eligibility.ts"
 
 /** How many nodes announce a Service of that pool by BGP, this node included. */
@@ -32,6 +32,9 @@ export function bgpNodesIn({ snapshot, ...view }: ClusterView): CountBgpNodes {
       known.get(key) ??
       new Set(able.flatMap((node) => (advertisements.some((one) => tellsPeer(node, one)) ? [node.name] : [])))
     known.set(key, announcing)
-    return (isLocal(service) ? nodesOf(servable(endpoints)).intersection(announcing) : announcing).size
+    if (!isLocal(service)) return announcing.size
+    const ready =
+      view.mixedRing === true ? 0 : nodesOf(servable(endpoints).filter(isReady)).intersection(announcing).size
+    return ready > 0 ? ready : nodesOf(servable(endpoints)).intersection(announcing).size
   }
 }

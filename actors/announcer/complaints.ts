@@ -32,7 +32,9 @@ export function complaintsOf({ decision, because }: ServiceVerdict): readonly Co
     }
   }
   for (const reason of decision.layer2.because) {
-    if (reason.rule === "shared-ip-with-service-selector") {
+    if (reason.rule === "leader-lacks-endpoint") {
+      complain("warn", describeLayer2(reason), { event: "skipping should announce l2" })
+    } else if (reason.rule === "shared-ip-with-service-selector") {
       complain("warn", describeLayer2(reason), {
         event: "skipping should announce l2",
         reason: "allow-shared-ip is incompatible with serviceSelectors on L2 advertisements",

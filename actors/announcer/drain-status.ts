@@ -1,10 +1,13 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { ServiceFacts } from "../../config/facts.ts"
+import type { Announcement } from "../../decisions/announcement/transition.ts"
+import type { Ip } from "../../protocols/ip.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import { decideBgp } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isOnlyDrained } from "../../decisions/announcement/layer2.ts"
 import { isOurOwn, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
-import { decideService, poolOf, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { decideService, poolOf, type ServiceDecision } from "../../decisions/announcement/service.ts"
 import type { DrainedService, DrainStatus } from "./drain-messages.ts"
 import { drainsIn, isHandingOver } from "./drain.ts"
 import type { Facts, ServiceRecord } from "./facts.ts"
@@ -14,8 +17,12 @@ import type { AnnouncerState } from "./state.ts"
 export function drainStatusOf(state: AnnouncerState, { sessions }: PeersStatus, nowMs: number): DrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
+  // The view names speakers that ignore drains only during a drain, so they are looked up here.
+  const drains = drainsIn({ ...drain, drained: true }, state.members, node)
   const services =
-    view === undefined ? [] : [...facts.records.values()].flatMap((record) => statusesOf(state, record, view, nowMs))
+    view === undefined
+      ? []
+      : [...facts.records.values()].flatMap((record) => statusesOf(state, record, view, { ...view, ...drains }, nowMs))
   const routes = Object.fromEntries(
     sessions.flatMap(({ name, prefixesSent }) => (prefixesSent > 0 ? [[name, prefixesSent]] : [])),
   )
@@ -30,58 +37,65 @@ export function drainStatusOf(state: AnnouncerState, { sessions }: PeersStatus, 
   })
 }
 
-function statusesOf(state: AnnouncerState, record: ServiceRecord, view: ClusterView, nowMs: number): DrainedService[] {
-  const { decided, service } = record
+function statusesOf(
+  state: AnnouncerState,
+  record: ServiceRecord,
+  view: ClusterView,
+  drained: ClusterView,
+  nowMs: number,
+): DrainedService[] {
+  const { decided, service, shared } = record
   if (decided === undefined || service === undefined) return []
-  const { facts, drain, members, layer2 } = state
-  const endpoints = facts.endpoints.get(decided.key)
-  const me = view.nodeName
-  // Who would not know of a drain is asked anew: while nobody is drained it plays no part in what was decided.
-  const { drained: others = [], unaware } = drainsIn(drain, members, me)
-  const drained: ClusterView = {
-    ...view,
-    drained: new Set([...others, me]),
-    unaware: unaware ?? new Set(),
-  }
-  const then = decideService(service, endpoints, drained)
+  const { facts, drain, layer2 } = state
+  const endpoints = facts.endpoints.get(service.key)
+  const scope = { shared, shortlist: drained.unaware === undefined ? decided.shortlist : undefined }
+  const { decision: now } = decideService(service, endpoints, view, scope)
+  const { decision: then } = decideService(service, endpoints, drained, scope)
+  if (now.kind !== "considered" || then.kind !== "considered") return []
+  const current = { service, announcement: decided.announcement, now }
+  const wasOwn = (ip: Ip) => layer2.table.entries.get(ip)?.role === "handing-over" || drain.handingOver.has(ip)
   const isHandedOver = (ip: string) => !isHandingOver(drain, layer2, ip, nowMs)
-  return [
-    layer2Status(record, then, drained, new Set(layer2.table?.wire?.handingOver?.map(({ ip }) => ip)), isHandedOver),
-    bgpStatus(facts, record, view),
-  ].filter((status) => status !== undefined)
+  return [layer2Status(current, then, view, wasOwn, isHandedOver), bgpStatus(facts, current, view)].filter(
+    (status) => status !== undefined,
+  )
+}
+
+type Considered = Extract<ServiceDecision, { kind: "considered" }>
+
+interface CurrentDecision {
+  readonly service: ServiceFacts
+  readonly announcement: Announcement | undefined
+  readonly now: Considered
 }
 
 function layer2Status(
-  { decided }: ServiceRecord,
-  { decision: then }: ServiceVerdict,
-  { nodeName }: ClusterView,
-  former: ReadonlySet<string>,
+  { service, announcement, now }: CurrentDecision,
+  then: Considered,
+  view: ClusterView,
+  wasOwn: (ip: Ip) => boolean,
   isHandedOver: (ip: string) => boolean,
 ): DrainedService | undefined {
-  const now = decided?.verdict.decision
-  if (decided === undefined || now?.kind !== "considered" || then.kind !== "considered") return undefined
+  const { nodeName } = view
   const { ips } = now
-  const isHere = decided.announcement?.layer2 !== undefined
+  const isHere = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
-  const isDrained = nodeFault(decided.on.view, nodeName) !== undefined
+  const isDrained = nodeFault(view, nodeName) !== undefined
   const leader = then.layer2.because.find((reason) => reason.rule === "election")?.candidates[0]?.node
   const to = leader === nodeName ? undefined : leader
-  const wasHere = ips.some((ip) => former.has(ip)) && (isDrained || !isDone)
+  const wasHere = ips.some(wasOwn) && (isDrained || !isDone)
   const nobody = to === undefined && !isHere && isOnlyDrained(now.layer2, nodeName)
   if (!isHere && !wasHere && !nobody) return undefined
   const here = isDrained ? "stays" : "announced"
   const state = isHere ? here : nobody ? "nobody" : isDone ? "gone" : "handing-over"
-  return { service: decided.key, protocol: "layer2", ips, state, ...(to && { to }), alone: to === undefined }
+  return { service: service.key, protocol: "layer2", ips, state, ...(to && { to }), alone: to === undefined }
 }
 
 function bgpStatus(
   { endpoints }: Facts,
-  { decided, service }: ServiceRecord,
+  { service, announcement, now }: CurrentDecision,
   view: ClusterView,
 ): DrainedService | undefined {
-  const now = decided?.verdict.decision
-  if (decided === undefined || service === undefined || now?.kind !== "considered") return undefined
-  const isHere = decided.announcement?.bgp !== undefined
+  const isHere = announcement?.bgp !== undefined
   const dropped = now.bgp.because.some((reason) => reason.rule === "node-fault" && isOurOwn(reason.fault))
   if (!isHere && !dropped) return undefined
   const pool = poolOf(now.ips, view.snapshot)
@@ -91,9 +105,9 @@ function bgpStatus(
     (other) =>
       other !== nodeName &&
       pool !== undefined &&
-      decideBgp(service, now.ips, pool, endpoints.get(decided.key), { ...view, nodeName: other }).decision.kind ===
+      decideBgp(service, now.ips, pool, endpoints.get(service.key), { ...view, nodeName: other }).decision.kind ===
         "announce",
   )
   const state = isHere ? "announced" : alone ? "nobody" : "gone"
-  return { service: decided.key, protocol: "bgp", ips: now.ips, state, alone }
+  return { service: service.key, protocol: "bgp", ips: now.ips, state, alone }
 }

@@ -2,12 +2,11 @@ import { drainVersion } from "../../cluster/speaker-mark.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Layer2Happened } from "../layer2/messages.ts"
+import type { Layer2Address, Layer2Happened } from "../layer2/messages.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { successorIn } from "../../decisions/announcement/layer2.ts"
 import type { Prepared } from "./drain-messages.ts"
 import type { Records } from "./facts.ts"
-import type { Layer2, Table } from "./layer2-table.ts"
+import type { Layer2 } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
 import type { Decided } from "./service.ts"
 
@@ -61,16 +60,13 @@ export function noteDecided({ waitingFor, leaving, drained }: Drain, { key, on: 
 }
 
 /** The answer to a speaker that is about to end: who takes over what this node announced. */
-export function preparedBy(records: Records, { table }: Layer2, nodeName: string): Prepared {
+export function preparedBy(records: Records, { table }: Layer2): Prepared {
   let followed = 0
   const alone: ServiceKey[] = []
-  const handedOver = new Set(table?.wire?.handingOver?.map(({ ip }) => ip))
   for (const [key, { decided }] of records) {
-    const { decision } = decided?.verdict ?? {}
-    if (decision?.kind !== "considered" || decision.layer2.decision.kind !== "withhold") continue
-    if (decision.layer2.decision.reason !== "speakerStopping") continue
-    if (successorIn(decision.layer2, nodeName) === undefined) alone.push(key)
-    else if (decision.ips.some((ip) => handedOver.has(ip))) followed++
+    if (decided?.isStopping !== true) continue
+    if (!decided.canHandOver) alone.push(key)
+    else if (decided.ips.some((ip) => table.entries.get(ip)?.role === "handing-over")) followed++
   }
   return { kind: "prepared", followed, alone: alone.sort() }
 }
@@ -78,11 +74,16 @@ export function preparedBy(records: Records, { table }: Layer2, nodeName: string
 /** The thread gives up after two seconds; it may have died meanwhile, and then it says nothing. */
 const handOverWithinMs = 3000
 
-/** The layer 2 thread is about to be told `next` in place of `table`. */
-export function noteHandOvers({ handingOver }: Drain, table: Table | undefined, next: Table, nowMs: number): void {
-  for (const { ip } of next.entries) handingOver.delete(ip)
-  const answered = new Set(table?.entries.map(({ ip }) => ip))
-  for (const { ip } of next.wire?.handingOver ?? []) if (answered.has(ip)) handingOver.set(ip, nowMs)
+/** Records the start of a hand-over when the table entry of an address changes from `before` to `after`. */
+export function noteHandOver(
+  { handingOver }: Drain,
+  ip: string,
+  before: Layer2Address | undefined,
+  after: Layer2Address | undefined,
+  nowMs: number,
+): void {
+  if (after === undefined || after.role === "own") handingOver.delete(ip)
+  else if (before?.role === "own") handingOver.set(ip, nowMs)
 }
 
 /** The layer 2 thread has handed an address over, or has given up waiting for the node that takes it. */

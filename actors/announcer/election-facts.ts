@@ -1,18 +1,18 @@
 import { isDeepStrictEqual } from "node:util"
 import { policiesVersion, type SpeakerMark } from "../../cluster/speaker-mark.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import { selectsAny } from "../../config/selector.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import {
+  advertisementsFor,
   considered,
-  localNodes,
-  type Question,
+  questionFor,
+  type SharedAddress,
   scoreOf,
   whyDropped,
   ineligibleForEveryone,
 } from "../../decisions/announcement/candidates.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { type ElectionFacts, factsFrom, policiesFor } from "../../decisions/announcement/policies.ts"
+import { type ElectionFacts, factsFrom } from "../../decisions/announcement/policies.ts"
 import { serviceAddresses } from "../../decisions/announcement/service.ts"
 import { noSpread, type Spread, type SpreadEntry, spreadOver } from "../../decisions/announcement/spread.ts"
 import type { Facts } from "./facts.ts"
@@ -69,8 +69,8 @@ export function spreadAnew(before: Spreading, facts: Facts, view: ClusterView): 
 /** In the order of the addresses; of several Services on one address the first speaks for all. */
 function entriesOf({ records, endpoints }: Facts, view: ClusterView): readonly SpreadEntry[] {
   const byIp = new Map<string, SpreadEntry>()
-  for (const [key, { service }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    const entry = service && spreadEntry(service, endpoints.get(key), view)
+  for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
+    const entry = service && spreadEntry(service, endpoints.get(key), view, shared)
     if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)
   }
   return [...byIp.values()].sort((a, b) => (a.ip < b.ip ? -1 : 1))
@@ -81,18 +81,15 @@ function spreadEntry(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
+  shared: SharedAddress | undefined,
 ): SpreadEntry | undefined {
   const { speakers } = view
   const found = serviceAddresses(service, view)
   if (found === undefined || speakers === "unknown") return undefined
   const { ips, pool } = found
-  const advertisements = pool.l2Advertisements.filter(({ serviceSelectors }) =>
-    selectsAny(serviceSelectors, service.labels),
-  )
-  const { policies } = policiesFor(advertisements, view.election)
-  if (policies?.spread !== true) return undefined
-  const local = localNodes(service, endpoints)
-  const question: Question = { ips, advertisements, local, policies, view }
+  const advertisements = advertisementsFor(service, pool.l2Advertisements)
+  const question = questionFor(service, ips, advertisements, endpoints, view, shared)
+  if (question.policies?.spread !== true) return undefined
   const nodes = considered(view, speakers)
   // Preferences come first: addresses are distributed over the nodes with the highest score.
   const preferred = (among: readonly string[]): readonly string[] => {
@@ -101,7 +98,7 @@ function spreadEntry(
     return among.filter((_, i) => scores[i] === most)
   }
   return {
-    ip: ips[0],
+    ip: question.ips[0],
     fit: preferred(nodes.filter((node) => ineligibleForEveryone(node, question) === undefined)),
     able: preferred(nodes.filter((node) => whyDropped(node, question, speakers) === undefined)),
   }

@@ -1,19 +1,22 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import { selectsAny } from "../../config/selector.ts"
+import type { Snapshot } from "../../config/snapshot.ts"
+import { takeAll } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { isLocal } from "../../decisions/announcement/endpoints.ts"
 import { isEmptied } from "../../decisions/announcement/node-eligibility.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
-import { reachable } from "../../decisions/service-conditions.ts"
+import { servicesSharing, sharedAddressOf } from "../../decisions/announcement/shared-address.ts"
+import { compareViews, isAffected } from "../../decisions/announcement/view-change.ts"
+import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { drainsIn } from "./drain.ts"
 import { electionOf, spreadAnew } from "./election-facts.ts"
-import { isWanted } from "./facts.ts"
-import { livenessOf } from "./members.ts"
-import { type Decided, serviceActor, successorOf } from "./service.ts"
+import { inputOf, isWanted, prefixesOf, updateRecord } from "./facts.ts"
+import { livenessOf, stateOf } from "./members.ts"
+import { type Decided, serviceActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
-import { tellPeopleSoon } from "./tell.ts"
 import type { Message } from "./wiring.ts"
 
 /** Builds the facts for the decisions on all Services, from all parts of the state. */
@@ -29,7 +32,15 @@ function viewOf(state: AnnouncerState): ClusterView | undefined {
     snapshot,
     nodes: facts.nodes,
     speakers: config.gossip === undefined ? "off" : members.membership.speakers,
-    interfaces: layer2.report && new Set(layer2.report.interfaces),
+    speakerNodes: config.gossip && new Set(members.byName.keys()),
+    mixedRing:
+      members.byName
+        .values()
+        .some(
+          (member) => member.name !== config.nodeName && member.mark === undefined && stateOf(member) === "alive",
+        ) || undefined,
+    nodesWithoutPeer: nodesWithoutPeer(state),
+    interfaces: layer2.report && namedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     standings: livenessOf(config, members) === "on" || undefined,
@@ -40,14 +51,56 @@ function viewOf(state: AnnouncerState): ClusterView | undefined {
   })
 }
 
-/** Builds the view anew. If it says anything else than before, all Services are decided with it. */
+const namedInterfaces = ({ pools }: Snapshot): ReadonlySet<string> =>
+  new Set(
+    pools
+      .values()
+      .flatMap(({ l2Advertisements }) =>
+        l2Advertisements.flatMap(({ interfaces }) => (interfaces === "all" ? [] : interfaces)),
+      ),
+  )
+
+/** Reads the resources, because the snapshot has only the BGPPeers of this node. */
+function nodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet<string> | undefined {
+  const selectors = configuration.facts?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
+  if (selectors.length === 0 || selectors.some((selector) => selector.length === 0)) return undefined
+  const all = selectors.flat()
+  return new Set(facts.nodes.values().flatMap(({ name, labels }) => (selectsAny(all, labels) ? [] : [name])))
+}
+
+/** Rebuilds the view, and queues the Services that its changes affect. */
 export function renewView(state: AnnouncerState, context: Context<Message>): void {
   const before = state.view
   const view = viewOf(state)
   if (isDeepStrictEqual(before, view)) return
   state.view = view
   logElection(before?.election, view?.election, context)
-  decideAll(state, context)
+  if (before === undefined || view === undefined) return decideAll(state, context)
+  // Even if no Service is affected, `spread` and the headers of the desired states may be.
+  if (askSoon(state, context)) queueAffected(state, before, view)
+}
+
+function queueAffected(state: AnnouncerState, before: ClusterView, view: ClusterView): void {
+  const { facts, pending } = state
+  const change = compareViews(before, view)
+  if (change === "all") return queueAll(state)
+  // Reports say how many nodes advertise a Service, which also depends on the nodes that each BGPPeer selects.
+  const { peers } = view.snapshot
+  const hasSamePeers =
+    peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)
+  if (change === undefined && hasSamePeers) return
+  for (const [key, record] of facts.records) {
+    const { decided, requested } = record
+    if (decided?.announcement?.bgp !== undefined && decided.leader === undefined) pending.reports.add(key)
+    if (change === undefined || pending.due.has(key)) continue
+    // A decision that is under way uses an older view, and its shortlist is not known yet.
+    if (
+      decided === undefined ||
+      requested !== undefined ||
+      isAffected(change, decided, inputOf(facts, key, record, view))
+    )
+      queue(state, key)
+  }
 }
 
 function logElection(
@@ -60,46 +113,81 @@ function logElection(
   log.warn("election policies are off, MetalLB's hash decides", { event: "electionPolicies", reason: now.why })
 }
 
+/** Queues all Services for a new decision. */
 export function decideAll(state: AnnouncerState, context: Context<Message>): void {
-  const { pending } = state
-  pending.untold = true
-  if (askSoon(state, context)) pending.due = "all"
+  state.pending.untold = true
+  if (askSoon(state, context)) queueAll(state)
 }
 
+/** Queues a Service whose own facts changed. */
 export function decideOne(state: AnnouncerState, key: ServiceKey, context: Context<Message>): void {
-  const { pending, facts } = state
-  if (!askSoon(state, context) || pending.due === "all") return
-  pending.due = (pending.due ?? new Set()).add(key)
-  if (facts.records.has(key)) pending.deciding.add(key)
+  const record = state.facts.records.get(key)
+  if (record === undefined || !askSoon(state, context)) return
+  queue(state, key)
+  for (const ip of record.ips) state.pending.sharing.add(ip)
+}
+
+function queueAll(state: AnnouncerState): void {
+  for (const [key, { ips }] of state.facts.records) {
+    queue(state, key)
+    for (const ip of ips) if (state.facts.byAddress.get(ip).length > 1) state.pending.sharing.add(ip)
+  }
+}
+
+function queue({ pending }: AnnouncerState, key: ServiceKey): void {
+  pending.due.add(key)
+  pending.deciding.add(key)
 }
 
 /** Behind whatever is in the mailbox already. False: nothing can be decided yet. */
 function askSoon({ facts, view, pending }: AnnouncerState, context: Context<Message>): boolean {
   if (!facts.synced || view === undefined) return false
-  if (pending.due === undefined) context.send(context.self, { kind: "evaluate-due" })
+  if (!pending.isEvaluating) context.send(context.self, { kind: "evaluate-due" })
+  pending.isEvaluating = true
   return true
 }
 
 /** Asks the actors of all Services that are due. False: there was nobody to ask. */
 export function evaluateDue(state: AnnouncerState, context: Context<Message>): boolean {
-  const { facts, pending } = state
-  if (spreadChanged(state)) pending.due = "all"
-  const keys = pending.due === "all" ? facts.records.keys() : (pending.due ?? [])
+  const { pending } = state
+  pending.isEvaluating = false
+  renewSharing(state)
+  renewSpread(state)
   let asked = 0
-  for (const key of keys) if (evaluate(state, key, context)) asked++
-  pending.due = undefined
+  for (const key of takeAll(pending.due)) if (evaluate(state, key, context)) asked++
   return asked > 0
 }
 
+/** Recomputes the common election of Services that share an address, and queues those for which it changed. */
+function renewSharing(state: AnnouncerState): void {
+  const { facts, pending, view } = state
+  if (view === undefined) return
+  const addressesOf = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
+  const servicesOn = (ip: Ip) => facts.byAddress.get(ip).filter((key) => addressesOf(key).includes(ip))
+  for (const ip of takeAll(pending.sharing)) {
+    const group = [...servicesSharing([ip], servicesOn, addressesOf)].flatMap((key) => {
+      const record = facts.records.get(key)
+      return record?.service === undefined
+        ? []
+        : [{ key, record, service: record.service, endpoints: facts.endpoints.get(key) }]
+    })
+    const shared = sharedAddressOf(group, view)
+    for (const { key, record } of group) {
+      if (!isDeepStrictEqual(record.shared, shared)) queue(state, key)
+      record.shared = shared
+    }
+  }
+}
+
 /** Addresses with the policy `spread` are laid out once for all that is due, just before it is decided. */
-function spreadChanged(state: AnnouncerState): boolean {
+function renewSpread(state: AnnouncerState): void {
   const { view, spreading, facts } = state
-  if (view?.election?.kind !== "on") return false
+  if (view?.election?.kind !== "on") return
   state.spreading = spreadAnew(spreading, facts, view)
   const { spread } = state.spreading
-  if (spread === spreading.spread) return false
+  if (spread === spreading.spread) return
   state.view = { ...view, election: { ...view.election, spread } }
-  return true
+  queueAffected(state, view, state.view)
 }
 
 /** An actor that has not started yet is asked when it has. */
@@ -107,13 +195,8 @@ function evaluate({ facts, view, pending }: AnnouncerState, key: ServiceKey, con
   const record = facts.records.get(key)
   if (record === undefined || record.starts === 0 || !facts.synced || view === undefined) return false
   pending.deciding.begin(key)
-  context.send(record.actor, {
-    kind: "evaluate",
-    service: record.service,
-    endpoints: facts.endpoints.get(key),
-    view,
-    announcement: record.decided?.announcement,
-  })
+  record.requested = inputOf(facts, key, record, view)
+  context.send(record.actor, { kind: "evaluate", on: record.requested, announcement: record.decided?.announcement })
   return true
 }
 
@@ -125,22 +208,21 @@ export function serviceChanged(
   context: Context<Message>,
 ): void {
   const { facts, config, pending } = state
-  const record = facts.records.get(key)
-  if (record !== undefined) {
-    const isReachable = (one: ServiceFacts | undefined) => one?.conditions?.[reachable.type]?.status
-    // This condition changes no decision. But if others do not hear this node, `../reports/` says why.
-    if (isReachable(record.service) !== isReachable(service)) tellPeopleSoon(pending, context)
-    record.service = service
-  } else if (isWanted(service, config.loadBalancerClass)) {
+  let record = facts.records.get(key)
+  if (record === undefined) {
+    if (!isWanted(service, config.loadBalancerClass)) return
     const actor = context.spawn({
       id: key.replace("/", "~"),
       actor: serviceActor,
       config: { key, api: config.api, announcer: context.self },
       started: () => ({ kind: "service-started", key }),
     })
-    facts.records.set(key, { service, actor, starts: 0, decided: undefined })
+    record = { service, actor, starts: 0, decided: undefined, requested: undefined, ips: [], shared: undefined }
+    facts.records.set(key, record)
     pending.undecided.add(key)
   }
+  for (const ip of record.ips) pending.sharing.add(ip)
+  updateRecord(facts, key, record, { service, ips: service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? [] })
   decideOne(state, key, context)
 }
 
@@ -157,25 +239,22 @@ export function serviceStarted(state: AnnouncerState, key: ServiceKey, context: 
   return record.starts > startsWaitedFor && state.pending.undecided.delete(key)
 }
 
-/** The threads are told more of a Service than what is announced: who else may have it. */
-function tellsOther(before: Decided | undefined, now: Decided, nodeName: string): boolean {
-  // The same announcement is the same object.
-  if (before === undefined || now.announcement !== before.announcement) return true
-  return (
-    !isDeepStrictEqual(now.standing, before.standing) || successorOf(now, nodeName) !== successorOf(before, nodeName)
-  )
-}
-
+/** Stores a decision, and marks the addresses and prefixes that it may have changed. */
 export function decided({ config, facts, pending }: AnnouncerState, message: Decided, context: Context<Message>): void {
-  const { key, announcement, on } = message
+  const { key, outcome, on } = message
+  const { announcement } = outcome
   const { records } = facts
   pending.deciding.end(key, "success")
   const record = records.get(key)
   if (record === undefined) return
-  if (tellsOther(record.decided, message, config.nodeName)) pending.untold = true
-  // Other nodes may have got endpoints of the Service. Then more nodes announce it, and reports have to say so.
-  else if (announcement?.bgp !== undefined && on.service !== undefined && isLocal(on.service))
-    tellPeopleSoon(pending, context)
+  if (record.requested === on) record.requested = undefined
+  for (const one of [record.decided, outcome]) {
+    for (const ip of one?.ips ?? []) pending.addresses.add(ip)
+    if (announcement !== record.decided?.announcement)
+      for (const prefix of prefixesOf(one)) pending.prefixes.add(prefix)
+  }
+  pending.reports.add(key)
+  pending.untold = true
   const before = record.decided?.announcement
   if (config.history !== undefined && announcement !== before) {
     const atMs = context.environment.clock.wallMs()
@@ -183,7 +262,7 @@ export function decided({ config, facts, pending }: AnnouncerState, message: Dec
     const changed = { atMs, service: key, before, after: announcement, verdict, on }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
-  record.decided = message
+  updateRecord(facts, key, record, { decided: outcome })
   pending.undecided.delete(key)
   const { loadBalancerClass } = config
   if (
@@ -191,6 +270,7 @@ export function decided({ config, facts, pending }: AnnouncerState, message: Dec
     !isWanted(on.service, loadBalancerClass) &&
     !isWanted(record.service, loadBalancerClass)
   ) {
+    updateRecord(facts, key, record, { ips: [], decided: undefined })
     records.delete(key)
     pending.deciding.drop(key)
     context.stop(record.actor)

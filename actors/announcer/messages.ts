@@ -3,12 +3,14 @@ import type { WitnessReport } from "../../cluster/witness/messages.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import type { WorkCounts } from "../../common/work-meter.ts"
 import type { ServiceKey } from "../../config/facts.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import type { SavedState } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import type { AboutService } from "./about-service.ts"
 import type { DrainStatus, Prepared } from "./drain-messages.ts"
-import type { Layer2Command, Layer2Happened, Layer2Report, Layer2WireReport } from "../layer2/messages.ts"
+import type { Layer2Address, Layer2Happened, Layer2Header, Layer2Report, Layer2WireReport } from "../layer2/messages.ts"
 import type { OnSplit } from "./yield-to-witness.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { NodeFault } from "../../decisions/announcement/node-eligibility.ts"
@@ -32,7 +34,7 @@ export type AnnouncerCommand =
   /** The last valid configuration before the announcer crashed. It is in force if the present one is not valid. */
   | { readonly kind: "last-valid"; readonly snapshot: Snapshot }
   /** The last table before the announcer crashed. A thread that starts before the first decisions gets this table. */
-  | ({ readonly kind: "last-told" } & LastTold)
+  | { readonly kind: "last-told"; readonly saved: SavedState<Layer2Header, Ip, Layer2Address> | undefined }
   /** What `troupe drain` has asked for; told again to each new announcer. */
   | { readonly kind: "drain"; readonly drained: boolean }
   /** `bgp`: how BGP peers stand, for the same answer. */
@@ -40,12 +42,22 @@ export type AnnouncerCommand =
   /** The speaker is about to end: hand everything over. BGP is not told; its thread says good-bye itself. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<Prepared> }
   | { readonly kind: "about-service"; readonly key: ServiceKey; readonly replyTo: ActorRef<AboutService> }
-  | { readonly kind: "status"; readonly replyTo: ActorRef<SpeakerStatus>; readonly bgp: PeersStatus }
+  | {
+      readonly kind: "status"
+      readonly query?: StatusQuery
+      readonly replyTo: ActorRef<SpeakerStatus>
+      readonly bgp: PeersStatus
+    }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics>; readonly bgp: PeersStatus }
 
-/** What the layer 2 thread should do, as it was told last. Absent: it was told nothing yet. */
-export interface LastTold {
-  readonly table?: Omit<Extract<Layer2Command, { kind: "table" }>, "kind">
+/** Selects the Services of a status. The default is the first page of all Services. */
+export interface StatusQuery {
+  /** One Service. Its reasons name every node; on a page of a large cluster they name only the best-ranked ones. */
+  readonly service?: ServiceKey
+  /** `announced` selects the Services that this node announces. */
+  readonly services?: "none" | "announced" | "all"
+  /** The `continue` of the previous page. */
+  readonly continue?: string
 }
 
 /** What this speaker does and why, for people. Plain data; no secrets. */
@@ -69,8 +81,12 @@ export interface SpeakerStatus extends PeersStatus {
   readonly policies?: PoliciesStatus
   /** Absent: there is none. */
   readonly witness?: WitnessStatus
-  /** In key order. */
+  /** How many Services this speaker knows, and how many it announces by each protocol. */
+  readonly counts: Readonly<Record<"services" | Protocol, number>>
+  /** One page of the Services that the query selects, in key order. */
   readonly services: readonly ServiceStatus[]
+  /** Requests the next page. Absent on the last page. */
+  readonly continue?: string
 }
 
 export interface PoliciesStatus {
@@ -102,7 +118,10 @@ interface ConfigurationStatus {
 }
 
 interface GossipStatus {
+  /** In a large ring only some members, those that are not alive first. */
   readonly members: readonly Member[]
+  /** How many members are left out, and how many of those are alive. Absent if all are listed. */
+  readonly omitted?: { readonly members: number; readonly alive: number }
   /** Names of those that elections count with. */
   readonly speakers: readonly string[]
   readonly settled: boolean

@@ -1,10 +1,19 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
+import type { Ip } from "../../protocols/ip.ts"
 
 /** What is still to be done: Services to decide, and threads to tell. Changed in place. */
 export interface Pending {
-  /** Services to decide anew in the next `evaluate-due`; undefined: no such message is on its way. */
-  due: "all" | Set<ServiceKey> | undefined
+  /** Services to decide again. */
+  readonly due: Set<ServiceKey>
+  /** An `evaluate-due` is on its way. */
+  isEvaluating: boolean
+  /** Addresses whose Services changed, so that their `SharedAddress` may be out of date. */
+  readonly sharing: Set<Ip>
+  /** The keys to compute again for the layer 2 thread, for `../peers` and for `../reports`. */
+  readonly addresses: Set<Ip>
+  readonly prefixes: Set<string>
+  readonly reports: Set<ServiceKey>
   /**
    * Services without a decision so far. While there is one, no thread is told anything: a table without it would take
    * away what the thread still answers for from the announcer before this one.
@@ -21,7 +30,12 @@ export interface Pending {
 }
 
 export const nothingPending = (nowMs: () => number): Pending => ({
-  due: undefined,
+  due: new Set(),
+  isEvaluating: false,
+  sharing: new Set(),
+  addresses: new Set(),
+  prefixes: new Set(),
+  reports: new Set(),
   undecided: new Set(),
   untold: false,
   flushing: false,

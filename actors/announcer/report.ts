@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { KnownService, Neighbours } from "../reports/messages.ts"
 import { bgpNodesIn, type CountBgpNodes } from "./bgp-nodes.ts"
@@ -6,38 +7,29 @@ import { describeNodeFault, nodeFault } from "../../decisions/announcement/node-
 import type { Facts } from "./facts.ts"
 import type { Layer2 } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
-import { addressesOf, leaderOf } from "./service.ts"
 import type { Witness } from "./witness.ts"
 
-/** All Services that were decided, as `../reports` tells people of them; in the order of their keys. */
-export function knownServices(
+/** Yields the entry of each of `keys` for `../reports`. It is undefined for a Service that is gone or not decided yet. */
+export function* knownServices(
+  keys: readonly ServiceKey[],
   { records, endpoints }: Facts,
-  view: ClusterView | undefined,
-): ReadonlyMap<ServiceKey, KnownService> {
-  const services = new Map<ServiceKey, KnownService>()
+  view: ClusterView,
+): Iterable<readonly [ServiceKey, KnownService | undefined]> {
   let countNodes: CountBgpNodes | undefined
-  const inOrder = [...records].sort(([a], [b]) => (a < b ? -1 : 1))
-  for (const [key, { service, decided }] of inOrder) {
-    if (service === undefined || decided === undefined) continue
+  for (const key of keys) {
+    const { service, decided } = records.get(key) ?? {}
+    if (service === undefined || decided === undefined) {
+      yield [key, undefined]
+      continue
+    }
     const { uid, conditions } = service
-    const { layer2, bgp, pool } = decided.announcement ?? {}
-    if (bgp !== undefined && view !== undefined) countNodes ??= bgpNodesIn(view)
-    services.set(key, {
-      uid,
-      ips: addressesOf(decided),
-      ...(conditions !== undefined && { conditions }),
-      ...(layer2 !== undefined && { layer2 }),
-      ...(bgp !== undefined && {
-        bgp: {
-          routes: bgp.routes,
-          ...(leaderOf(decided) === undefined && {
-            aloneOn: countNodes?.(service, endpoints.get(key), pool ?? "") ?? 1,
-          }),
-        },
-      }),
-    })
+    const { layer2, bgp, pool = "" } = decided.announcement ?? {}
+    const isBgpOnly = bgp !== undefined && decided.leader === undefined
+    const counted = isBgpOnly
+      ? { ...bgp, aloneOn: (countNodes ??= bgpNodesIn(view))(service, endpoints.get(key), pool) }
+      : bgp
+    yield [key, omitUndefined<KnownService>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
   }
-  return services
 }
 
 /** What is known of other nodes, for people. */

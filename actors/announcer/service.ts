@@ -1,22 +1,20 @@
 import type { ClusterApi } from "../../config/cluster-api.ts"
-import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { complaintsOf } from "./complaints.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { successorIn } from "../../decisions/announcement/layer2.ts"
 import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { type ElectionInput, type Shortlist, shortlistFor } from "../../decisions/announcement/shortlist.ts"
 import { type Standing, standingOf } from "../../decisions/announcement/standing.ts"
 import { type Announcement, move, type Step } from "../../decisions/announcement/transition.ts"
 
 /** Everything that the decision needs. Each message is complete: earlier ones do not matter. */
 export interface Evaluate {
   readonly kind: "evaluate"
-  readonly service: ServiceFacts | undefined
-  readonly endpoints: EndpointFacts | undefined
-  readonly view: ClusterView
+  readonly on: DecidedOn
   /**
    * What was announced by the last decision. Only an actor that has just started reads it, so that people are not told
    * the same again.
@@ -24,20 +22,34 @@ export interface Evaluate {
   readonly announcement: Announcement | undefined
 }
 
-export type DecidedOn = Pick<Evaluate, "service" | "endpoints" | "view">
+export type DecidedOn = ElectionInput
 
 export interface Decided {
   readonly kind: "decided"
   readonly key: ServiceKey
-  readonly announcement: Announcement | undefined
+  readonly outcome: Outcome
   readonly verdict: ServiceVerdict
-  /**
-   * Which nodes are ahead of this one. Absent: this node is no candidate, or speakers do not take addresses over on the
-   * wire.
-   */
-  readonly standing?: Standing
   /** The facts that the decision was made from. */
   readonly on: DecidedOn
+}
+
+/** The part of a decision that the announcer keeps. Reasons are computed again when they are asked for. */
+export interface Outcome {
+  /** Empty if the Service has no valid address in a pool. */
+  readonly ips: readonly Ip[]
+  /** Keeps its identity while it is unchanged. */
+  readonly announcement: Announcement | undefined
+  /** Undefined if this node is no candidate, or fast fail-over is off. */
+  readonly standing: Standing | undefined
+  /** The node that answers ARP and NDP. */
+  readonly leader: string | undefined
+  /** Another node leads, and this node can keep answering until that node takes over. */
+  readonly canHandOver: boolean
+  /** This node withholds the Service in layer 2 because its speaker is stopping. */
+  readonly isStopping: boolean
+  /** The decision was made before gossip had listed the living speakers. */
+  readonly isProvisional: boolean
+  readonly shortlist: Shortlist | undefined
 }
 
 interface ServiceConfig {
@@ -49,7 +61,7 @@ interface ServiceConfig {
 interface ServiceState {
   readonly config: ServiceConfig
   /** Undefined before the first decision. */
-  readonly last?: { readonly announcement: Announcement | undefined; readonly complaints: ReadonlySet<string> }
+  readonly last?: { readonly announcement: Announcement | undefined; readonly complaints: readonly string[] }
 }
 
 /** One Service on this node: decides whether and how it is announced, tells people, and reports to the announcer. */
@@ -57,43 +69,55 @@ export const serviceActor: Actor<ServiceConfig, ServiceState, Evaluate> = {
   kind: "announced-service",
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
-    const { service, endpoints, view } = message
-    const verdict = decideService(service, endpoints, view)
+    const { on } = message
+    const shortlist = shortlistFor(on)
+    const verdict = decideService(on.service, on.endpoints, on.view, { shared: on.shared, shortlist })
     const before = last === undefined ? message.announcement : last.announcement
     const { after, steps } = move(before, verdict.decision)
-    for (const step of steps) tell(step, config, message, policyWords(verdict), context)
+    for (const step of steps) tell(step, config, on, policyWords(verdict), context)
 
-    const complaints = new Set<string>()
+    const complaints: string[] = []
     for (const complaint of complaintsOf(verdict)) {
       const text = JSON.stringify(complaint)
-      complaints.add(text)
-      if (last?.complaints.has(text)) continue
+      complaints.push(text)
+      if (last?.complaints.includes(text)) continue
       context.log[complaint.level](complaint.message, { service: config.key, ...complaint.fields })
     }
-    const standing = standingIn(verdict, message)
     context.send(config.announcer, {
       kind: "decided",
       key: config.key,
-      announcement: after,
+      outcome: outcomeOf(verdict, after, shortlist, on),
       verdict,
-      ...(standing === undefined ? {} : { standing }),
-      on: { service, endpoints, view },
+      on,
     })
     return { config, last: { announcement: after, complaints } }
   },
 }
 
-function standingIn({ decision }: ServiceVerdict, { service, endpoints, view }: Evaluate): Standing | undefined {
-  if (view.standings !== true || service === undefined || decision.kind !== "considered") return undefined
-  const advertisements = view.snapshot.pools.values().find(({ name }) => name === decision.pool)?.l2Advertisements
-  return advertisements && standingOf(service, decision, advertisements, endpoints, view)
+function outcomeOf(
+  { decision }: ServiceVerdict,
+  announcement: Announcement | undefined,
+  shortlist: Shortlist | undefined,
+  { service, endpoints, view, shared }: DecidedOn,
+): Outcome {
+  const considered = decision.kind === "considered" ? decision : undefined
+  const { ips = [], layer2, pool = "" } = considered ?? {}
+  const advertisements = view.standings === true ? view.snapshot.pools.get(pool)?.l2Advertisements : undefined
+  return {
+    ips,
+    announcement,
+    standing:
+      service &&
+      considered &&
+      advertisements &&
+      standingOf(service, considered, advertisements, endpoints, view, { shared, shortlist }),
+    leader: layer2?.because.find((reason) => reason.rule === "election")?.candidates[0]?.node,
+    canHandOver: layer2 !== undefined && successorIn(layer2, view.nodeName) !== undefined,
+    isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",
+    isProvisional: view.speakers === "unknown",
+    shortlist,
+  }
 }
-
-/** The node that leads instead of this one, if this one can go on answering until the other has taken over. */
-export const successorOf = (
-  { verdict: { decision } }: Pick<Decided, "verdict">,
-  nodeName: string,
-): string | undefined => (decision.kind === "considered" ? successorIn(decision.layer2, nodeName) : undefined)
 
 /** The reasons that election policies gave, for the log. */
 const policyWords = ({ decision }: ServiceVerdict): readonly string[] =>
@@ -104,7 +128,7 @@ const policyWords = ({ decision }: ServiceVerdict): readonly string[] =>
 function tell(
   step: Step,
   { key, api }: ServiceConfig,
-  { service, view: { nodeName } }: Evaluate,
+  { service, view: { nodeName } }: DecidedOn,
   policies: readonly string[],
   { log }: Context<Evaluate>,
 ): void {
@@ -152,16 +176,4 @@ function tell(
       log.info("withdrawing service announcement", event)
     }
   }
-}
-
-/** The node that should answer ARP and NDP for the Service. Undefined: none. */
-export const leaderOf = ({ verdict: { decision } }: Pick<Decided, "verdict">): string | undefined =>
-  decision.kind === "considered"
-    ? decision.layer2.because.find((reason) => reason.rule === "election")?.candidates[0]?.node
-    : undefined
-
-export function addressesOf({ announcement, standing, verdict: { decision } }: Decided): readonly Ip[] {
-  if (announcement !== undefined) return announcement.ips
-  if (standing !== undefined) return standing.ips
-  return decision.kind === "considered" ? decision.ips : []
 }

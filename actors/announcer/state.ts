@@ -1,6 +1,9 @@
-import type { Environment } from "../../supervision/environment.ts"
-import type { Advertise } from "../peers/messages.ts"
-import type { Neighbours } from "../reports/messages.ts"
+import type { ServiceKey } from "../../config/facts.ts"
+import type { Context } from "../../supervision/actor.ts"
+import { DesiredState } from "../../supervision/desired-state.ts"
+import type { BgpSettings } from "../peers/messages.ts"
+import type { KnownService, Neighbours, ServicesHeader } from "../reports/messages.ts"
+import type { PrefixRoutes } from "../session/messages.ts"
 import { type Configuration, noConfiguration } from "./configuration.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type Drain, notDraining } from "./drain.ts"
@@ -10,7 +13,7 @@ import { type Layer2, nothingTold } from "./layer2-table.ts"
 import { type KnownMembers, nobodyKnown } from "./members.ts"
 import { nothingPending, type Pending } from "./pending.ts"
 import { nothingClaimed, type StickyClaims } from "./sticky-claims.ts"
-import type { AnnouncerConfig } from "./wiring.ts"
+import type { AnnouncerConfig, Message } from "./wiring.ts"
 import { nothingWitnessed, type Witness } from "./witness.ts"
 
 /**
@@ -31,27 +34,30 @@ export interface AnnouncerState {
   view: ClusterView | undefined
   spreading: Spreading
   readonly pending: Pending
-  /** What `../peers` was told last. */
-  advertised: Advertise | undefined
+  /** The desired state of `../peers`. */
+  readonly routes: DesiredState<BgpSettings, string, PrefixRoutes>
+  /** The desired state of `../reports`. */
+  readonly services: DesiredState<ServicesHeader, ServiceKey, KnownService>
   /** What `../reports` was told last of other nodes. */
   neighbours: Neighbours | undefined
 }
 
-export function beginning(config: AnnouncerConfig, { clock }: Pick<Environment, "clock">): AnnouncerState {
+export function beginning(config: AnnouncerConfig, { self, environment: { clock } }: Context<Message>): AnnouncerState {
   const nowMs = () => clock.monotonicMs()
   return {
     config,
     facts: noFacts(),
     configuration: noConfiguration(nowMs),
     members: nobodyKnown,
-    layer2: nothingTold(),
+    layer2: nothingTold(new DesiredState(self, "table")),
     sticky: nothingClaimed,
     witness: nothingWitnessed,
     drain: notDraining(),
     view: undefined,
     spreading: nothingSpread,
     pending: nothingPending(nowMs),
-    advertised: undefined,
+    routes: new DesiredState(self, "routes"),
+    services: new DesiredState(self, "services"),
     neighbours: undefined,
   }
 }

@@ -1,13 +1,12 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { WorkCounts } from "../../common/work-meter.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import { type BgpDecision, describeBgp } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2 } from "../../decisions/announcement/layer2-reasons.ts"
 import type { Layer2Decision } from "../../decisions/announcement/layer2.ts"
 import { type NodeFault, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
-import { describeService } from "../../decisions/announcement/service.ts"
-import type { Protocol } from "../../decisions/announcement/transition.ts"
+import { decideService, describeService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import type { Announcement, Protocol } from "../../decisions/announcement/transition.ts"
 import type { Withdrawal } from "../../decisions/announcement/withdrawal.ts"
 import { missingToJoin } from "./joining.ts"
 import { livenessOf } from "./members.ts"
@@ -17,15 +16,14 @@ import type {
   ServiceStatus,
   SpeakerMetrics,
   SpeakerStatus,
+  StatusQuery,
   WitnessStatus,
 } from "./messages.ts"
-import type { Decided } from "./service.ts"
 import { announcementsOf } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
 
-export function statusOf(state: AnnouncerState, bgp: PeersStatus): SpeakerStatus {
+export function statusOf(state: AnnouncerState, bgp: PeersStatus, query: StatusQuery = {}): SpeakerStatus {
   const { config, facts, configuration, layer2 } = state
-  const decided = facts.records.values().flatMap((record) => (record.decided === undefined ? [] : [record.decided]))
   return omitUndefined({
     node: config.nodeName,
     synced: facts.synced,
@@ -43,8 +41,41 @@ export function statusOf(state: AnnouncerState, bgp: PeersStatus): SpeakerStatus
     policies: policiesStatus(state),
     witness: witnessStatus(state),
     ...bgp,
-    services: [...decided].sort((a, b) => (a.key < b.key ? -1 : 1)).map(serviceStatus),
+    counts: countsOf(state),
+    ...pageOf(state, query),
   })
+}
+
+/** A page ends when the JSON of its Services is this long. */
+const pageBytes = 48_000
+const maxListedMembers = 64
+
+function countsOf({ facts }: AnnouncerState): SpeakerStatus["counts"] {
+  const counts = { services: 0, layer2: 0, bgp: 0 }
+  for (const { decided } of facts.records.values()) {
+    if (decided !== undefined) counts.services++
+    if (decided?.announcement?.layer2 !== undefined) counts.layer2++
+    if (decided?.announcement?.bgp !== undefined) counts.bgp++
+  }
+  return counts
+}
+
+function pageOf({ facts, view }: AnnouncerState, query: StatusQuery): Pick<SpeakerStatus, "services" | "continue"> {
+  const services: ServiceStatus[] = []
+  if (view === undefined || query.services === "none") return { services }
+  const { service: only, continue: from = "" } = query
+  let bytes = 0
+  for (const key of only === undefined ? [...facts.records.keys()].filter((key) => key >= from).sort() : [only]) {
+    const { service, decided, shared, requested } = facts.records.get(key) ?? {}
+    if (decided === undefined || (query.services === "announced" && decided.announcement === undefined)) continue
+    if (bytes >= pageBytes) return { services, continue: key }
+    const shortlist = only === undefined && requested === undefined ? decided.shortlist : undefined
+    const verdict = decideService(service, facts.endpoints.get(key), view, { shared, shortlist })
+    const status = serviceStatus(key, decided.announcement, verdict)
+    bytes += JSON.stringify(status).length
+    services.push(status)
+  }
+  return { services }
 }
 
 const faultOf = ({ view, config }: AnnouncerState): NodeFault | undefined => view && nodeFault(view, config.nodeName)
@@ -75,10 +106,23 @@ function gossipOf({ config, members }: AnnouncerState): SpeakerStatus["gossip"] 
   const { heard, speakers, settled } = members.membership
   if (config.gossip === undefined) return "off"
   if (heard === undefined && speakers === "unknown") return "unknown"
-  return { members: heard ?? [], speakers: speakers === "unknown" ? [] : [...speakers].sort(), settled }
+  const status = { members: heard ?? [], speakers: speakers === "unknown" ? [] : [...speakers].sort(), settled }
+  if (status.members.length <= maxListedMembers) return status
+  const urgency = ["dead", "suspect", "alive", "left"]
+  const listed = status.members.toSorted((a, b) => urgency.indexOf(a.state) - urgency.indexOf(b.state))
+  const rest = listed.splice(maxListedMembers)
+  return {
+    ...status,
+    members: listed,
+    omitted: { members: rest.length, alive: rest.filter(({ state }) => state === "alive").length },
+  }
 }
 
-function serviceStatus({ key, announcement, verdict }: Decided): ServiceStatus {
+function serviceStatus(
+  key: ServiceKey,
+  announcement: Announcement | undefined,
+  verdict: ServiceVerdict,
+): ServiceStatus {
   const { decision, because } = verdict
   const common = { key, reasons: because.map(describeService), verdict }
   if (decision.kind !== "considered") {
@@ -110,12 +154,6 @@ function serviceStatus({ key, announcement, verdict }: Decided): ServiceStatus {
 const withheldBy = (decision: BgpDecision | Layer2Decision): Withdrawal | undefined =>
   decision.kind === "withhold" ? decision.reason : undefined
 
-/** When all Services are due, every one of them waits, although only one message is on its way. */
-function decidingOf({ pending, facts }: AnnouncerState): WorkCounts {
-  const counts = pending.deciding.read()
-  return pending.due === "all" ? { ...counts, depth: facts.records.size } : counts
-}
-
 export function metricsOf(state: AnnouncerState, bgp: PeersStatus): SpeakerMetrics {
   const announced: { service: ServiceKey; protocol: Protocol; ip: string }[] = []
   const { config, facts, configuration, drain, layer2 } = state
@@ -139,7 +177,7 @@ export function metricsOf(state: AnnouncerState, bgp: PeersStatus): SpeakerMetri
     updateErrors: configuration.updateErrors,
     configurationLoaded: configuration.snapshot !== undefined,
     configurationStale: configuration.stale,
-    deciding: decidingOf(state),
+    deciding: state.pending.deciding.read(),
     configuring: configuration.meter.read(),
   })
 }

@@ -1,10 +1,13 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Context } from "../../supervision/actor.ts"
-import type { Advertise } from "../peers/messages.ts"
+import { takeAll } from "../../common/collections.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { Layer2Table } from "../layer2/messages.ts"
+import type { PrefixRoutes } from "../session/messages.ts"
 import { isHandedOver, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
-import { noteHandOvers, preparedBy } from "./drain.ts"
-import { type Announcements, announcementsOf, type ServiceRecord } from "./facts.ts"
-import { type Table, tableAgain, tableOf } from "./layer2-table.ts"
+import { noteHandOver, preparedBy } from "./drain.ts"
+import type { Facts } from "./facts.ts"
+import { tableEntry, tableHeader, takenIn } from "./layer2-table.ts"
 import { unsettled } from "./members.ts"
 import type { Pending } from "./pending.ts"
 import { knownServices, neighboursOf } from "./report.ts"
@@ -20,26 +23,14 @@ export function flushSoon({ pending }: AnnouncerState, context: Context<Message>
   context.send(context.self, { kind: "flush" })
 }
 
-/** Tells the threads what was decided: each the whole, and only if the whole differs from what it was told before. */
+/** Publishes the addresses and prefixes that changed since the last flush. */
 export function flush(state: AnnouncerState, context: Context<Message>): void {
-  const { pending, config } = state
+  const { pending, facts, view } = state
   pending.flushing = false
-  if (pending.undecided.size > 0) return
-  const sources = sourcesOf(state)
-  const announcements = announcementsOf(state.facts.records)
-  const table = wantedTable(state, sources, announcements)
-  if (table !== undefined && !isDeepStrictEqual(table, state.layer2.table)) {
-    noteHandOvers(state.drain, state.layer2.table, table, context.environment.clock.monotonicMs())
-    state.layer2 = { ...state.layer2, table }
-    context.send(config.layer2, { kind: "table", ...table })
-    context.send(config.keeper, { kind: "told", table })
-  }
-  const routes = wantedRoutes(state, sources, announcements)
-  if (routes !== undefined) {
-    state.advertised = routes
-    context.send(config.peers, routes)
-  }
-  pending.untold = table === undefined || state.advertised === undefined
+  if (pending.undecided.size > 0 || !facts.synced || view === undefined) return
+  publishTable(state, view, context)
+  publishRoutes(state, view, context)
+  pending.untold = !state.layer2.table.isPublished || !state.routes.isPublished
   claimWhatIsHeld(state, context)
   tellWitness(state, context)
   tellPeopleSoon(pending, context)
@@ -66,57 +57,95 @@ export const sourcesOf = ({ view, members, witness, configuration }: AnnouncerSt
   yieldedToWitness: witness.yielded,
   peerNames: configuration.peerNames,
 })
-type Sources = ReturnType<typeof sourcesOf>
 
-/** Undefined: not to be told yet. The first table also waits until everything was decided knowing who is alive. */
-function wantedTable(
-  { config, facts, layer2 }: AnnouncerState,
-  sources: Sources,
-  announcements: Announcements,
-): Table | undefined {
-  const { records, synced } = facts
-  const { view } = sources
-  if (!synced || view === undefined) return undefined
-  const known = ({ decided }: ServiceRecord) => decided?.on.view.speakers !== "unknown"
-  if (layer2.table === undefined && !(view.speakers !== "unknown" && records.values().every(known))) return undefined
-  return tableOf(layer2, { config, records, announcements, ...sources })
-}
-
-/** What `../peers` is to be told. Undefined: nothing new, or not yet. */
-function wantedRoutes(
-  { facts, advertised }: AnnouncerState,
-  { view, peerNames }: Sources,
-  announcements: Announcements,
-): Advertise | undefined {
-  // When the speaker ends, the BGP thread says good-bye with the routes that it has.
-  if (!facts.synced || view === undefined || view.leaving === true) return undefined
-  const fault = nodeFault(view, view.nodeName)
-  const next: Advertise = {
-    kind: "advertise",
-    peers: view.snapshot.peers,
-    configured: peerNames,
-    labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    routes: [...announcements.values()].flatMap(({ bgp }) => bgp?.routes ?? []),
-    drained: fault !== undefined && isHandedOver(fault),
+function publishTable(state: AnnouncerState, view: ClusterView, context: Context<Message>): void {
+  const { config, facts, layer2, pending, drain, witness, members } = state
+  const { table } = layer2
+  if (!table.isPublished) {
+    // The first table replaces that of the previous announcer, so it waits for elections that know who is alive.
+    if (view.speakers === "unknown" || facts.records.values().some(({ decided }) => decided?.isProvisional === true))
+      return
+    for (const ip of table.entries.keys()) pending.addresses.add(ip)
   }
-  return advertised !== undefined && isSame(advertised, next) ? undefined : next
+  const nowMs = context.environment.clock.monotonicMs()
+  const from = {
+    config,
+    facts,
+    yieldedToWitness: witness.yielded,
+    taken: takenIn(layer2),
+    handingOver: drain.handingOver,
+  }
+  for (const ip of takeAll(pending.addresses)) {
+    const before = table.entries.get(ip)
+    const after = tableEntry(ip, before, from)
+    noteHandOver(drain, ip, before, after, nowMs)
+    table.set(ip, after)
+  }
+  sendTable(config, table.commit(tableHeader(config, members.byName, view)), context)
 }
 
-/** A route that did not change is the same object: ten thousand are compared in no time. */
-const isSame = (a: Advertise, b: Advertise): boolean =>
-  a.peers === b.peers &&
-  a.drained === b.drained &&
-  a.routes.length === b.routes.length &&
-  a.routes.every((route, i) => route === b.routes[i]) &&
-  isDeepStrictEqual([a.labels, a.configured], [b.labels, b.configured])
+function sendTable(
+  { layer2, keeper }: AnnouncerConfig,
+  update: Layer2Table["update"] | undefined,
+  context: Context<Message>,
+): void {
+  if (update === undefined) return
+  context.send(layer2, { kind: "table", update })
+  context.send(keeper, { kind: "table", update })
+}
+
+function publishRoutes(state: AnnouncerState, view: ClusterView, context: Context<Message>): void {
+  const { config, configuration, facts, routes, pending } = state
+  // When the speaker stops, the BGP thread shuts its sessions down with the routes that it has.
+  if (view.leaving === true) return
+  for (const prefix of takeAll(pending.prefixes)) routes.set(prefix, routesFor(prefix, facts))
+  const fault = nodeFault(view, view.nodeName)
+  const update = routes.commit({
+    peers: view.snapshot.peers,
+    configured: configuration.peerNames,
+    labels: view.nodes.get(view.nodeName)?.labels ?? {},
+    drained: fault !== undefined && isHandedOver(fault),
+  })
+  if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
+}
+
+function routesFor(prefix: string, { byPrefix, records }: Facts): PrefixRoutes | undefined {
+  const routes = byPrefix.get(prefix).flatMap((key) => records.get(key)?.decided?.announcement?.bgp?.routes ?? [])
+  const distinct = new Map(
+    routes.filter((route) => route.prefix === prefix).map((route) => [JSON.stringify(route), route]),
+  )
+  return distinct.size === 0 ? undefined : [...distinct.values()]
+}
+
+/** The desired states that the announcer owns. */
+export const topics = ["table", "routes", "services"] as const
+
+/** Sends the full state or the version of a topic to its recipients. */
+export function resend(
+  state: AnnouncerState,
+  topic: string,
+  what: "fullUpdate" | "versionCheck",
+  context: Context<Message>,
+): void {
+  const { config, layer2, routes, services } = state
+  if (topic === "table") sendTable(config, layer2.table[what](), context)
+  else if (topic === "routes") {
+    const update = routes[what]()
+    if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
+  } else {
+    const update = services[what]()
+    if (update !== undefined) context.send(config.reports, { kind: "services", update })
+  }
+}
 
 /** Renews the claims of the policy `sticky`, and looks again when the next one is due. */
 export function claimWhatIsHeld(state: AnnouncerState, context: Context<Message>): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
   // Nothing is answered for before the first table, and what was claimed by an announcer before this one goes on.
-  if (layer2.table === undefined || pending.undecided.size > 0) return
+  if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
-  const held = { nodeName: config.nodeName, records: facts.records, members, layer2, yieldedToWitness: witness.yielded }
+  const records: Facts["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
+  const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: witness.yielded }
   const claiming = claimsOf(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
   if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
@@ -135,17 +164,19 @@ export function introduceOurselves(state: AnnouncerState, context: Context<Messa
 /** Behind everything else that is told: nobody waits for the witness. */
 export function tellWitness(state: AnnouncerState, context: Context<Message>): void {
   const { config, witness, layer2 } = state
-  const told = announcedTo(witness, layer2)
+  const told = config.witness && announcedTo(witness, layer2)
   if (config.witness === undefined || told === undefined || isDeepStrictEqual(told, witness.told)) return
   state.witness = { ...witness, told }
   context.send(config.witness.ref, told)
 }
 
-/** Tells people of all Services; not before this announcer knows everything. */
+/** Publishes the changed Services to `../reports`, once all Services have been decided. */
 export function reportServices(state: AnnouncerState, context: Context<Message>): void {
-  if (state.advertised === undefined) return
-  const services = knownServices(state.facts, state.view)
-  context.send(state.config.reports, { kind: "services", services, layer2Told: state.layer2.table !== undefined })
+  const { config, facts, view, pending, routes, services, layer2 } = state
+  if (!routes.isPublished || view === undefined) return
+  for (const [key, service] of knownServices(takeAll(pending.reports), facts, view)) services.set(key, service)
+  const update = services.commit({ hasLayer2Table: layer2.table.isPublished })
+  if (update !== undefined) context.send(config.reports, { kind: "services", update })
 }
 
 /** Tells people what is known of other nodes, if that has changed. */
@@ -159,9 +190,9 @@ export function reportNeighbours(state: AnnouncerState, context: Context<Message
 /** All Services are decided with the drain. First the layer 2 thread hears what it hands over, then the others hear of it. */
 export function handOver(state: AnnouncerState, context: Context<Message>): void {
   flush(state, context)
-  const { drain, facts, layer2, config } = state
+  const { drain, facts, layer2 } = state
   state.drain = { ...drain, waitingFor: undefined, marked: drain.drained, replyTo: undefined }
-  if (drain.replyTo !== undefined) context.send(drain.replyTo, preparedBy(facts.records, layer2, config.nodeName))
+  if (drain.replyTo !== undefined) context.send(drain.replyTo, preparedBy(facts.records, layer2))
 }
 
 export function listenToLayer2({ layer2, wire }: AnnouncerConfig, context: Context<Message>): void {
@@ -171,9 +202,13 @@ export function listenToLayer2({ layer2, wire }: AnnouncerConfig, context: Conte
 
 /** A layer 2 thread has started, and knows nothing. */
 export function tellLayer2Again(state: AnnouncerState, context: Context<Message>): void {
-  const table = tableAgain(state.layer2)
-  state.layer2 = { ...state.layer2, waits: table === undefined }
-  if (table !== undefined) context.send(state.config.layer2, { kind: "table", ...table })
+  const { table } = state.layer2
+  const update = table.fullUpdate()
+  state.layer2 = { ...state.layer2, waits: update === undefined }
+  // Gossip may not know yet that the leaders of these addresses have failed.
+  const taken = new Set([...takenIn(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"))
+  if (update !== undefined)
+    context.send(state.config.layer2, { kind: "table", update, ...(taken.size > 0 && { taken }) })
 }
 
 export function threadStarted(

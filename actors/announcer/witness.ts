@@ -65,10 +65,10 @@ export function logYielded(before: Witness, { yielded, report }: Witness, log: L
 
 /** What this node announces, for the witness. Undefined: the layer 2 thread was told nothing yet. */
 export function announcedTo(witness: Witness, { table, report }: Layer2): WitnessCommand | undefined {
-  if (table === undefined) return undefined
+  if (!table.isPublished) return undefined
   const macs = report?.macs ?? []
   const yielded = new Set(report?.wire?.yielded)
-  const answered = table.entries.map(({ ip }) => ip).filter((ip) => !yielded.has(ip))
+  const answered = [...table.entries].flatMap(([ip, { role }]) => (role === "own" && !yielded.has(ip) ? [ip] : []))
   return {
     kind: "announced",
     macs,

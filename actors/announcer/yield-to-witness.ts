@@ -1,7 +1,6 @@
 import { comesBefore } from "../../cluster/witness/judge.ts"
 import type { WitnessCommand, WitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Announcement } from "../../decisions/announcement/transition.ts"
 
 /**
  * What this node does when the witness shows that another node announces the same address. `report`: people are told.
@@ -45,18 +44,4 @@ export function toYield(
     return isLong && comesBefore(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())
-}
-
-/** The announcements without the addresses that are left to other nodes. */
-export function withoutYielded<Key>(
-  announcements: ReadonlyMap<Key, Announcement>,
-  yielded: ReadonlySet<string>,
-): ReadonlyMap<Key, Announcement> {
-  if (yielded.size === 0) return announcements
-  return new Map(
-    [...announcements].map(([key, { ips, ...announcement }]) => [
-      key,
-      { ...announcement, ips: ips.filter((ip) => !yielded.has(ip)) },
-    ]),
-  )
 }

@@ -1,23 +1,42 @@
-import type { Endpoint, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import { canServe, isLocal } from "../../decisions/announcement/endpoints.ts"
+import type { EndpointFacts } from "../../config/facts.ts"
+import { isReady, nodesOf, servable } from "../../decisions/announcement/endpoints.ts"
 
-/**
- * kube-proxy hears of an endpoint when this speaker does, and needs a moment to make its rules: a second by its settings, more on a
- * busy node. With `externalTrafficPolicy: Local` this node loses requests until then. So the first endpoint of such a Service on
- * this node counts a little later, if other nodes can serve meanwhile.
+/*
+ * kube-proxy learns of an endpoint when the speakers do, and needs up to a second for its rules, or more on a busy node. With
+ * `externalTrafficPolicy: Local` the node drops requests until then. So the first endpoint on a node counts a little later if
+ * other nodes can serve meanwhile. All speakers wait alike, so they agree on the leader.
  */
-export const rulesMs = 3_000
+const delayMs = 3_000
+/** The delay if the other nodes have only terminating endpoints, which may stop serving soon. */
+const shortDelayMs = 1_000
 
-/** The endpoints that count now. If this is not `told` itself, the first endpoints on this node count after `rulesMs`. */
-export function countedNow(
-  service: ServiceFacts | undefined,
-  before: EndpointFacts | undefined,
-  told: EndpointFacts,
-  nodeName: string,
-): EndpointFacts {
-  const servesHere = (endpoint: Endpoint): boolean => endpoint.nodeName === nodeName && canServe(endpoint)
-  const isFirst = told.endpoints.some(servesHere) && before?.endpoints.some(servesHere) !== true
-  if (service === undefined || !isLocal(service) || !isFirst) return told
-  const elsewhere = told.endpoints.filter((endpoint) => !servesHere(endpoint))
-  return elsewhere.some(canServe) ? { ...told, endpoints: elsewhere } : told
+/** The endpoints of a Service of which some do not count yet. */
+export interface YoungEndpoints {
+  readonly all: EndpointFacts
+  /** When each waiting node got its first endpoint, on the monotonic clock. */
+  readonly sinceMs: ReadonlyMap<string, number>
+  /** When the next of them counts. */
+  readonly dueMs: number
+}
+
+/** Splits `all` into the endpoints that count now and those that wait. `young` is absent if all count. */
+export function countEndpoints(
+  all: EndpointFacts,
+  before: { readonly counted: EndpointFacts | undefined; readonly young: YoungEndpoints | undefined },
+  nowMs: number,
+): { readonly counted: EndpointFacts; readonly young?: YoungEndpoints } {
+  const known = nodesOf(servable(before.counted))
+  const established = servable(all).filter(({ nodeName = "" }) => known.has(nodeName))
+  if (established.length === 0) return { counted: all }
+  const waitMs = established.some(isReady) ? delayMs : shortDelayMs
+  const sinceMs = new Map(
+    [...nodesOf(servable(all)).difference(known)]
+      .map((node) => [node, before.young?.sinceMs.get(node) ?? nowMs] as const)
+      .filter(([, atMs]) => nowMs < atMs + waitMs),
+  )
+  if (sinceMs.size === 0) return { counted: all }
+  return {
+    counted: { ...all, endpoints: all.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)) },
+    young: { all, sinceMs, dueMs: Math.min(...sinceMs.values()) + waitMs },
+  }
 }

@@ -7,6 +7,7 @@ import type { FrrConfiguration } from "../../protocols/frr/configuration.ts"
 import type { BgpCommand, BgpReport, DesiredPeer, RoutesReport } from "../session/messages.ts"
 import { leavingRouters, toldToFrr } from "./neighbours.ts"
 import { announcedOf, type KnownSessions, sessionReports, sessionsAfter } from "./sessions.ts"
+import { PeerTable } from "../session/peer-table.ts"
 
 export interface FrrConfig {
   readonly host: FrrHost
@@ -23,6 +24,7 @@ interface FrrState {
   readonly stop: () => void
   /** Undefined: not told yet. */
   readonly peers: readonly DesiredPeer[] | undefined
+  readonly table: PeerTable
   /** There was a peer since the speaker began, as far as this actor knows. */
   readonly configured: boolean
   /** With routers that are about to go. */
@@ -54,6 +56,7 @@ export const frrActor: Actor<FrrConfig, FrrState, Message> = {
       host,
       stop: () => following.stop(),
       peers: undefined,
+      table: new PeerTable(),
       configured: false,
       told: nothingTold,
       leftOut: new Map(),
@@ -68,7 +71,10 @@ export const frrActor: Actor<FrrConfig, FrrState, Message> = {
   receive(state, message, context) {
     switch (message.kind) {
       case "peers":
-        return state.ended ? state : want(state, message.peers, context)
+      case "peers-update": {
+        const peers = message.kind === "peers" ? message.peers : state.table.apply(message, context)
+        return state.ended || peers === undefined ? state : want(state, peers, context)
+      }
       case "seen":
         return noticed({ ...state, seen: message.seen }, context)
       case "paths":

@@ -53,6 +53,6 @@ const mostCandidates = 3
 function shortLayer2(reason: Layer2Reason): string {
   if (reason.rule !== "election") return describeLayer2(reason)
   const names = reason.candidates.map(({ node }) => node)
-  const more = names.length > mostCandidates ? ` and ${names.length - mostCandidates} more` : ""
+  const more = names.length > mostCandidates ? " and others" : ""
   return `the leader first: ${names.slice(0, mostCandidates).join(", ")}${more}`
 }

@@ -4,8 +4,9 @@ import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../c
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
+import type { SharedAddress } from "../../decisions/announcement/candidates.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { canServe } from "../../decisions/announcement/endpoints.ts"
+import { canServe, isReady } from "../../decisions/announcement/endpoints.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { noSpread } from "../../decisions/announcement/spread.ts"
 import type { DecidedOn } from "../announcer/service.ts"
@@ -56,6 +57,7 @@ export type SpeakerFact = Omit<ClusterView, "nodes" | "snapshot" | "standings">
 export interface ServiceFact {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
+  readonly shared?: SharedAddress
   /** Both are about its first address: nodes that have claimed it (policy `sticky`), and the order of nodes (policy `spread`). */
   readonly claims?: ReadonlyMap<string, number>
   readonly order?: readonly string[]
@@ -69,7 +71,7 @@ const mostAsked = 50
 export function* announcementFacts(
   atMs: number,
   key: ServiceKey,
-  { service, endpoints, view }: DecidedOn,
+  { service, endpoints, view, shared }: DecidedOn,
   before: ClusterView | undefined,
 ): Iterable<Fact> {
   if (before === undefined) yield nothingKnown(atMs)
@@ -81,11 +83,12 @@ export function* announcementFacts(
     yield* changes(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
   }
   if (service === undefined) return yield gone(atMs, `service ${key}`)
-  const ip = parseIp(service.ingress[0]?.ip ?? "")
+  const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<ServiceFact>({
     service: serviceFact(service),
     endpoints: endpoints && endpointFact(endpoints),
+    shared,
     claims: ip && claims?.get(addressTag(ip)),
     order: ip && spread?.orders.get(ip),
   })
@@ -136,14 +139,18 @@ function serviceFact(whole: ServiceFacts): ServiceFacts {
   return { ...service, resourceVersion: "", annotations: only(annotations, isOurs) }
 }
 
-/** Keeps one endpoint of each node: a decision asks only whether the node has one. */
+/** Keeps one endpoint of each node: a decision asks only whether the node has one, and whether one is ready. */
 function endpointFact({ key, endpoints }: EndpointFacts): EndpointFacts {
   const serving = endpoints.filter(canServe)
   const kinds = Map.groupBy(serving, ({ nodeName = "", addresses }) => `${nodeName} ${addresses.length > 0}`)
-  const inOrder = [...kinds.keys()].sort().flatMap((kind) => kinds.get(kind)?.[0] ?? [])
+  const inOrder = [...kinds.keys()]
+    .sort()
+    .flatMap((kind) => kinds.get(kind)?.find(isReady) ?? kinds.get(kind)?.[0] ?? [])
   return {
     key,
-    endpoints: inOrder.map(({ addresses, nodeName }) => omitUndefined({ addresses: addresses.slice(0, 1), nodeName })),
+    endpoints: inOrder.map(({ addresses, nodeName, ready }) =>
+      omitUndefined({ addresses: addresses.slice(0, 1), nodeName, ...(ready === false && { ready, serving: true }) }),
+    ),
   }
 }
 

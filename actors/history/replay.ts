@@ -81,7 +81,7 @@ function announcementNow(
   const before = entry.what === "announcement-ended" ? ips : undefined
   const on = known.announcementOf(key)
   if (on === undefined) return undefined
-  const verdict = decideService(on.service, on.endpoints, on.view)
+  const verdict = decideService(on.service, on.endpoints, on.view, on)
   const { decision } = verdict
   const chosen = decision.kind === "considered" ? decision[protocol].decision.kind : "withhold"
   const after = chosen === "announce" && decision.kind === "considered" ? decision.ips : undefined
@@ -162,16 +162,16 @@ class Known {
     }
     const view = this.#view
     if (known === "gone") return { service: undefined, endpoints: undefined, view }
-    const { service, endpoints, claims, order } = known
-    const ip = parseIp(service.ingress[0]?.ip ?? "")
+    const { service, endpoints, shared, claims, order } = known
+    const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
     const { election } = view
-    if (election?.kind !== "on" || ip === undefined) return { service, endpoints, view }
+    if (election?.kind !== "on" || ip === undefined) return { service, endpoints, shared, view }
     const own: ElectionFacts = {
       ...election,
       claims: new Map(claims && [[addressTag(ip), claims]]),
       spread: { ...election.spread, orders: new Map(order && [[ip, order]]) },
     }
-    return { service, endpoints, view: { ...view, election: own } }
+    return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
   get #speaker(): SpeakerFact | undefined {

@@ -1,48 +1,30 @@
-import type { Answers } from "../../protocols/ethernet/answers.ts"
-import { type Ip, parseIp } from "../../protocols/ip.ts"
-import type { Layer2Entry } from "./messages.ts"
+import type { Answering } from "../../cluster/liveness/state.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import type { Layer2Address } from "./messages.ts"
 
-export interface Table {
-  /** For each address, the interfaces on which this node announces it. Several entries for one address are united. */
-  readonly entries: ReadonlyMap<Ip, "all" | ReadonlySet<string>>
-  /** For each address, the nodes that come before this one in the election. */
-  readonly ahead: ReadonlyMap<Ip, readonly string[]>
-  /** For each address, the nodes that outrank this one as long as gossip is late. */
-  readonly aheadIfGossipIsLate: ReadonlyMap<Ip, readonly string[]>
-  /** Entries whose address could not be read. */
-  readonly refused: readonly string[]
+/** `elsewhere`: this node announces the address on other interfaces. Undefined: it does not announce the address. */
+export type Answer = "here" | "elsewhere" | undefined
+
+/** Returns true if `interfaces` includes the interface `name`. */
+export const includesInterface = (interfaces: Layer2Address["interfaces"], name: string): boolean =>
+  interfaces === "all" || interfaces.includes(name)
+
+/** Returns how the interface `name` answers for an address according to the table. */
+export function answerOn(name: string, address: Layer2Address | undefined): Answer {
+  if (address?.role !== "own") return undefined
+  return includesInterface(address.interfaces, name) ? "here" : "elsewhere"
 }
 
-export function tableOf(entries: readonly Layer2Entry[]): Table {
-  const table = new Map<Ip, "all" | ReadonlySet<string>>()
-  const ahead = new Map<Ip, readonly string[]>()
-  const aheadIfGossipIsLate = new Map<Ip, readonly string[]>()
-  const refused: string[] = []
-  for (const { ip: text, interfaces, ahead: members, aheadIfGossipIsLate: others } of entries) {
-    const ip = parseIp(text)
-    if (ip === undefined) refused.push(text)
-    else {
-      table.set(ip, union(table.get(ip), interfaces))
-      if (members !== undefined) ahead.set(ip, members)
-      if (others !== undefined) aheadIfGossipIsLate.set(ip, others)
-    }
-  }
-  return { entries: table, ahead, aheadIfGossipIsLate, refused }
+/** Applies the take-overs, yields and hand-overs of failure detection to the table's answer. */
+export function overridden(answer: Answer, ip: Ip, { taken, yielded, handingOver }: Answering): Answer {
+  if (yielded.has(ip)) return undefined
+  return taken.has(ip) || handingOver?.has(ip) === true ? "here" : answer
 }
 
-function union(
-  before: "all" | ReadonlySet<string> | undefined,
-  more: "all" | readonly string[],
-): "all" | ReadonlySet<string> {
-  if (before === "all" || more === "all") return "all"
-  return new Set([...(before ?? []), ...more])
-}
+const none: ReadonlySet<Ip> = new Set()
 
-/** The table as one interface sees it. */
-export function answersOf(table: Table, interfaceName: string): Answers {
-  const answers = new Map<Ip, "here" | "elsewhere">()
-  for (const [ip, interfaces] of table.entries) {
-    answers.set(ip, interfaces === "all" || interfaces.has(interfaceName) ? "here" : "elsewhere")
-  }
-  return answers
-}
+/** Returns the addresses whose override differs. */
+export const changedOverrides = (before: Answering, after: Answering): readonly Ip[] =>
+  (["taken", "yielded", "handingOver"] as const).flatMap((kind) => [
+    ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),
+  ])

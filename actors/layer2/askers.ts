@@ -20,13 +20,11 @@ export type Askers = ReadonlyMap<Ip, readonly Asker[]>
 export const askersKept = 8
 
 /** Adds the newer requests in `more`. An address that no host has asked for since keeps its list. */
-export function withAskers(known: Askers, more: Askers): Map<Ip, readonly Asker[]> {
-  const next = new Map(known)
+export function addAskers(known: Map<Ip, readonly Asker[]>, more: Askers): void {
   for (const [address, newer] of more) {
     const older = (known.get(address) ?? []).filter(({ ip }) => !newer.some((one) => one.ip === ip))
-    next.set(address, [...older, ...newer].slice(-askersKept))
+    known.set(address, [...older, ...newer].slice(-askersKept))
   }
-  return next
 }
 
 export const askersFor = (askers: Askers, addresses: readonly Ip[], nowMs: number): readonly HeardAsker[] =>

@@ -16,10 +16,10 @@ const intervalMs = 1100
 /** So many addresses are announced at once. The others follow right after the requests that have come meanwhile. */
 const batch = 64
 
-/** Begins bursts for new addresses and ends those of addresses that are not announced any more. All others go on. */
+/** Begins the bursts of addresses that are only in `now`, and ends those that are only in `before`. All others go on. */
 export function heard(bursts: Bursts, before: ReadonlySet<Ip>, now: ReadonlySet<Ip>, nowMs: number): Bursts {
-  const next = new Map<Ip, Burst>()
-  for (const [ip, burst] of bursts) if (now.has(ip)) next.set(ip, burst)
+  const next = new Map(bursts)
+  for (const ip of before) if (!now.has(ip)) next.delete(ip)
   for (const ip of now) if (!before.has(ip)) next.set(ip, { left: burstsPerAddress, dueMs: nowMs })
   return next
 }

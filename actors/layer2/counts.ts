@@ -1,5 +1,6 @@
+import { takeAll } from "../../common/collections.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { type Asker, type Askers, askersKept, withAskers } from "./askers.ts"
+import { addAskers, type Asker, type Askers, askersKept } from "./askers.ts"
 import type { Layer2Report } from "./messages.ts"
 
 /** Frames per address, and those that no honest host would have sent, by what was wrong with them. */
@@ -87,25 +88,81 @@ export const noCounts: Counts = fresh()
 /** When an address is not answered for any more, its totals are kept, but for so many addresses at most. */
 const departedKept = 4096
 
-export function sum(totals: Counts, more: Counts, announced: ReadonlyMap<Ip, unknown>): Counts {
-  const added = (counter: Counter) => bounded(merged(totals[counter], more[counter]), announced)
-  return {
-    requestsReceived: added("requestsReceived"),
-    responsesSent: added("responsesSent"),
-    gratuitousSent: added("gratuitousSent"),
-    dropped: merged(totals.dropped, more.dropped),
-    inquiries: withInquiries(totals.inquiries, more.inquiries),
-    askers: more.askers.size === 0 ? totals.askers : bounded(withAskers(totals.askers, more.askers), announced),
+const counters: readonly Counter[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
+
+/** The counts of all interfaces since the thread started. */
+export class Totals {
+  readonly #counts = { ...fresh(), askers: new Map<Ip, readonly Asker[]>() }
+  readonly #changed = new Set<Ip>()
+  /** Counted addresses that are not in the table, oldest first. */
+  readonly #departed = new Set<Ip>()
+  readonly #table: ReadonlyMap<Ip, unknown>
+
+  constructor(table: ReadonlyMap<Ip, unknown>) {
+    this.#table = table
+  }
+
+  get counts(): Counts {
+    return this.#counts
+  }
+
+  add(more: Counts): void {
+    const totals = this.#counts
+    addCounts(totals.dropped, more.dropped)
+    for (const inquiries of more.inquiries.values()) countInquiries(totals.inquiries, inquiries)
+    addAskers(totals.askers, more.askers)
+    for (const counter of counters) {
+      addCounts(totals[counter], more[counter])
+      for (const ip of more[counter].keys()) this.#changed.add(ip)
+      this.prune(more[counter].keys())
+    }
+  }
+
+  /** Checks whether `ips` are still in the table, and drops the oldest totals of addresses that are not. */
+  prune(ips: Iterable<Ip>): void {
+    for (const ip of ips) {
+      if (this.#table.has(ip)) this.#departed.delete(ip)
+      else if (counters.some((counter) => this.#counts[counter].has(ip))) this.#departed.add(ip)
+    }
+    for (const ip of this.#departed) {
+      if (this.#departed.size <= departedKept) return
+      this.#departed.delete(ip)
+      this.#changed.add(ip)
+      for (const counter of [...counters, "askers"] as const) this.#counts[counter].delete(ip)
+    }
+  }
+
+  /** Returns all totals, or those that changed since the last call with "changes". A few totals are always returned in full. */
+  report(scope: "all" | "changes"): Pick<Layer2Report, Counter | "dropped" | "isPartial"> {
+    const totals = this.#counts
+    const changed = scope === "changes" ? takeAll(this.#changed) : []
+    const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
+    const listed = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
+      Object.fromEntries(isPartial ? changed.map((ip) => [ip, counts.get(ip) ?? 0] as const) : counts)
+    return {
+      ...(isPartial && { isPartial }),
+      requestsReceived: listed(totals.requestsReceived),
+      responsesSent: listed(totals.responsesSent),
+      gratuitousSent: listed(totals.gratuitousSent),
+      ...(totals.dropped.size > 0 && { dropped: Object.fromEntries(totals.dropped) }),
+    }
   }
 }
 
-export function reported(counts: Counts): Pick<Layer2Report, Counter | "dropped"> {
-  return {
-    requestsReceived: Object.fromEntries(counts.requestsReceived),
-    responsesSent: Object.fromEntries(counts.responsesSent),
-    gratuitousSent: Object.fromEntries(counts.gratuitousSent),
-    ...(counts.dropped.size === 0 ? {} : { dropped: Object.fromEntries(counts.dropped) }),
+const maxFullReport = 16
+
+/** Completes a partial report with the totals of the report before it, whose records are changed in place. */
+export function mergeReports(before: Layer2Report | undefined, { isPartial, ...report }: Layer2Report): Layer2Report {
+  if (isPartial !== true || before === undefined) return report
+  for (const counter of counters) {
+    const totals: Record<string, number> = before[counter]
+    for (const [ip, total] of Object.entries(report[counter])) {
+      if (total === 0) delete totals[ip]
+      else totals[ip] = total
+    }
+    report[counter] = totals
   }
+  return report
 }
 
 function fresh() {
@@ -118,13 +175,6 @@ function fresh() {
     inquiries: new Map<string, Inquiries>(),
     askers: new Map<Ip, Asker[]>(),
   }
-}
-
-function withInquiries(known: Counts["inquiries"], more: Counts["inquiries"]): Counts["inquiries"] {
-  if (more.size === 0) return known
-  const next = new Map(known)
-  for (const one of more.values()) countInquiries(next, one)
-  return next
 }
 
 /** When there are too many senders, the oldest goes: a host can ask with a new MAC address each time. */
@@ -142,20 +192,6 @@ function countInquiries(counts: Map<string, Inquiries>, more: Inquiries): void {
   if (counts.size > inquirersKept && oldest !== undefined) counts.delete(oldest)
 }
 
-function merged<Key>(totals: ReadonlyMap<Key, number>, more: ReadonlyMap<Key, number>): Map<Key, number> {
-  const next = new Map(totals)
-  for (const [key, count] of more) next.set(key, (next.get(key) ?? 0) + count)
-  return next
-}
-
-/** Drops the oldest totals when there are too many. */
-function bounded<Total>(counts: Map<Ip, Total>, announced: ReadonlyMap<Ip, unknown>): Map<Ip, Total> {
-  let excess = counts.size - announced.size - departedKept
-  for (const ip of counts.keys()) {
-    if (excess <= 0) break
-    if (announced.has(ip)) continue
-    counts.delete(ip)
-    excess--
-  }
-  return counts
+function addCounts<Key>(totals: Map<Key, number>, more: ReadonlyMap<Key, number>): void {
+  for (const [key, count] of more) totals.set(key, (totals.get(key) ?? 0) + count)
 }

@@ -1,24 +1,31 @@
-import type { Answering } from "../../cluster/liveness/state.ts"
-import type { Answers } from "../../protocols/ethernet/answers.ts"
-import { sameBytes } from "../../protocols/ethernet/mac.ts"
+import type { Answering, Watched } from "../../cluster/liveness/state.ts"
+import { setOrDelete } from "../../common/collections.ts"
+import { formatMac, sameBytes } from "../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
+import { type Answer, answerOn, changedOverrides, includesInterface, overridden } from "./answers.ts"
 import { again, type Bursts, heard, nextInMs, takeDue } from "./bursts.ts"
 import { type Counts, Ledger } from "./counts.ts"
+import type { Layer2Address, Layer2Wire } from "./messages.ts"
 import { type Protocol, Responder } from "./responder.ts"
-import { watchActor, type WatchDesired, type WatchMessage, type WatchReports, type WatchSays } from "./watch.ts"
-import { nothingDiffers, withWire } from "./wire.ts"
+import { watchedOn } from "./watch-of.ts"
+import { watchActor, type WatchMessage, type WatchReports, type WatchSays } from "./watch.ts"
+import { nothingDiffers } from "./wire.ts"
 
 export interface InterfaceConfig {
   readonly settings: InterfaceSettings
   readonly parent: ActorRef<InterfaceNews | WatchReports>
+  /** The one table of this thread. The parent changes it, and then sends `desired` with the changed addresses. */
+  readonly table: ReadonlyMap<Ip, Layer2Address>
+  readonly isOwnMac: (mac: string) => boolean
 }
 
 export type InterfaceNews =
   | { readonly kind: "counted"; readonly counts: Counts }
   | { readonly kind: "interface-handed-over"; readonly name: string }
+  | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
 
 /** What the operator has asked of it, for as long as the speaker lives. */
 export interface InterfaceSettings {
@@ -27,25 +34,24 @@ export interface InterfaceSettings {
   readonly repeatMs?: number
 }
 
-/** What the interface should do, always all of it. */
+/** The desired state of an interface, besides the table. */
 export interface InterfaceDesired {
   readonly kind: "desired"
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  readonly answers: Answers
+  /** The addresses whose table entry changed. An interface that has just started reads the whole table. */
+  readonly changed: readonly Ip[]
   /**
    * Absent: this interface ignores what others claim. frozen: it keeps what it has taken over or given up, and no
    * longer listens.
    */
-  readonly watch?: InterfaceWatch | "frozen"
-}
-export interface InterfaceWatch extends Pick<WatchDesired, "desired" | "gossip"> {
+  readonly watch: Layer2Wire | "frozen" | undefined
   /**
    * What this interface had taken over before its actor was restarted. A watch that is already running knows it, and
    * ignores this.
    */
-  readonly taken?: ReadonlySet<Ip>
+  readonly taken: ReadonlySet<Ip> | undefined
 }
 export type InterfaceMessage =
   | InterfaceDesired
@@ -65,14 +71,19 @@ export interface InterfaceState {
   readonly config: InterfaceConfig
   readonly ledger: Ledger
   readonly desired: InterfaceDesired | undefined
-  /** The newest table. It comes into force when the watch has said where other nodes are heard. */
-  readonly waiting: InterfaceDesired | undefined
+  /** The table's answers that are in force. */
+  readonly answers: Map<Ip, Answer>
+  /** Changed answers. They come into force when the watch has seen the change. Undefined: the watch is up to date. */
+  readonly waiting: Map<Ip, Answer> | undefined
+  /** The addresses that concern the watch. */
+  readonly watched: Set<Ip>
+  readonly isWatchStarted: boolean
   readonly watch: ActorRef<WatchMessage> | undefined
   readonly generation: number
   readonly wire: Answering
   readonly responders: Readonly<Partial<Record<Protocol, Responder>>>
   /** The addresses that are announced: wanted here, and their protocol has a socket. */
-  readonly audible: ReadonlySet<Ip>
+  readonly audible: Set<Ip>
   readonly bursts: Bursts
   /** The name to be told; absent: nobody wants to know. */
   readonly handingOver?: string
@@ -101,7 +112,10 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
     config,
     ledger: new Ledger((soon) => context.timers.set("flush", soon ? flushSoonMs : flushMs, { kind: "flush" })),
     desired: undefined,
+    answers: new Map(),
     waiting: undefined,
+    watched: new Set(),
+    isWatchStarted: false,
     watch: undefined,
     generation: 0,
     wire: nothingDiffers,
@@ -114,10 +128,10 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
       case "desired":
         return desired(state, message, context)
       case "watch-started":
-        tellWatch(state, context)
-        return state
+        tellWatch(state, undefined, context)
+        return { ...state, isWatchStarted: state.watch !== undefined }
       case "watch-late":
-        return settle(inForce(state), context)
+        return commit(state, state.wire, context)
       case "wire":
         return wired(state, message, context)
       case "announce":
@@ -145,50 +159,86 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
  * The watch gets the new table first. If it hears another node answer for an address, this node must not announce the
  * address, not even for a moment.
  */
-function desired(state: InterfaceState, message: InterfaceDesired, context: Self): InterfaceState {
-  const { watch: wanted } = message
-  if (wanted === undefined || wanted === "frozen") {
-    if (state.watch !== undefined) context.stop(state.watch)
-    const wire = wanted === "frozen" ? state.wire : nothingDiffers
-    return settle({ ...inForce(state), desired: message, watch: undefined, wire }, context)
+function desired(before: InterfaceState, message: InterfaceDesired, context: Self): InterfaceState {
+  const { config, watched, answers } = before
+  const { link, taken } = message
+  const wire = message.watch === "frozen" ? undefined : message.watch
+  const readsAll = before.desired === undefined || selectionOf(before.desired) !== selectionOf(message)
+  const changed = readsAll
+    ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
+    : message.changed
+  const waiting = before.waiting ?? new Map<Ip, Answer>()
+  for (const ip of changed) {
+    const address = config.table.get(ip)
+    const answer = answerOn(link.name, address)
+    if (answer === answers.get(ip)) waiting.delete(ip)
+    else waiting.set(ip, answer)
+    if (wire !== undefined && watchedOn(message, wire, ip, address) !== undefined) watched.add(ip)
+    else watched.delete(ip)
   }
-  const watch = state.watch ?? spawnWatch(state.config, context)
-  const wire = state.watch === undefined && wanted.taken ? { ...state.wire, taken: wanted.taken } : state.wire
-  const next = { ...state, waiting: message, watch, wire, generation: state.generation + 1 }
-  context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
-  if (state.watch !== undefined) tellWatch(next, context)
-  return next
+  if (changed.length === 0) before.responders.ndp?.retryGroups()
+  const state = { ...before, desired: { ...message, changed: [] }, waiting }
+  const isWatching =
+    watched.size > 0 || (wire?.liveness === true && includesInterface(wire.watchesNodesOn ?? [], link.name))
+  if (readsAll || isWatching !== (state.watch !== undefined)) {
+    context.send(config.parent, {
+      kind: "watch-changed",
+      name: link.name,
+      isWatching: isWatching || message.watch === "frozen",
+    })
+  }
+  if (!isWatching) {
+    if (state.watch !== undefined) context.stop(state.watch)
+    const overrides = message.watch === "frozen" ? state.wire : nothingDiffers
+    return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
+  }
+  const next = { ...state, watch: state.watch ?? spawnWatch(config, context), generation: state.generation + 1 }
+  // A steady stream of changes must not postpone the deadline.
+  if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
+  if (state.isWatchStarted) tellWatch(next, readsAll ? undefined : changed, context)
+  return state.watch === undefined && taken !== undefined
+    ? settle(next, { ...state.wire, taken: taken.intersection(watched) }, [], context)
+    : next
 }
 
-function inForce(state: InterfaceState): InterfaceState {
-  return { ...state, desired: state.waiting ?? state.desired, waiting: undefined }
+/** The settings by which `watchedOn` selects addresses, as a comparable value. */
+const selectionOf = ({ arp, ndp, watch }: InterfaceDesired): string =>
+  [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
+
+/** Brings the waiting answers into force. */
+function commit(state: InterfaceState, wire: Answering, context: Self): InterfaceState {
+  context.timers.cancel("watch-late")
+  for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
+  return settle({ ...state, waiting: undefined }, wire, state.waiting?.keys() ?? [], context)
 }
 
-function spawnWatch({ parent }: InterfaceConfig, context: Self): ActorRef<WatchMessage> {
+function spawnWatch({ parent, isOwnMac }: InterfaceConfig, context: Self): ActorRef<WatchMessage> {
   return context.spawn({
     id: "watch",
     actor: watchActor,
-    config: { parent: context.self, reporter: parent },
+    config: { parent: context.self, reporter: parent, isOwnMac },
     started: () => ({ kind: "watch-started" }),
   })
 }
 
-function tellWatch(state: InterfaceState, context: Self): void {
-  const { waiting, desired, watch, generation } = state
-  const newest = waiting ?? desired
-  if (watch === undefined || newest?.watch === undefined || newest.watch === "frozen") return
-  const { link, arp, ndp } = newest
-  const { desired: onWire, gossip } = newest.watch
-  const adopt = adopted(state, newest.watch)
+/** Sends the `changed` addresses to the watch, or all addresses if `changed` is undefined. */
+function tellWatch(state: InterfaceState, changed: readonly Ip[] | undefined, context: Self): void {
+  const { desired, watch, watched, generation, config } = state
+  if (watch === undefined || typeof desired?.watch !== "object") return
+  const { link, arp, ndp, watch: wire } = desired
+  const { self, members, liveness, strangers, gossip } = wire
+  const addresses = [...(changed ?? watched)].flatMap((ip) => watchedOn(desired, wire, ip, config.table.get(ip)) ?? [])
+  const mac = formatMac(link.mac)
   context.send(watch, {
     kind: "desired",
     generation,
     link,
     arp,
     ndp,
-    desired: onWire,
+    desired: { self, mac, ownMacs: [mac], members, addresses, liveness, strangers },
+    ...(changed && { removed: changed.filter((ip) => !watched.has(ip)) }),
     ...(gossip && { gossip }),
-    adopt,
+    adopt: adopted(state, addresses),
   })
 }
 
@@ -196,8 +246,8 @@ function tellWatch(state: InterfaceState, context: Self): void {
  * For a watch that has just started. This node may still answer for addresses that it no longer leads: the watch has to
  * hand them over.
  */
-function adopted({ wire, audible }: InterfaceState, { desired }: InterfaceWatch): Answering {
-  const others = desired.addresses.filter(({ ip, role }) => role !== "own" && audible.has(ip) && !wire.taken.has(ip))
+function adopted({ wire, audible }: InterfaceState, addresses: readonly Watched[]): Answering {
+  const others = addresses.filter(({ ip, role }) => role !== "own" && audible.has(ip) && !wire.taken.has(ip))
   if (others.length === 0) return wire
   return { ...wire, handingOver: new Set([...(wire.handingOver ?? []), ...others.map(({ ip }) => ip)]) }
 }
@@ -208,9 +258,7 @@ function wired(
   context: Self,
 ): InterfaceState {
   if (state.watch === undefined) return state
-  if (generation !== state.generation) return settle({ ...state, wire }, context)
-  context.timers.cancel("watch-late")
-  return settle({ ...inForce(state), wire }, context)
+  return generation === state.generation ? commit(state, wire, context) : settle(state, wire, [], context)
 }
 
 function announceAgain(state: InterfaceState, ip: Ip, how: "burst" | "once", context: Self): InterfaceState {
@@ -222,25 +270,34 @@ function announceAgain(state: InterfaceState, ip: Ip, how: "burst" | "once", con
   return state
 }
 
-/**
- * Makes the interface do what the table says: sockets, answers, multicast groups, announcements. Can be called again at
- * any time.
- */
-function settle(state: InterfaceState, context: Self): InterfaceState {
-  if (state.desired === undefined) return state
-  const desired = { ...state.desired, answers: withWire(state.desired.answers, state.wire) }
+/** Updates the sockets, and the multicast groups and announcements of the addresses that `changed` or whose override did. */
+function settle(state: InterfaceState, wire: Answering, changed: Iterable<Ip>, context: Self): InterfaceState {
+  const { desired, answers, audible } = state
+  if (desired === undefined) return state
   const arp = responderFor("arp", state, desired, context)
   const ndp = responderFor("ndp", state, desired, context)
   const responders = { ...(arp === undefined ? {} : { arp }), ...(ndp === undefined ? {} : { ndp }) }
-  const here = Array.from(desired.answers).flatMap(([ip, where]) => (where === "here" ? [ip] : []))
-  const answered = here.filter((ip) => responders[protocolOf(ip)] !== undefined)
-  ndp?.listenFor(new Set(answered.filter((ip) => familyOf(ip) === "ipv6")))
-  // An address that is being handed over is answered for, but its new leader announces it.
-  const audible = new Set(answered.filter((ip) => state.wire.handingOver?.has(ip) !== true))
-  // A new socket has announced nothing yet, whatever the socket before it has.
-  const before = new Set([...state.audible].filter((ip) => sameResponder(state, responders, protocolOf(ip))))
-  const bursts = heard(state.bursts, before, audible, context.environment.clock.monotonicMs())
-  return tellHandedOver(announce({ ...state, responders, audible, bursts }, context), context)
+  const effective = { get: (ip: Ip) => overridden(answers.get(ip), ip, wire) }
+  for (const responder of Object.values(responders)) responder.answers = effective
+  const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
+  const all = hasSameSockets ? [] : [...answers.keys(), ...changedOverrides(nothingDiffers, wire)]
+  const [ended, begun] = [new Set<Ip>(), new Set<Ip>()]
+  for (const ip of new Set([...changed, ...changedOverrides(state.wire, wire), ...all])) {
+    const protocol = protocolOf(ip)
+    const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
+    if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
+    // An address that is being handed over is answered for, but its new leader announces it.
+    if (!isAnswered || wire.handingOver?.has(ip) === true) {
+      if (audible.delete(ip)) ended.add(ip)
+    } else if (!audible.has(ip) || responders[protocol] !== state.responders[protocol]) {
+      audible.add(ip)
+      begun.add(ip)
+    }
+  }
+  const next = { ...state, wire, responders }
+  if (ended.size + begun.size === 0) return tellHandedOver(next, context)
+  const bursts = heard(state.bursts, ended, begun, context.environment.clock.monotonicMs())
+  return tellHandedOver(announce({ ...next, bursts }, context), context)
 }
 
 function tellHandedOver(state: InterfaceState, context: Self): InterfaceState {
@@ -252,9 +309,6 @@ function tellHandedOver(state: InterfaceState, context: Self): InterfaceState {
 
 const protocolOf = (ip: Ip): Protocol => (familyOf(ip) === "ipv4" ? "arp" : "ndp")
 
-const sameResponder = (state: InterfaceState, now: InterfaceState["responders"], protocol: Protocol): boolean =>
-  state.responders[protocol] === now[protocol]
-
 /**
  * Keeps the present responder if it still fits, or makes a new one. Undefined: none is wanted, or its socket cannot be
  * opened.
@@ -265,7 +319,7 @@ function responderFor(
   desired: InterfaceDesired,
   context: Self,
 ): Responder | undefined {
-  const { link, answers } = desired
+  const { link } = desired
   const present = state.responders[protocol]
   const fits = present?.open === true && present.index === link.index && sameBytes(present.mac, link.mac)
   if (!desired[protocol] || !fits) present?.stop()
@@ -276,7 +330,6 @@ function responderFor(
   const responder = fits
     ? present
     : new Responder(protocol, link, { environment, log, ledger: state.ledger, receive, failed })
-  responder.answers = answers
   if (!fits) responder.start()
   return responder.open ? responder : undefined
 }

@@ -1,26 +1,19 @@
 import { isDeepStrictEqual } from "node:util"
 import { sameBytes } from "../../protocols/ethernet/mac.ts"
-import { type Ip, parseIp } from "../../protocols/ip.ts"
+import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
+import { Replica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Cancel } from "../../supervision/environment.ts"
-import { answersOf, type Table, tableOf } from "./answers.ts"
 import { askersFor } from "./askers.ts"
-import { noCounts, sum } from "./counts.ts"
+import { noCounts, Totals } from "./counts.ts"
 import { answerIfDone, asked, without } from "./handing-over.ts"
-import {
-  interfaceActor,
-  type InterfaceDesired,
-  type InterfaceMessage,
-  type InterfaceNews,
-  type InterfaceSettings,
-} from "./interface.ts"
-import type { Layer2Command, Layer2Report } from "./messages.ts"
+import { interfaceActor, type InterfaceMessage, type InterfaceNews, type InterfaceSettings } from "./interface.ts"
+import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
 import { linksOf, macsOf, nodesHeardOn, reportOf, withNodesHeard } from "./report.ts"
 import { compilePattern, type InterfacePattern, judgeInterface, type NamePattern } from "./selection.ts"
 import { requestsHeard } from "./requests-heard.ts"
 import type { Answering, Layer2State } from "./state.ts"
-import { watchOf } from "./watch-of.ts"
 import type { WatchReports } from "./watch.ts"
 import { noLivenessCounts, plus } from "./wire.ts"
 
@@ -65,18 +58,22 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
     const exclude = compiled("excludeInterfaces", config.excludeInterfaces)
     context.timers.every("scan", scanEveryMs, { kind: "scan" })
     context.send(context.self, { kind: "scan" })
+    const table: Layer2State["table"] = new Replica()
     return {
       exclude,
       settingsOf: settingsOf(config),
       stopWatching: watchLinks(context),
-      table: tableOf([]),
+      table,
+      takenBefore: undefined,
+      watching: new Set(),
+      ownMacs: new Set(),
       wire: undefined,
       leaving: false,
       present: [],
       answering: new Map(),
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
-      totals: noCounts,
+      totals: new Totals(table.entries),
       wireTotals: noLivenessCounts,
       wired: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
@@ -90,9 +87,9 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
   receive(state, message, context) {
     switch (message.kind) {
       case "table":
-        return tabled({ ...state, wire: message.wire }, tableOf(message.entries), context)
+        return updateTable(state, message, context)
       case "leaving":
-        return tabled({ ...state, leaving: true }, state.table, context)
+        return notifyInterfaces({ ...state, leaving: true }, [], context)
       case "subscribe":
         return subscribed(state, message.subscriber, context)
       case "links-changed":
@@ -100,8 +97,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       case "scan":
         return scan(state, "told-again", context)
       case "ready":
-        // An interface that has crashed has forgotten which addresses it had taken over, so it is told.
-        tell(state, message.name, context, state.wired.get(message.name)?.wire.taken ?? takenBefore(state))
+        tell(state, message.name, [], context)
         return handedOver(state, message.name, context)
       case "tell-when-handed-over": {
         const { answering } = state
@@ -112,22 +108,27 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       case "requests-heard": {
         const { addresses, replyTo } = message
         const nowMs = context.environment.clock.monotonicMs()
-        const requests = requestsHeard(state.totals, addresses, nowMs)
-        const askers = askersFor(state.totals.askers, addresses, nowMs)
+        const requests = requestsHeard(state.totals.counts, addresses, nowMs)
+        const askers = askersFor(state.totals.counts.askers, addresses, nowMs)
         context.send(replyTo, { kind: "heard-requests", requests, askers })
         return state
       }
       case "interface-handed-over":
         return handedOver(state, message.name, context)
       case "counted":
-        return reportSoon({ ...state, totals: sum(state.totals, message.counts, state.table.entries) }, context)
+        state.totals.add(message.counts)
+        return reportSoon(state, context)
+      case "watch-changed":
+        if (message.isWatching && state.answering.has(message.name)) state.watching.add(message.name)
+        else state.watching.delete(message.name)
+        return state
       case "wire-counted": {
         const wired = new Map(state.wired)
         // A watch reports once more when it ends. If nothing is watched there any more, the report is out of date.
-        if (watchOn(state, message.name) === undefined) wired.delete(message.name)
+        if (!state.watching.has(message.name)) wired.delete(message.name)
         else wired.set(message.name, message)
-        const totals = sum(state.totals, { ...noCounts, dropped: message.dropped }, state.table.entries)
-        return reportSoon({ ...state, wired, totals, wireTotals: plus(state.wireTotals, message.counts) }, context)
+        state.totals.add({ ...noCounts, dropped: message.dropped })
+        return reportSoon({ ...state, wired, wireTotals: plus(state.wireTotals, message.counts) }, context)
       }
       case "layer2-happened":
         if (state.told !== undefined) context.send(state.told, message)
@@ -182,33 +183,27 @@ function watchLinks(context: Self): Cancel | undefined {
   return undefined
 }
 
-function tabled(state: Layer2State, table: Table, context: Self): Layer2State {
-  for (const ip of table.refused) context.log.error("not an IP address", { op: "setTable", ip })
-  const next = { ...state, table }
-  context.environment.realTime?.(table.entries.size > 0 || (state.wire?.standby.length ?? 0) > 0)
-  for (const name of next.answering.keys()) tell(next, name, context, takenBefore(next))
-  return next
+function updateTable(state: Layer2State, { update, taken }: Layer2Table, context: Self): Layer2State {
+  const { table, totals } = state
+  const previous = table.apply(update, context)
+  if (previous === undefined) return state
+  totals.prune(previous.keys())
+  context.environment.realTime?.(table.entries.size > 0)
+  return notifyInterfaces({ ...state, wire: table.header?.wire, takenBefore: taken }, [...previous.keys()], context)
 }
 
-/** What the thread before this one had taken over, if this thread was restarted. */
-const takenBefore = ({ wire }: Layer2State): ReadonlySet<Ip> | undefined =>
-  wire?.taken && new Set(wire.taken.flatMap((text) => parseIp(text) ?? []))
-
-/** Undefined: nothing is to be watched on that interface, or it is gone. */
-function watchOn({ answering, macs, leaving, table, wire }: Layer2State, name: string): InterfaceDesired["watch"] {
-  const on = answering.get(name)
-  if (on === undefined) return undefined
-  return leaving ? "frozen" : wire && watchOf(table, wire, on, macs)
+function notifyInterfaces(state: Layer2State, changed: readonly Ip[], context: Self): Layer2State {
+  for (const name of state.answering.keys()) tell(state, name, changed, context)
+  return state
 }
 
-function tell(state: Layer2State, name: string, context: Self, taken?: ReadonlySet<Ip>): void {
+function tell(state: Layer2State, name: string, changed: readonly Ip[], context: Self): void {
   const answering = state.answering.get(name)
   if (answering === undefined) return
   const { child, link, arp, ndp } = answering
-  const watch = watchOn(state, name)
-  const desired: InterfaceDesired = { kind: "desired", link, arp, ndp, answers: answersOf(state.table, name) }
-  if (watch === undefined) return context.send(child, desired)
-  context.send(child, { ...desired, watch: watch === "frozen" || taken === undefined ? watch : { ...watch, taken } })
+  // An interface that has crashed has forgotten which addresses it had taken over.
+  const taken = state.wired.get(name)?.wire.taken ?? state.takenBefore
+  context.send(child, { kind: "desired", link, arp, ndp, changed, watch: state.leaving ? "frozen" : state.wire, taken })
 }
 
 function changed(state: Layer2State, context: Self): Layer2State {
@@ -232,32 +227,41 @@ function scan(state: Layer2State, how: "changes-only" | "told-again", context: S
   const judged = links.value.map((link) => ({ link, use: judgeInterface(link, state.exclude).decision }))
   const wanted = judged.filter(({ use }) => use.arp || use.ndp)
   const names = new Set(wanted.map(({ link }) => link.name))
-  for (const [name, { child }] of state.answering) if (!names.has(name)) context.stop(child)
+  for (const [name, { child }] of state.answering) {
+    if (names.has(name)) continue
+    context.stop(child)
+    state.watching.delete(name)
+  }
   const wired = new Map([...state.wired].filter(([name]) => names.has(name)))
   const answering = new Map<string, Answering>()
   for (const { link, use } of wanted) {
-    const child = state.answering.get(link.name)?.child ?? spawn(link.name, state.settingsOf(link.name), context)
+    const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
     answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp })
   }
   const present = judged.filter(({ use }) => use.present).map(({ link }) => link.name)
   const handed = [...state.answering.keys()].filter((name) => !names.has(name)).reduce(without, state.handingOver)
   const macs = macsOf(answering)
   const next = { ...state, scannedMs, present, answering, macs, wired, handingOver: answerIfDone(handed, context) }
-  // Each interface knows the MACs of all, so that it takes none of them for a stranger's.
-  const tellsAll = how === "told-again" || !isDeepStrictEqual(macs, state.macs)
+  state.ownMacs.clear()
+  for (const mac of macs) state.ownMacs.add(mac)
   for (const [name, now] of answering) {
-    if (tellsAll || !sameUse(state.answering.get(name), now)) tell(next, name, context)
+    if (how === "told-again" || !sameUse(state.answering.get(name), now)) tell(next, name, [], context)
   }
   const same = isDeepStrictEqual(linksOf(next), linksOf(state))
   // Elections depend on these facts, so the announcer is told at once.
   return same ? next : report(next, context)
 }
 
-function spawn(name: string, settings: InterfaceSettings, context: Self): ActorRef<InterfaceMessage> {
+function spawn({ settingsOf, table, ownMacs }: Layer2State, name: string, context: Self): ActorRef<InterfaceMessage> {
   return context.spawn({
     id: name,
     actor: interfaceActor,
-    config: { parent: context.self, settings },
+    config: {
+      parent: context.self,
+      settings: settingsOf(name),
+      table: table.entries,
+      isOwnMac: (mac: string) => ownMacs.has(mac),
+    },
     started: () => ({ kind: "ready", name }),
   })
 }
@@ -272,7 +276,7 @@ function subscribed(state: Layer2State, subscriber: ActorRef<Layer2Report>, cont
   const others = state.subscribers.filter(
     ({ path, thread }) => path !== subscriber.path || thread !== subscriber.thread,
   )
-  context.send(subscriber, reportOf(state))
+  context.send(subscriber, reportOf(state, "all"))
   return { ...state, subscribers: [...others, subscriber].slice(-mostSubscribers) }
 }
 
@@ -285,6 +289,7 @@ function reportSoon(state: Layer2State, context: Self): Layer2State {
 
 function report(state: Layer2State, context: Self): Layer2State {
   context.timers.cancel("report")
-  for (const subscriber of state.subscribers) context.send(subscriber, reportOf(state))
+  const changes = reportOf(state, "changes")
+  for (const subscriber of state.subscribers) context.send(subscriber, changes)
   return { ...state, reportedMs: context.environment.clock.monotonicMs() }
 }

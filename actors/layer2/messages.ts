@@ -3,16 +3,13 @@ import type { MarkSubnets } from "../../cluster/speaker-mark.ts"
 import type { Verify } from "../../cluster/messages.ts"
 import type { RequestsHeard } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HeardAsker } from "./askers.ts"
 
 /** What the layer 2 thread hears. */
 export type Layer2Command =
-  /**
-   * Everything that this node answers for, always the whole table. An address that was not in the table before is
-   * announced.
-   */
-  | { readonly kind: "table"; readonly entries: readonly Layer2Entry[]; readonly wire?: Layer2Wire }
+  | Layer2Table
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2Report> }
   /** Who is told when something happens on the wire. Replaces the subscriber before. */
   | { readonly kind: "tell-happenings"; readonly to: ActorRef<Layer2Happened> }
@@ -25,6 +22,19 @@ export type Layer2Command =
   /** For people who look for a fault: what came for these addresses. */
   | { readonly kind: "requests-heard"; readonly addresses: readonly Ip[]; readonly replyTo: ActorRef<HeardRequests> }
 
+/** Updates the addresses that this node answers or stands by for. An address that becomes its own is announced. */
+export interface Layer2Table {
+  readonly kind: "table"
+  readonly update: StateUpdate<Layer2Header, Ip, Layer2Address>
+  /** For a restarted thread: the standby addresses that its predecessor had taken over. */
+  readonly taken?: ReadonlySet<Ip>
+}
+
+/** The part of the table that belongs to no address. */
+export interface Layer2Header {
+  readonly wire?: Layer2Wire
+}
+
 export interface HeardRequests {
   readonly kind: "heard-requests"
   readonly requests: readonly RequestsHeard[]
@@ -36,13 +46,21 @@ export interface HandedOver {
   readonly kind: "handed-over"
 }
 
-export interface Layer2Entry {
-  readonly ip: string
+/** What this node does for one address. */
+export interface Layer2Address {
+  /**
+   * - `own`: this node is the leader and answers.
+   * - `standby`: it takes over when all nodes of `ahead` have failed.
+   * - `handing-over`: it was the leader, is no standby, and answers until the new leader announces the address.
+   */
+  readonly role: "own" | "standby" | "handing-over"
   readonly interfaces: "all" | readonly string[]
   /** The nodes that come before this one in the election. If one of them is heard on the wire, it keeps the address. */
   readonly ahead?: readonly string[]
   /** Nodes that outrank this one as long as gossip has not told them of its `sticky` claim, or of their own drain. */
   readonly aheadIfGossipIsLate?: readonly string[]
+  /** For a standby: the interfaces of each node of `ahead` that does not announce on all of its interfaces. */
+  readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
 
 /** How to watch the other speakers on the wire. Absent: this node ignores what others claim. */
@@ -54,39 +72,10 @@ export interface Layer2Wire {
   /** RFC 5227 §2.4: (c) defend for ever, or (b) give up at the second conflict. */
   readonly strangers: "defend" | "cease"
   readonly members: readonly Member[]
-  /** Addresses that other nodes answer for, and that this node takes over when they are silent. */
-  readonly standby: readonly Layer2Standby[]
-  /**
-   * For a node that is far back in the election for every address: the interfaces on which it still asks whether other nodes
-   * are there. Other nodes ask where they have addresses.
-   */
+  /** The interfaces on which this node monitors other speakers, even if it has no address there. */
   readonly watchesNodesOn?: "all" | readonly string[]
-  /** Those of `standby` that this node had taken over before this thread was restarted. Absent: none. */
-  readonly taken?: readonly string[]
-  /**
-   * Addresses that another node leads now, and for which this node is no candidate. It answers for them until it hears
-   * that node.
-   */
-  readonly handingOver?: readonly Layer2HandingOver[]
-  /** Absent: there is no gossip. Then this node listens only for the new leaders of `handingOver`. */
+  /** Absent: there is no gossip. Then this node listens only for the new leaders of addresses that it hands over. */
   readonly gossip?: ActorRef<Verify>
-}
-
-export interface Layer2HandingOver {
-  readonly ip: string
-  readonly interfaces: "all" | readonly string[]
-}
-
-export interface Layer2Standby {
-  readonly ip: string
-  readonly interfaces: "all" | readonly string[]
-  /** The nodes that come before this one in the election, the leader first, alive or not. */
-  readonly ahead: readonly string[]
-  /**
-   * For each node of `ahead` that announces the address on some of its interfaces only: those interfaces. Absent: there
-   * is none.
-   */
-  readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
 
 /** The totals since the thread began. Sent after each change, at most once a second. */
@@ -98,6 +87,8 @@ export interface Layer2Report {
   readonly macs?: readonly string[]
   /** The subnets of those interfaces. Empty: there is none. */
   readonly subnets?: MarkSubnets
+  /** The three totals list only the addresses that changed since the last report. A total of 0 removes the address. */
+  readonly isPartial?: true
   readonly requestsReceived: Readonly<Record<string, number>>
   readonly responsesSent: Readonly<Record<string, number>>
   readonly gratuitousSent: Readonly<Record<string, number>>

@@ -1,6 +1,5 @@
 import type { Answering as OnWire } from "../../cluster/liveness/state.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import { reported } from "./counts.ts"
 import type { Layer2NodesHeard, Layer2Report } from "./messages.ts"
 import type { Layer2State } from "./state.ts"
 import { subnetsOf } from "./subnets.ts"
@@ -34,7 +33,7 @@ export function nodesHeardOn(interfaces: Layer2State["nodesHeard"]): Layer2Nodes
   return { kind: "nodes-heard", heard: [...heard], silent: [...silent] }
 }
 
-export function reportOf(state: Layer2State): Layer2Report {
+export function reportOf(state: Layer2State, scope: "all" | "changes"): Layer2Report {
   const { totals, wire, wired, wireTotals } = state
   const all = (which: keyof OnWire) => [...new Set(wired.values().flatMap(({ wire }) => wire[which] ?? []))].sort()
   const handingOver = all("handingOver")
@@ -42,7 +41,7 @@ export function reportOf(state: Layer2State): Layer2Report {
   return {
     kind: "layer2-report",
     ...linksOf(state),
-    ...reported(totals),
+    ...totals.report(scope),
     ...(wire === undefined
       ? {}
       : {

@@ -1,3 +1,4 @@
+import { NameIndex, takeAll } from "../../common/collections.ts"
 import { gratuitousFrames } from "../../protocols/arp/gratuitous.ts"
 import { respond as respondToArp } from "../../protocols/arp/respond.ts"
 import type { Answers } from "../../protocols/ethernet/answers.ts"
@@ -76,7 +77,9 @@ export class Responder {
   readonly #macText: string
   readonly #protocol: (typeof protocols)[Protocol]
   readonly #setup: ResponderSetup
-  readonly #groups = new Map<Ip, Uint8Array>()
+  /** The addresses that need each solicited-node group. */
+  readonly #listeners = new NameIndex<Ip>()
+  readonly #failedGroups = new Set<Ip>()
   #socket: PacketSocket | undefined
   #complainedMs = Number.NEGATIVE_INFINITY
 
@@ -119,26 +122,30 @@ export class Responder {
     this.#setup.log.info(`deleted ${label} responder for interface`, fields)
   }
 
-  /** Solicitations for an address are sent to its group (RFC 4861 §7.2.2). Joining what is joined costs nothing. */
-  listenFor(addresses: ReadonlySet<Ip>): void {
-    const wanted = new Map<Ip, Ip>(Array.from(addresses, (ip) => [solicitedNodeGroup(ip), ip]))
-    for (const [group, mac] of this.#groups) {
-      if (wanted.has(group)) continue
-      this.#socket?.leaveGroup(mac)
-      this.#groups.delete(group)
-    }
-    for (const [group, ip] of wanted) {
-      if (this.#groups.has(group)) continue
-      const mac = groupMac(group)
-      const joined = this.#socket?.joinGroup(mac)
-      if (joined?.ok === true) this.#groups.set(group, mac)
-      else if (joined !== undefined) {
-        this.#setup.log.error(
-          "failed to watch NDP multicast group for IP, NDP responder will not respond to requests for this address",
-          { op: "watchMulticastGroup", error: joined.error.message, ip, interface: this.#name },
-        )
-      }
-    }
+  /** Joins or leaves the solicited-node group of an address (RFC 4861 §7.2.2). Addresses may share a group. */
+  setListening(ip: Ip, isListening: boolean): void {
+    const group = solicitedNodeGroup(ip)
+    const wasNeeded = this.#listeners.get(group).length > 0
+    this.#listeners.update(ip, [group], isListening ? [group] : [])
+    const isNeeded = this.#listeners.get(group).length > 0
+    if (isNeeded && !wasNeeded) this.#join(group)
+    else if (wasNeeded && !isNeeded && !this.#failedGroups.delete(group)) this.#socket?.leaveGroup(groupMac(group))
+  }
+
+  /** Tries again to join the groups that the kernel refused. */
+  retryGroups(): void {
+    for (const group of takeAll(this.#failedGroups)) this.#join(group)
+  }
+
+  #join(group: Ip): void {
+    const joined = this.#socket?.joinGroup(groupMac(group))
+    if (joined === undefined || joined.ok) return
+    this.#failedGroups.add(group)
+    const [ip] = this.#listeners.get(group)
+    this.#setup.log.error(
+      "failed to watch NDP multicast group for IP, NDP responder will not respond to requests for this address",
+      { op: "watchMulticastGroup", error: joined.error.message, ip, interface: this.#name },
+    )
   }
 
   announce(ip: Ip): void {

@@ -1,11 +1,19 @@
 import type { LivenessCounts, NodesHeard } from "../../cluster/liveness/state.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import type { Replica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
-import type { Table } from "./answers.ts"
-import type { Counts } from "./counts.ts"
+import type { Totals } from "./counts.ts"
 import type { HandingOver } from "./handing-over.ts"
 import type { InterfaceMessage, InterfaceSettings } from "./interface.ts"
-import type { Layer2Happened, Layer2NodesHeard, Layer2Report, Layer2Wire } from "./messages.ts"
+import type {
+  Layer2Address,
+  Layer2Happened,
+  Layer2Header,
+  Layer2NodesHeard,
+  Layer2Report,
+  Layer2Wire,
+} from "./messages.ts"
 import type { NamePattern } from "./selection.ts"
 import type { WatchCounted } from "./watch.ts"
 
@@ -21,7 +29,13 @@ export interface Layer2State {
   readonly exclude: NamePattern | undefined
   readonly settingsOf: (name: string) => InterfaceSettings
   readonly stopWatching: Cancel | undefined
-  readonly table: Table
+  readonly table: Replica<Layer2Header, Ip, Layer2Address>
+  /** Addresses that the previous thread had taken over. Kept until the next change of the table. */
+  readonly takenBefore: ReadonlySet<Ip> | undefined
+  /** The interfaces that have a watch. */
+  readonly watching: Set<string>
+  /** The same as `macs`. The interfaces read this set, so a new link is no message to the others. */
+  readonly ownMacs: Set<string>
   readonly wire: Layer2Wire | undefined
   readonly leaving: boolean
   readonly present: readonly string[]
@@ -29,7 +43,7 @@ export interface Layer2State {
   /** The MACs of these interfaces, sorted. */
   readonly macs: readonly string[]
   readonly scannedMs: number
-  readonly totals: Counts
+  readonly totals: Totals
   readonly wireTotals: LivenessCounts
   /** For each interface what its watch has told last: where answers differ from the table, and which are missing. */
   readonly wired: ReadonlyMap<string, Pick<WatchCounted, "wire" | "unheard">>

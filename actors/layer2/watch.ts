@@ -28,6 +28,8 @@ import { isNews, minus, noLivenessCounts, sameAnswering } from "./wire.ts"
 export interface WatchConfig {
   readonly parent: ActorRef<WatchSays>
   readonly reporter: ActorRef<WatchReports>
+  /** Returns true for the MAC of any interface of this node. */
+  readonly isOwnMac: (mac: string) => boolean
 }
 
 /** What the actor above all interfaces is told. */
@@ -67,6 +69,8 @@ export interface WatchDesired {
   readonly arp: boolean
   readonly ndp: boolean
   readonly desired: Desired
+  /** Present if `desired.addresses` lists only new and changed addresses. Absent if it lists all. */
+  readonly removed?: readonly Ip[]
   /** Absent: nobody is in doubt, so there is nothing to ask. */
   readonly gossip?: ActorRef<Verify>
   /** What the interface did before this actor started. */
@@ -98,6 +102,7 @@ class Watch {
   readonly #context: Self
   #machine: MachineState
   #told: WatchDesired | undefined
+  readonly #addresses = new Map<Ip, Desired["addresses"][number]>()
   #sleeping: Cancel | undefined
   #sockets: ClaimSockets | undefined
   #said: Answering | undefined
@@ -136,7 +141,14 @@ class Watch {
     if (before === undefined) this.#tellNodes(this.#machine.nodes)
     if (!fits || this.#sockets?.open !== true) this.#openSockets(told)
     else this.#sockets.link = link
-    this.happen({ kind: "desired", desired: told.desired, adopt: told.adopt })
+    if (told.removed === undefined) this.#addresses.clear()
+    for (const ip of told.removed ?? []) this.#addresses.delete(ip)
+    for (const watched of told.desired.addresses) this.#addresses.set(watched.ip, watched)
+    this.happen({
+      kind: "desired",
+      desired: { ...told.desired, addresses: [...this.#addresses.values()] },
+      adopt: told.adopt,
+    })
     this.#say(told.generation)
   }
 
@@ -236,7 +248,7 @@ class Watch {
   /** Most of what is heard on a segment is about addresses that do not concern this node. */
   #heard(ip: Ip, mac: Uint8Array, gratuitous: boolean): void {
     const { addresses, byAddress } = this.#machine
-    if (addresses.has(ip) || byAddress.has(ip))
+    if ((addresses.has(ip) || byAddress.has(ip)) && !this.#config.isOwnMac(formatMac(mac)))
       this.#claims.push({ kind: "heard", ip, mac: formatMac(mac), gratuitous })
   }
 

@@ -1,16 +1,5 @@
 import type { Answering, LivenessCounts } from "../../cluster/liveness/state.ts"
-import type { Answers } from "../../protocols/ethernet/answers.ts"
 import type { Ip } from "../../protocols/ip.ts"
-
-/** The table of one interface, changed by what was heard on the wire. */
-export function withWire(answers: Answers, { taken, yielded, handingOver = none }: Answering): Answers {
-  if (taken.size === 0 && yielded.size === 0 && handingOver.size === 0) return answers
-  const merged = new Map<Ip, "here" | "elsewhere">(answers)
-  for (const ip of taken) merged.set(ip, "here")
-  for (const ip of handingOver) merged.set(ip, "here")
-  for (const ip of yielded) merged.delete(ip)
-  return merged
-}
 
 export const nothingDiffers: Answering = { taken: new Set(), yielded: new Set() }
 

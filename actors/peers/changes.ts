@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Log } from "../../supervision/actor.ts"
-import type { DesiredPeer } from "../session/messages.ts"
+import type { PeerList } from "../session/messages.ts"
 
 export type PeerChange =
   | { readonly kind: "added"; readonly name: string; readonly address: string }
@@ -15,14 +15,10 @@ export type PeerChange =
  * Which sessions begin and end, as MetalLB counts them: other settings make another session, whose old one was removed
  * from the configuration. `configured`: names of all BGPPeers there are, for this node or not.
  */
-export function peerChanges(
-  before: readonly DesiredPeer[],
-  after: readonly DesiredPeer[],
-  configured: ReadonlySet<string>,
-): readonly PeerChange[] {
+export function peerChanges(before: PeerList, after: PeerList, configured: ReadonlySet<string>): readonly PeerChange[] {
   const wanted = new Map(after.map((peer) => [peer.name, peer]))
   const known = new Map(before.map((peer) => [peer.name, peer]))
-  const same = (a: DesiredPeer, b: DesiredPeer | undefined) => isDeepStrictEqual(a.session, b?.session)
+  const same = (a: PeerList[number], b: PeerList[number] | undefined) => isDeepStrictEqual(a.session, b?.session)
   const removed = before
     .filter((peer) => !same(peer, wanted.get(peer.name)))
     .map(({ name, session: { address } }): PeerChange => {

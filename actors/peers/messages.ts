@@ -1,8 +1,8 @@
 import type { Peer } from "../../config/snapshot.ts"
-import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
+import type { Resync, SavedState, StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdReport, BfdSessionReport } from "../bfd/messages.ts"
-import type { BgpReport, DesiredPeer, SessionReport } from "../session/messages.ts"
+import type { BgpReport, PeerList, PrefixRoutes, SessionReport } from "../session/messages.ts"
 
 /*
  *   announcer ── advertise ──►┌───────┐── peers, paths ──► BGP thread ── bgp-report ──► peers
@@ -14,11 +14,12 @@ import type { BgpReport, DesiredPeer, SessionReport } from "../session/messages.
 /** What the actor of BGP peers hears. */
 export type PeersCommand =
   | Advertise
+  | Resync
   /** A new incarnation of a thread, which knows nothing. */
   | { readonly kind: "thread-started"; readonly thread: BgpThread }
   | { readonly kind: "thread-ended"; readonly thread: BgpThread }
   /** What the BGP thread was told before this actor began: holds until the announcer says more. */
-  | { readonly kind: "last-told"; readonly peers: readonly DesiredPeer[] }
+  | { readonly kind: "last-told"; readonly saved: SavedState<PeerList, string, PrefixRoutes> }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<PeersStatus> }
   | BgpReport
@@ -26,25 +27,28 @@ export type PeersCommand =
 
 export type BgpThread = "bgp" | "bfd"
 
-/** Everything that this node says by BGP, always the whole set. */
+/** Updates the routes of this node, by prefix. */
 export interface Advertise {
   readonly kind: "advertise"
+  readonly update: StateUpdate<BgpSettings, string, PrefixRoutes>
+}
+
+/** The facts that the sessions of this node are made from. */
+export interface BgpSettings {
   /** The BGPPeers in force, for this node or not. */
   readonly peers: readonly Peer[]
   /** Names of all BGPPeers there are, valid or not: for the reason why a session ends. */
   readonly configured: ReadonlySet<string>
   /** Of this node. */
   readonly labels: Readonly<Record<string, string>>
-  /** In the order of the Services' names. */
-  readonly routes: readonly AdvertisedRoute[]
   /** This node hands over what it announces. */
   readonly drained: boolean
 }
 
-/** To `/speaker`: which threads are needed, and what the next incarnation of this actor has to know. */
+/** To `/speaker`: which threads are needed. */
 export interface Needed {
   readonly kind: "bgp-needed"
-  readonly peers: readonly DesiredPeer[]
+  readonly hasPeers: boolean
   /** BFD watches the path to some peer. Absent: not known yet. */
   readonly bfd?: boolean
 }

@@ -2,11 +2,12 @@ import { isDeepStrictEqual } from "node:util"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
+import { DesiredState, Replica, versionCheckMs } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
-import type { BgpCommand, BgpReport, DesiredPeer, Paths } from "../session/messages.ts"
+import type { BgpCommand, BgpReport, Paths, PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
 import {
   bfdSessionsOf,
   type FoundRouters,
@@ -16,7 +17,7 @@ import {
   watchedPaths,
 } from "./bfd-paths.ts"
 import { logPeerChange, peerChanges } from "./changes.ts"
-import type { Advertise, BgpThread, Needed, PeersCommand, PeersStatus } from "./messages.ts"
+import type { Advertise, BgpSettings, BgpThread, Needed, PeersCommand, PeersStatus } from "./messages.ts"
 import { desiredPeers, type Secrets } from "./sessions.ts"
 import { gist, type Sessions, sessionStates } from "./session-states.ts"
 
@@ -29,18 +30,18 @@ export interface PeersConfig {
   /** Absent: nobody writes down what happened. */
   readonly history?: ActorRef<HistoryCommand>
   /** Starts and ends the threads, and keeps what the BGP thread was told for the next incarnation of this actor. */
-  readonly keeper: ActorRef<Needed>
+  readonly keeper: ActorRef<Needed | PeersUpdate>
   readonly secrets?: Secrets
 }
 
-type Message = PeersCommand | { readonly kind: "write-session-states" }
+type Message = PeersCommand | { readonly kind: "write-session-states" | "check-versions" }
 
 interface PeersState {
   readonly config: PeersConfig
   readonly running: ReadonlySet<BgpThread>
-  readonly advertised: Advertise | undefined
-  /** What the BGP thread should do. Undefined: neither the announcer nor an earlier incarnation has said anything yet. */
-  readonly peers: readonly DesiredPeer[] | undefined
+  readonly advertised: Replica<BgpSettings, string, PrefixRoutes>
+  /** The desired state of the BGP thread. */
+  readonly desired: DesiredState<PeerList, string, PrefixRoutes>
   /** Undefined: the announcer has said nothing yet, and the BFD thread goes on with what it does. */
   readonly watched: WatchedPaths | undefined
   readonly found: FoundRouters
@@ -58,26 +59,38 @@ interface PeersState {
  */
 export const peersActor: Actor<PeersConfig, PeersState, Message> = {
   kind: "peers",
-  start: (config) => ({
-    config,
-    running: new Set(),
-    advertised: undefined,
-    peers: undefined,
-    watched: undefined,
-    found: new Map(),
-    paths: {},
-    bgp: undefined,
-    bfd: undefined,
-    written: undefined,
-    writeInMs: undefined,
-  }),
+  start(config, context) {
+    context.timers.every("check-versions", versionCheckMs, { kind: "check-versions" })
+    return {
+      config,
+      running: new Set(),
+      advertised: new Replica(),
+      desired: new DesiredState(context.self, "peers"),
+      watched: undefined,
+      found: new Map(),
+      paths: {},
+      bgp: undefined,
+      bfd: undefined,
+      written: undefined,
+      writeInMs: undefined,
+    }
+  },
   receive(state, message, context) {
     switch (message.kind) {
       case "advertise":
-        return watch(advertise({ ...state, advertised: message }, message, context), context)
+        return advertise(state, message, context)
       case "last-told":
-        if (state.peers !== undefined) return state
-        return writeSoon(tellPeers({ ...state, peers: message.peers }, context), context)
+        if (state.desired.isPublished) return state
+        state.desired.restore(message.saved)
+        publish(state, state.desired.commit(message.saved.header), context)
+        tellNeeded(state, context)
+        return writeSoon(state, context)
+      case "resync":
+        publish(state, state.desired.fullUpdate(), context)
+        return state
+      case "check-versions":
+        publish(state, state.desired.versionCheck(), context)
+        return state
       case "thread-started":
         return threadStarted(
           { ...state, running: new Set([...state.running, message.thread]) },
@@ -100,7 +113,7 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
       case "write-session-states":
         return writeSessionStates(state)
       case "reports-started":
-        if (state.peers !== undefined) context.send(state.config.reports, { kind: "peers", peers: state.peers })
+        sendFullState(state, state.config.reports, context)
         if (state.bgp !== undefined)
           context.send(state.config.reports, { kind: "sessions", sessions: state.bgp.sessions })
         return state
@@ -111,29 +124,48 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
   },
 }
 
-function advertise(state: PeersState, wanted: Advertise, context: Context<Message>): PeersState {
-  const peers = desiredPeers(wanted, state.config.nodeName, state.config.secrets)
-  if (isDeepStrictEqual(peers, state.peers)) return state
-  for (const change of peerChanges(state.peers ?? [], peers, wanted.configured)) logPeerChange(context.log, change)
-  return writeSoon(tellPeers({ ...state, peers }, context), context)
-}
-
-function tellPeers(state: PeersState, context: Context<Message>): PeersState {
-  const { peers, running, config } = state
-  if (peers === undefined) return state
-  if (running.has("bgp")) context.send(config.bgp, { kind: "peers", peers })
-  context.send(config.reports, { kind: "peers", peers })
+function advertise(state: PeersState, { update }: Advertise, context: Context<Message>): PeersState {
+  const { advertised, desired, config } = state
+  const restored = advertised.header === undefined ? [...desired.entries.keys()] : []
+  const previous = advertised.apply(update, context)
+  const settings = advertised.header
+  if (previous === undefined || settings === undefined) return state
+  for (const prefix of [...restored, ...previous.keys()]) desired.set(prefix, advertised.entries.get(prefix))
+  const before = desired.header
+  const peers = desiredPeers(settings, config.nodeName, config.secrets)
+  publish(state, desired.commit(peers), context)
+  if (desired.header === before) return watch(state, context)
+  for (const change of peerChanges(before ?? [], peers, settings.configured)) logPeerChange(context.log, change)
   tellNeeded(state, context)
-  return state
+  return watch(writeSoon(state, context), context)
 }
 
-function tellNeeded({ config, peers = [], watched }: PeersState, context: Context<Message>): void {
-  context.send(config.keeper, { kind: "bgp-needed", peers, ...(watched && { bfd: watched.size > 0 }) })
+function publish(
+  { config, running }: PeersState,
+  update: PeersUpdate["update"] | undefined,
+  context: Context<Message>,
+): void {
+  if (update === undefined) return
+  const message: PeersUpdate = { kind: "peers-update", update }
+  if (running.has("bgp")) context.send(config.bgp, message)
+  context.send(config.reports, message)
+  context.send(config.keeper, message)
+}
+
+function sendFullState({ desired }: PeersState, to: ActorRef<PeersUpdate>, context: Context<Message>): void {
+  const update = desired.fullUpdate()
+  if (update !== undefined) context.send(to, { kind: "peers-update", update })
+}
+
+function tellNeeded({ config, desired, watched }: PeersState, context: Context<Message>): void {
+  const hasPeers = (desired.header?.length ?? 0) > 0
+  context.send(config.keeper, { kind: "bgp-needed", hasPeers, ...(watched && { bfd: watched.size > 0 }) })
 }
 
 /** Tells the BFD thread whose paths it watches, if that has changed. */
 function watch(state: PeersState, context: Context<Message>): PeersState {
-  const { advertised, found, config, running } = state
+  const { found, config, running } = state
+  const advertised = state.advertised.header
   if (advertised === undefined) return state
   const watched = watchedPaths(advertised.peers, advertised.labels, found)
   if (isDeepStrictEqual(watched, state.watched)) return state
@@ -153,14 +185,14 @@ function tellPaths(state: PeersState, context: Context<Message>): PeersState {
 
 /** A new thread knows nothing: it is told everything. */
 function threadStarted(state: PeersState, thread: BgpThread, context: Context<Message>): PeersState {
-  const { config, peers, paths, watched } = state
+  const { config, paths, watched } = state
   if (thread === "bfd") {
     context.send(config.bfd, { kind: "subscribe", subscriber: context.self })
     if (watched !== undefined) context.send(config.bfd, { kind: "sessions", sessions: bfdSessionsOf(watched) })
     return state
   }
   context.send(config.bgp, { kind: "subscribe", subscriber: context.self })
-  if (peers !== undefined) context.send(config.bgp, { kind: "peers", peers })
+  sendFullState(state, config.bgp, context)
   if (Object.keys(paths).length > 0) context.send(config.bgp, { kind: "paths", paths })
   return state
 }
@@ -212,7 +244,7 @@ function writeSoon(state: PeersState, context: Context<Message>): PeersState {
   return { ...state, writeInMs: inMs }
 }
 
-const statesOf = ({ peers, bgp, watched, bfd }: PeersState): Sessions | undefined =>
+const statesOf = ({ desired: { header: peers }, bgp, watched, bfd }: PeersState): Sessions | undefined =>
   peers && sessionStates(peers, bgp?.sessions ?? [], watched, bfd?.sessions ?? [])
 
 function writeSessionStates(state: PeersState): PeersState {

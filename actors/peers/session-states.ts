@@ -1,7 +1,7 @@
 import type { DesiredSessionStates, SessionState } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { bfdKey, type BfdSessionReport } from "../bfd/messages.ts"
-import type { DesiredPeer, SessionReport } from "../session/messages.ts"
+import type { PeerList, SessionReport } from "../session/messages.ts"
 import type { WatchedPaths } from "./bfd-paths.ts"
 
 export type Sessions = DesiredSessionStates["sessions"]
@@ -24,7 +24,7 @@ const bfdStatuses = {
 
 /** For BGPSessionState. Each wanted session is listed, reported or not: a thread that starts again takes none away. */
 export function sessionStates(
-  peers: readonly DesiredPeer[],
+  peers: PeerList,
   reports: readonly SessionReport[],
   watched: WatchedPaths | undefined,
   bfd: readonly BfdSessionReport[],

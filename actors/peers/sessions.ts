@@ -1,10 +1,9 @@
 import { selectsAny } from "../../config/selector.ts"
 import type { Peer, PeerSession } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { DesiredPeer, RouteGroup, SessionSettings } from "../session/messages.ts"
-import type { Advertise } from "./messages.ts"
+import type { PeerList, SessionSettings } from "../session/messages.ts"
+import type { BgpSettings } from "./messages.ts"
 import { routerIdOf } from "./router-id.ts"
-import { routesOfSession } from "./routes.ts"
 
 /**
  * Who reads the Secrets of passwords. `read-there`: whoever speaks BGP for us, by their names. `only-there`: likewise, and
@@ -12,12 +11,12 @@ import { routesOfSession } from "./routes.ts"
  */
 export type Secrets = "read-here" | "read-there" | "only-there"
 
-/** Every peer that this node has a session with, each with all its routes. */
+/** Every peer that this node has a session with. */
 export function desiredPeers(
-  { peers, labels, routes, drained }: Pick<Advertise, "peers" | "labels" | "routes" | "drained">,
+  { peers, labels, drained }: Pick<BgpSettings, "peers" | "labels" | "drained">,
   nodeName: string,
   secrets: Secrets = "read-here",
-): readonly DesiredPeer[] {
+): PeerList {
   return (
     peers
       .filter(({ nodeSelectors }) => selectsAny(nodeSelectors, labels))
@@ -28,21 +27,11 @@ export function desiredPeers(
         omitUndefined({
           name: peer.name,
           session: sessionOf(peer.session, nodeName),
-          routes: withDefaultLocalPref(peer, routesOfSession(peer.name, routes)),
           ...(drained && { drained }),
           frr: peer.frr,
         }),
       )
   )
-}
-
-const defaultLocalPref = 100
-
-/** Gives iBGP routes without a `localPref` FRR's default. In the FRR modes FRR applies it. */
-function withDefaultLocalPref({ session, frr }: Peer, groups: readonly RouteGroup[]): readonly RouteGroup[] {
-  const isInternal = session.peerASN === "internal" || session.peerASN === session.myASN
-  if (!isInternal || frr !== undefined) return groups
-  return groups.map((group) => ({ ...group, localPref: group.localPref || defaultLocalPref }))
 }
 
 /** The settings as the session needs them: with the text of its secrets. */

@@ -18,14 +18,9 @@ const leastMs = 20_000
 /** Where many addresses are concerned, the next node in line asks for each of them once in so many times this. */
 const forEachMs = 2_000
 
-/** Services that this node announces, and of which others hear no answer. */
-export const unheardOfOurs = (services: ReadonlyMap<ServiceKey, KnownService>): ReadonlyMap<ServiceKey, KnownService> =>
-  new Map(
-    [...services].filter(
-      ([, { conditions, layer2 }]) =>
-        conditions?.[reachable.type]?.status === reachable.status && layer2?.interfacesMissing === false,
-    ),
-  )
+/** Returns true if this node announces the Service and other nodes report that they get no reply. */
+export const isReportedUnreachable = (service: KnownService | undefined): boolean =>
+  service?.conditions?.[reachable.type]?.status === reachable.status && service.layer2?.interfacesMissing === false
 
 /**
  * Others hear no answer of this node. This node alone knows whether it got their requests, and whether it replied: so it says
@@ -33,7 +28,7 @@ export const unheardOfOurs = (services: ReadonlyMap<ServiceKey, KnownService>): 
  */
 export function leaderFindings(
   before: Beginnings,
-  /** Of `unheardOfOurs`. */
+  /** The Services for which `isReportedUnreachable` holds. */
   concerned: ReadonlyMap<ServiceKey, KnownService>,
   { asked }: Pick<Neighbours, "asked">,
   self: string,

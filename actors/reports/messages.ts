@@ -1,24 +1,29 @@
 import type { WitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
-import type { DesiredPeer, SessionReport } from "../session/messages.ts"
+import type { PeersUpdate, SessionReport } from "../session/messages.ts"
 
 /** Messages to the actor that tells people what this node does. It never answers, so no sender waits for it. */
 export type ReportsCommand =
-  /** All Services that have an address which this node may announce, in the order of their names. */
-  | {
-      readonly kind: "services"
-      readonly services: ReadonlyMap<ServiceKey, KnownService>
-      /** The layer 2 thread was told so. Until then nothing is said of layer 2: an earlier life may still answer. */
-      readonly layer2Told: boolean
-    }
-  /** All peers with the routes that the BGP thread was told. */
-  | { readonly kind: "peers"; readonly peers: readonly DesiredPeer[] }
+  | ServicesUpdate
+  | PeersUpdate
   /** The state of the sessions with these peers. */
   | { readonly kind: "sessions"; readonly sessions: readonly SessionReport[] }
   | Neighbours
   /** As the layer 2 thread has told it. */
   | Layer2Happened
+
+/** Updates the Services that this node may announce. */
+export interface ServicesUpdate {
+  readonly kind: "services"
+  readonly update: StateUpdate<ServicesHeader, ServiceKey, KnownService>
+}
+
+export interface ServicesHeader {
+  /** Until the layer 2 thread has its table, no ServiceL2Status is changed: the thread may still use an older table. */
+  readonly hasLayer2Table: boolean
+}
 
 export interface KnownService extends Pick<ServiceFacts, "uid" | "conditions"> {
   readonly ips: readonly string[]

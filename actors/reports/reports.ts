@@ -1,14 +1,14 @@
-import { isDeepStrictEqual } from "node:util"
+import { setOrDelete } from "../../common/collections.ts"
 import type { WitnessConflict } from "../../cluster/witness/messages.ts"
-import type { ClusterApi, DesiredServiceStatuses, ServiceFinding } from "../../config/cluster-api.ts"
+import type { ClusterApi, ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
 import { type SplitBrains, noteSplit, renewed, splitFindings } from "./split-brains.ts"
-import { type Beginnings, leaderFindings, unheardOfOurs } from "./leader-word.ts"
+import { type Beginnings, isReportedUnreachable, leaderFindings } from "./leader-word.ts"
 import { nothingReported, type Reported, reportFindings } from "./findings.ts"
 import type { KnownService, Neighbours, ReportsCommand } from "./messages.ts"
-import { bgpStatuses, layer2Statuses } from "./service-statuses.ts"
+import { ServiceStatuses } from "./service-statuses.ts"
 import { noSessions, type Sessions, sessionFindings, withSessions } from "./sessions.ts"
 import { bothAnnounce } from "./split-texts.ts"
 import { unheardFindings } from "./unheard.ts"
@@ -23,13 +23,9 @@ type Message = ReportsCommand | { readonly kind: "write-statuses" | "look" | "lo
 
 interface ReportsState {
   readonly config: ReportsConfig
-  /** Undefined: the announcer does not know everything yet. */
-  readonly services: ReadonlyMap<ServiceKey, KnownService> | undefined
-  readonly layer2Told: boolean
+  readonly statuses: ServiceStatuses
   /** Status objects are written by then at the latest. Undefined: nothing has changed. */
   readonly writeByMs: number | undefined
-  /** The API edge was given these last, by kind. */
-  readonly written: { readonly [Kind in DesiredServiceStatuses["kind"]]?: DesiredServiceStatuses["services"] }
   readonly neighbours: Neighbours
   readonly sessions: Sessions
   /** Services whose routes no router had from this node at the time `sessionsLookedMs`. */
@@ -38,7 +34,7 @@ interface ReportsState {
   readonly splits: SplitBrains
   readonly reported: Reported
   /** Services that this node announces, and of which others hear no answer. */
-  readonly unheardOfOurs: ReadonlyMap<ServiceKey, KnownService>
+  readonly unheardOfOurs: Map<ServiceKey, KnownService>
   /** Of those Services. */
   readonly beginnings: Beginnings
   readonly startedMs: number
@@ -75,10 +71,8 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
   kind: "reports",
   start: (config, { environment }) => ({
     config,
-    services: undefined,
-    layer2Told: false,
+    statuses: new ServiceStatuses(),
     writeByMs: undefined,
-    written: {},
     neighbours: alone,
     sessions: noSessions,
     withoutSession: [],
@@ -94,14 +88,17 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
   receive(state, message, context) {
     switch (message.kind) {
       case "services": {
-        const { services, layer2Told } = message
-        return lookAgain(
-          writeSoon({ ...state, services, layer2Told, unheardOfOurs: unheardOfOurs(services) }, context),
-          context,
-        )
+        const changed = state.statuses.applyServices(message, context)
+        if (changed === undefined) return state
+        for (const key of changed) {
+          const service = state.statuses.services?.get(key)
+          setOrDelete(state.unheardOfOurs, key, isReportedUnreachable(service) ? service : undefined)
+        }
+        return lookAgain(writeSoon(state, context), context)
       }
-      case "peers":
-        return writeSoon(sessionsChanged(state, { peers: message.peers }, context), context)
+      case "peers-update":
+        if (!state.statuses.applyRoutes(message, context)) return state
+        return writeSoon(sessionsChanged(state, { peers: state.statuses.peers }, context), context)
       case "sessions":
         return sessionsChanged(state, { reports: message.sessions }, context)
       case "look-at-sessions":
@@ -133,9 +130,12 @@ function sessionsChanged(
 }
 
 function lookAtSessions(state: ReportsState, context: Context<Message>): ReportsState {
-  const { services, sessions } = state
+  const { statuses, sessions } = state
+  const { services } = statuses
   const sessionsLookedMs = context.environment.clock.monotonicMs()
-  const withoutSession = services ? sessionFindings(services, sessions, sessionsLookedMs) : []
+  const withoutSession = services
+    ? sessionFindings(services, (service) => statuses.peersOf(service), sessions, sessionsLookedMs)
+    : []
   return sessionsChanged(lookAgain({ ...state, sessionsLookedMs, withoutSession }, context), {}, context)
 }
 
@@ -148,21 +148,10 @@ function writeSoon(state: ReportsState, context: Context<Message>): ReportsState
   return { ...state, writeByMs }
 }
 
-/** The first set of a kind takes away what an earlier life has left, so it has to be whole. */
 function writeStatuses(state: ReportsState): ReportsState {
-  const { services, layer2Told, sessions, written, config } = state
-  if (services === undefined) return state
-  const next = {
-    ...written,
-    ...(layer2Told && { layer2: layer2Statuses(services) }),
-    ...(sessions.peers !== undefined && { bgp: bgpStatuses(services, sessions.peers) }),
-  }
-  for (const kind of ["layer2", "bgp"] as const) {
-    const services = next[kind]
-    if (services === undefined || isDeepStrictEqual(services, written[kind])) continue
-    config.api.desiredServiceStatuses({ kind, nodeName: config.nodeName, services })
-  }
-  return { ...state, written: next }
+  const { api, nodeName } = state.config
+  for (const changes of state.statuses.takeChanges()) api.desiredServiceStatuses({ ...changes, nodeName })
+  return state
 }
 
 function happened(state: ReportsState, message: Layer2Happened, context: Context<Message>): ReportsState {
@@ -187,9 +176,9 @@ function neighboursChanged(state: ReportsState, neighbours: Neighbours, context:
 const keyOf = ({ ip, node, ownEpoch }: WitnessConflict): string => `${ip} ${node} ${ownEpoch !== undefined}`
 
 /** On each Service that has the address. */
-function recordEvent({ config, services }: ReportsState, { ip, type, reason, message }: Told): void {
-  for (const [key, { uid, ips }] of services ?? []) {
-    if (!ips.includes(ip)) continue
+function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, message }: Told): void {
+  for (const key of statuses.servicesOn(ip)) {
+    const uid = statuses.services?.get(key)?.uid ?? ""
     const about = { key, uid, component: "metallb-speaker", gatherOn: config.nodeName }
     config.api.recordEvent({ ...about, type, reason, message })
   }
@@ -214,7 +203,8 @@ function lookAgain(state: ReportsState, context: Context<Message>): ReportsState
 
 /** Works out what is wrong with which Service, and reports it to the controller. */
 function look(before: ReportsState, context: Context<Message>): ReportsState {
-  const { services, neighbours, config } = before
+  const { neighbours, config } = before
+  const { services } = before.statuses
   const nowMs = context.environment.clock.monotonicMs()
   const state = { ...before, lookedMs: nowMs, isLookDue: false }
   // Before the announcer knows everything, nothing can be said of Services.
@@ -227,7 +217,8 @@ function look(before: ReportsState, context: Context<Message>): ReportsState {
     ...unheardFindings(services, neighbours),
     ...own.findings,
     ...state.withoutSession,
-  ]
+    // A report has limited room, and all speakers should name the same Services.
+  ].sort((a, b) => Number(a.service > b.service) - Number(a.service < b.service))
   const reporting = { self: config.nodeName, nowMs, api: config.api, log: context.log }
   return lookAgain(
     { ...state, splits, beginnings, reported: reportFindings(state.reported, findings, reporting) },

@@ -1,42 +1,109 @@
+import { isDeepStrictEqual } from "node:util"
+import { NameIndex, setOrDelete, takeAll } from "../../common/collections.ts"
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { DesiredPeer } from "../session/messages.ts"
-import type { KnownService } from "./messages.ts"
+import type { Context } from "../../supervision/actor.ts"
+import { Replica } from "../../supervision/desired-state.ts"
+import type { PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
+import type { KnownService, ServicesHeader, ServicesUpdate } from "./messages.ts"
 
-type Services = DesiredServiceStatuses["services"]
-type Announcements = ReadonlyMap<ServiceKey, KnownService>
+type Kind = DesiredServiceStatuses["kind"]
+type Sender = Pick<Context<never>, "send">
 
-/** For ServiceL2Status: what this node answers for. A Service of which no selected interface is here is announced in name only. */
-export function layer2Statuses(announcements: Announcements): Services {
-  const services = new Map<ServiceKey, readonly string[]>()
-  for (const [key, { layer2 }] of announcements) {
-    if (layer2 === undefined || layer2.interfacesMissing) continue
-    services.set(key, layer2.interfaces === "all" ? [] : [...layer2.interfaces].sort())
+/** Replicates the Services and routes of this node, and derives ServiceL2Status and ServiceBGPStatus from them. */
+export class ServiceStatuses {
+  readonly #services = new Replica<ServicesHeader, ServiceKey, KnownService>()
+  readonly #routes = new Replica<PeerList, string, PrefixRoutes>()
+  readonly #byAddress = new NameIndex<string>()
+  readonly #byPrefix = new NameIndex<string>()
+  readonly #dirty = new Set<ServiceKey>()
+  /** The statuses that `takeChanges` has returned. A kind is absent until its first, full set. */
+  readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
+
+  /** Undefined until the announcer has decided all Services. */
+  get services(): ReadonlyMap<ServiceKey, KnownService> | undefined {
+    return this.#services.header && this.#services.entries
   }
-  return services
-}
 
-/**
- * For ServiceBGPStatus: the peers whose session was given a prefix of the Service, whether it is up or not. MetalLB goes by
- * the prefix too: of Services that share one, each names the peers of all.
- */
-export function bgpStatuses(announcements: Announcements, peers: readonly DesiredPeer[]): Services {
-  const peersOf = new Map<string, string[]>()
-  const inOrder = [...peers].sort((a, b) => (a.name < b.name ? -1 : 1))
-  for (const { name, routes } of inOrder) {
-    for (const { prefixes } of routes) {
-      for (const prefix of prefixes) {
-        const known = peersOf.get(prefix)
-        if (known === undefined) peersOf.set(prefix, [name])
-        else known.push(name)
-      }
+  get peers(): PeerList | undefined {
+    return this.#routes.header
+  }
+
+  /** Returns the keys of the changed Services, or undefined for a version check and after a gap. */
+  applyServices({ update }: ServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
+    const previous = this.#services.apply(update, context)
+    for (const [key, before] of previous ?? []) {
+      const after = this.#services.entries.get(key)
+      this.#byAddress.update(key, before?.ips ?? [], after?.ips ?? [])
+      this.#byPrefix.update(key, prefixesOf(before), prefixesOf(after))
+      this.#dirty.add(key)
     }
+    return previous && [...previous.keys()]
   }
-  const services = new Map<ServiceKey, readonly string[]>()
-  for (const [key, { bgp }] of announcements) {
-    const [first = [], ...others] = new Set(bgp?.routes.map(({ prefix }) => peersOf.get(prefix) ?? []))
-    const names = others.length === 0 ? first : [...new Set([first, ...others].flat())].sort()
-    if (names.length > 0) services.set(key, names)
+
+  /** Returns false for a version check and after a gap. */
+  applyRoutes({ update }: PeersUpdate, context: Sender): boolean {
+    const previous = this.#routes.apply(update, context)
+    if (previous === undefined) return false
+    const affected =
+      update.header === undefined
+        ? previous.keys().flatMap((prefix) => this.#byPrefix.get(prefix))
+        : this.#services.entries.keys()
+    for (const key of affected) this.#dirty.add(key)
+    return true
   }
-  return services
+
+  /** Returns the keys of the Services that have an address. */
+  servicesOn(ip: string): readonly ServiceKey[] {
+    return this.#byAddress.get(ip)
+  }
+
+  /**
+   * Returns the peers that get a prefix of the Service, whether their session is up or not. As in MetalLB, Services that share
+   * a prefix have the peers of all of them.
+   */
+  peersOf(service: KnownService | undefined): PeerList {
+    const routes = prefixesOf(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
+    return (this.peers ?? []).filter(({ name }) =>
+      routes.some(({ peers }) => peers.length === 0 || peers.includes(name)),
+    )
+  }
+
+  /** Returns the status objects to write. The first set of each kind is full, which removes objects of an earlier process. */
+  takeChanges(): readonly Omit<DesiredServiceStatuses, "nodeName">[] {
+    const { header, entries } = this.#services
+    if (header === undefined) return []
+    // The keys stay dirty until both kinds have seen them.
+    const dirty = header.hasLayer2Table ? takeAll(this.#dirty) : [...this.#dirty]
+    const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
+    return (["layer2", "bgp"] as const).flatMap((kind) => {
+      if (!isKnown[kind]) return []
+      const isFirst = this.#written[kind] === undefined
+      const written = (this.#written[kind] ??= new Map<ServiceKey, readonly string[]>())
+      const services = new Map<ServiceKey, readonly string[]>()
+      const removed: ServiceKey[] = []
+      for (const key of isFirst ? [...entries.keys()].sort() : dirty) {
+        const status = this.#statusOf(kind, entries.get(key))
+        if (isDeepStrictEqual(status, written.get(key))) continue
+        setOrDelete(written, key, status)
+        if (status === undefined) removed.push(key)
+        else services.set(key, status)
+      }
+      if (isFirst) return [{ kind, services }]
+      return services.size + removed.length === 0 ? [] : [{ kind, services, removed }]
+    })
+  }
+
+  #statusOf(kind: Kind, service: KnownService | undefined): readonly string[] | undefined {
+    if (kind === "bgp") {
+      const names = this.peersOf(service).map(({ name }) => name)
+      return names.length === 0 ? undefined : names.sort()
+    }
+    // If none of the selected interfaces exists, nothing is answered.
+    if (service?.layer2 === undefined || service.layer2.interfacesMissing) return undefined
+    return service.layer2.interfaces === "all" ? [] : service.layer2.interfaces.toSorted()
+  }
 }
+
+const prefixesOf = (service: KnownService | undefined): readonly string[] =>
+  service?.bgp?.routes.map(({ prefix }) => prefix) ?? []

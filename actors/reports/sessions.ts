@@ -3,13 +3,13 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { firstLine } from "../../diagnosis/first-line.ts"
 import { noSession } from "../../diagnosis/session-error.ts"
 import { reachable } from "../../decisions/service-conditions.ts"
-import type { DesiredPeer, SessionReport } from "../session/messages.ts"
+import type { PeerList, SessionReport } from "../session/messages.ts"
 import type { KnownService } from "./messages.ts"
 
 /** The BGP sessions of this node. */
 export interface Sessions {
   /** Undefined: not told yet. */
-  readonly peers: readonly DesiredPeer[] | undefined
+  readonly peers: PeerList | undefined
   readonly reports: readonly SessionReport[]
   /** Since when each missing session has been missing, by the name of its BGPPeer. */
   readonly missingSinceMs: ReadonlyMap<string, number>
@@ -36,27 +36,25 @@ export function withSessions(
 const leastMs = 60_000
 
 /** With graceful restart a router keeps the routes of a lost session for some time. */
-const lastsMs = ({ session: { gracefulRestart } }: DesiredPeer): number =>
+const lastsMs = ({ session: { gracefulRestart } }: PeerList[number]): number =>
   leastMs + (gracefulRestart?.seconds ?? 0) * 1000
 
 /** Services that only BGP announces, and whose routes no router has from this node. */
 export function sessionFindings(
   services: ReadonlyMap<ServiceKey, KnownService>,
-  { peers = [], reports, missingSinceMs }: Sessions,
+  peersOf: (service: KnownService) => PeerList,
+  { reports, missingSinceMs }: Sessions,
   nowMs: number,
 ): readonly ServiceFinding[] {
   if (missingSinceMs.size === 0) return []
-  const toldTo = new Map<string, DesiredPeer[]>()
-  for (const peer of peers)
-    for (const prefix of peer.routes.flatMap(({ prefixes }) => prefixes))
-      toldTo.set(prefix, [...(toldTo.get(prefix) ?? []), peer])
-  return [...services].flatMap(([service, { uid, ips, bgp, conditions }]): readonly ServiceFinding[] => {
+  return [...services].flatMap(([service, known]): readonly ServiceFinding[] => {
+    const { uid, ips, bgp, conditions } = known
     if (bgp?.aloneOn === undefined) return []
-    const carrying = bgp.routes.flatMap(({ prefix }) => toldTo.get(prefix) ?? [])
+    const carrying = peersOf(known)
     const present = conditions?.[reachable.type]
     // The Service already says so. A speaker has waited before it reported that, so this one need not wait again.
     const isSaid = present?.status === reachable.status && present.reason === "NoSession"
-    const isLost = (peer: DesiredPeer) => {
+    const isLost = (peer: PeerList[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)
       return sinceMs !== undefined && (isSaid || nowMs - sinceMs >= lastsMs(peer))
     }

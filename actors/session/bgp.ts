@@ -12,6 +12,7 @@ import { type Listeners, tendListeners } from "./listeners.ts"
 import { noRoutes } from "./routes-report.ts"
 import { peerActor } from "./peer.ts"
 import type { PeerMessage, PeerNews } from "./peer-state.ts"
+import { PeerTable } from "./peer-table.ts"
 import { defaultRetry, type RetryWaits } from "./settings.ts"
 
 export interface BgpConfig {
@@ -54,6 +55,7 @@ interface BgpState {
   readonly retry: RetryWaits
   readonly drainMs: number
   readonly peers: ReadonlyMap<string, PeerEntry>
+  readonly table: PeerTable
   readonly listeners: Listeners
   readonly advertisers: Advertisers
   /** Absent: this thread does not change the kernel's routing. */
@@ -92,6 +94,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
     retry: config.retry ?? defaultRetry,
     drainMs: config.drainMs ?? defaultDrainMs,
     peers: new Map(),
+    table: new PeerTable(),
     listeners: new Map(),
     advertisers: new Map(),
     paths: {},
@@ -101,7 +104,10 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
   receive(state, message, context) {
     switch (message.kind) {
       case "peers":
-        return state.shutdown === undefined ? want(state, message.peers, context) : state
+      case "peers-update": {
+        const peers = message.kind === "peers" ? message.peers : state.table.apply(message, context)
+        return state.shutdown === undefined && peers !== undefined ? want(state, peers, context) : state
+      }
       case "paths":
         for (const [name, { ref, alive }] of state.peers) if (alive) tellPath(message.paths, name, ref, context)
         return { ...state, paths: message.paths }

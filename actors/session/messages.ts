@@ -1,12 +1,15 @@
 import type { PeerForFrr, PeerSession } from "../../config/snapshot.ts"
+import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 import type { Rejection } from "../../protocols/bgp/rib-in.ts"
 import type { Family } from "../../protocols/ip.ts"
+import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpAuthentication } from "../../supervision/environment.ts"
 
 /** What the BGP thread hears. */
 export type BgpCommand =
-  /** All peers with all their routes, always the whole set. A peer that is not in it is closed. */
+  | PeersUpdate
+  /** Sets all peers with all their routes at once, where BGP runs without a speaker. A peer that is not listed is closed. */
   | { readonly kind: "peers"; readonly peers: readonly DesiredPeer[] }
   /** How the paths stand that BFD watches, by peer, always all of them. A peer without BFD is not in it. */
   | { readonly kind: "paths"; readonly paths: Paths }
@@ -15,6 +18,17 @@ export type BgpCommand =
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
   /** Orderly end: NOTIFICATION Cease/Administrative Shutdown to each peer, then the answer. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
+
+/** Updates the peers, and the routes by prefix. A peer that is not in the header is closed. `PeerTable` applies it. */
+export interface PeersUpdate {
+  readonly kind: "peers-update"
+  readonly update: StateUpdate<PeerList, string, PrefixRoutes>
+}
+
+export type PeerList = readonly Omit<DesiredPeer, "routes">[]
+
+/** The distinct routes that Services have for one prefix, in the order of the Services' keys. */
+export type PrefixRoutes = readonly AdvertisedRoute[]
 
 export interface DesiredPeer {
   /** Name of the BGPPeer object. */

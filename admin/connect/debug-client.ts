@@ -1,7 +1,7 @@
 import http from "node:http"
 import type { Duplex } from "node:stream"
 import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
-import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
+import type { ServiceStatus, SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import type { Captured } from "../../actors/capture/messages.ts"
 import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
 import type { Heard } from "../../actors/history/merge.ts"
@@ -29,9 +29,23 @@ export async function actorTree(at: DebugAt): Promise<ActorsAnswer> {
   return JSON.parse(await ask(at, "GET", "/debug/actors")) as ActorsAnswer
 }
 
-/** Null: the speaker did not answer in time. */
-export async function speakerStatus(at: DebugAt): Promise<SpeakerStatus | null> {
-  return JSON.parse(await ask(at, "GET", "/debug/status")) as SpeakerStatus | null
+/**
+ * Reads the status of a speaker with all pages of the Services that `query` selects; by default with none. Returns null if
+ * the speaker did not answer in time.
+ */
+export async function speakerStatus(
+  at: DebugAt,
+  query: StatusQuery = { services: "none" },
+): Promise<SpeakerStatus | null> {
+  const services: ServiceStatus[] = []
+  const parameters = new URLSearchParams({ ...query })
+  for (;;) {
+    const page = JSON.parse(await ask(at, "GET", `/debug/status?${parameters.toString()}`)) as SpeakerStatus | null
+    if (page === null) return null
+    services.push(...page.services)
+    if (page.continue === undefined) return { ...page, services }
+    parameters.set("continue", page.continue)
+  }
 }
 
 /** Null: the speaker did not answer in time. */

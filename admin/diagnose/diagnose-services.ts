@@ -33,7 +33,7 @@ export async function diagnoseServices(name: string | undefined, asked: Asked): 
   if (from !== undefined && client === undefined) throw new UserError(`--from ${from}: give an IP address`)
   const place = await placeOf(asked)
   return withCluster(asked, async (cluster) => {
-    const gathered = await gather(cluster, place, troupeNamespace, lbClass, client)
+    const gathered = await gather(cluster, place, troupeNamespace, lbClass, client, keyIn)
     const knowledge = knowledgeOf(gathered)
     const look = lookingBy({
       ...gathered,

@@ -43,6 +43,7 @@ export async function gather(
   home: string,
   lbClass: string | undefined,
   client: Ip | undefined,
+  keyIn?: (namespace: string) => string,
 ): Promise<GatheredCluster> {
   const [listed, found] = await Promise.all([
     listObjects(cluster, home, "everything", [...saidCollections(home), assignments]),
@@ -50,7 +51,7 @@ export async function gather(
   ])
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [answers, controller] = await Promise.all([
-    Promise.all(speakers.slice(0, mostSpeakers).map(ask)),
+    Promise.all(speakers.slice(0, mostSpeakers).map((speaker) => ask(speaker, keyIn?.(listed.namespace)))),
     controllerState(found, listed.objects),
   ])
   const statuses = answers.flatMap((answer) => ("status" in answer ? [answer.status] : []))
@@ -85,9 +86,9 @@ function none(thrown: unknown): Found {
 
 type Answer = { readonly status: SpeakerStatus } | { readonly node: string; readonly failure: string }
 
-async function ask({ name, at }: Daemon): Promise<Answer> {
+async function ask({ name, at }: Daemon, service: string | undefined): Promise<Answer> {
   try {
-    const status = await speakerStatus(at)
+    const status = await speakerStatus(at, service === undefined ? { services: "all" } : { service })
     return status === null ? { node: name, failure: `the speaker of ${name} does not answer in time` } : { status }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown

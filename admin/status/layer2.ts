@@ -61,10 +61,9 @@ export function orderIn({ decision }: ServiceStatus["verdict"]): readonly string
 
 /** What a speaker is and does, in a few lines. */
 export function describeSpeaker(status: SpeakerStatus): string {
-  const { node, synced, connection, configuration, gossip, services, sessions, liveness, policies, witness } = status
+  const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
   const configured = configuration.loaded ? (configuration.stale ? "an older one is in force" : "in force") : "none yet"
   const up = sessions.filter(({ state }) => state === "established").length
-  const by = (protocol: "layer2" | "bgp"): number => services.filter((one) => one[protocol].announced).length
   const items = [
     ["API server", connectionText(synced, connection)],
     ...(status.fault === undefined ? [] : [["announces", `no: ${describeNodeFault(status.fault)}`]]),
@@ -76,8 +75,8 @@ export function describeSpeaker(status: SpeakerStatus): string {
     ],
     ...(policies === undefined ? [] : [["elections", policiesText(policies)]]),
     ...(witness === undefined ? [] : [["witness", witnessText(witness)]]),
-    ["layer 2", `${by("layer2")} Services answered for, interfaces ${status.interfaces.join(", ") || "none"}`],
-    ["BGP", `${by("bgp")} Services announced, ${up} of ${sessions.length} sessions established`],
+    ["layer 2", `${counts.layer2} Services answered for, interfaces ${status.interfaces.join(", ") || "none"}`],
+    ["BGP", `${counts.bgp} Services announced, ${up} of ${sessions.length} sessions established`],
     ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} paths up`],
   ]
   const wrong = wrongWith(status).map((text) => `  ${node} ${text}`)
@@ -104,5 +103,5 @@ function connectionText(synced: boolean, connection: SpeakerStatus["connection"]
 function gossipText(gossip: SpeakerStatus["gossip"]): string {
   if (typeof gossip === "string") return gossip
   const others = gossip.members.map(({ name, state }) => (state === "alive" ? name : `${name} (${state})`))
-  return others.join(", ")
+  return others.join(", ") + (gossip.omitted === undefined ? "" : ` and ${gossip.omitted.members} more`)
 }

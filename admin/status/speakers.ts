@@ -6,16 +6,17 @@ import { wrongWith } from "./wrong.ts"
 
 /** First what is wrong, or that nothing is, then a line for each speaker. `silent`: how many more did not answer. */
 export function describeSpeakers(statuses: readonly SpeakerStatus[], silent: number): string {
-  const announced = ({ services }: SpeakerStatus, by: "layer2" | "bgp") =>
-    String(services.filter((service) => service[by].announced).length)
   const rows = statuses.map((status) => {
     const { node, sessions, gossip } = status
     const up = sessions.filter(({ state }) => state === "established").length
-    const heard = typeof gossip === "string" ? gossip : gossip.members.filter(({ state }) => state === "alive").length
+    const heard =
+      typeof gossip === "string"
+        ? gossip
+        : gossip.members.filter(({ state }) => state === "alive").length + (gossip.omitted?.alive ?? 0)
     return [
       node,
-      announced(status, "layer2"),
-      announced(status, "bgp"),
+      String(status.counts.layer2),
+      String(status.counts.bgp),
       sessions.length === 0 ? "-" : `${up} of ${sessions.length} up`,
       String(heard),
     ]
@@ -28,11 +29,11 @@ export function describeSpeakers(statuses: readonly SpeakerStatus[], silent: num
     return isWanted ? [`${node} announces nothing: ${describeNodeFault(fault)}`] : []
   })
   const head = ["NODE", "SERVICES BY LAYER 2", "BY BGP", "BGP SESSIONS", "SPEAKERS HEARD"]
-  const services = new Set(statuses.flatMap((status) => status.services.map(({ key }) => key)))
+  const services = Math.max(0, ...statuses.map(({ counts }) => counts.services))
   const fine = silent === 0 ? "nothing is wrong" : "nothing is wrong on these nodes; not every speaker answered"
   const verdict =
     wrong.length === 0
-      ? [`${plural(statuses.length, "node")}, ${plural(services.size, "Service")}: ${fine}`]
+      ? [`${plural(statuses.length, "node")}, ${plural(services, "Service")}: ${fine}`]
       : [`${plural(wrong.length, "thing")} ${verb(wrong, "needs", "need")} you:`, ...wrong.map((text) => `  ${text}`)]
   return [...verdict, ...notes, "", table([head, ...rows])].join("\n")
 }

@@ -8,6 +8,7 @@ import type { Actor, Log } from "../../supervision/actor.ts"
 import { realEnvironment } from "../../supervision/real-environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { startSystem } from "../../supervision/system.ts"
+import { fullTable } from "../../test/support/speaker/tables.ts"
 
 const quiet: Log = { debug: () => {}, info: () => {}, warn: console.error, error: console.error }
 const entries = Array.from({ length: 100 }, (_, i) => ({ ip: `192.0.2.${100 + i}`, interfaces: "all" as const }))
@@ -25,7 +26,7 @@ const parent: Actor<undefined, ActorRef<Layer2Command>, "up"> = {
       started: () => "up",
     }),
   receive(layer2, _, context) {
-    context.send(layer2, { kind: "table", entries })
+    context.send(layer2, fullTable(entries))
     return layer2
   },
 }

@@ -48,7 +48,7 @@ export async function explainServiceCommand(name: string | undefined, options: E
 
 async function explainOne(key: string, { objects, warnings }: Present, options: ExplainCommandOptions): Promise<Whole> {
   const { troupeNamespace: home } = options
-  const asked = await askSpeakers(options)
+  const asked = await askSpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), home)
   const statuses = asked.flatMap((one) => ("status" in one ? [one.status] : []))
   const told = toldBy(statuses)
@@ -80,13 +80,13 @@ function isServed({ allocation, announcements }: Explanation): boolean {
 }
 
 /** Those with the sockets that are named, and those of a lab. */
-async function askSpeakers(options: ExplainCommandOptions): Promise<readonly Answer[]> {
+async function askSpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
   const named = socket.map((path): Daemon => ({ name: path, at: path }))
   const { lab } = state === undefined ? await placeOf(options) : {}
   const ofLab = lab === undefined ? [] : await withDaemons({ lab }, async ({ daemons }) => daemons)
   const speakers = [...named, ...ofLab.filter(({ component }) => component === "speaker")]
-  return Promise.all(speakers.map(ask))
+  return Promise.all(speakers.map((speaker) => ask(speaker, service)))
 }
 
 type Answer = { readonly status: SpeakerStatus } | Silent
@@ -97,9 +97,9 @@ interface Silent {
 }
 
 /** A speaker that does not answer is part of the explanation. */
-async function ask({ name, at }: Daemon): Promise<Answer> {
+async function ask({ name, at }: Daemon, service: string): Promise<Answer> {
   try {
-    const status = await speakerStatus(at)
+    const status = await speakerStatus(at, { service })
     return status === null ? { speaker: name, failure: "it does not answer in time" } : { status }
   } catch (thrown) {
     return { speaker: name, failure: thrown instanceof Error ? thrown.message : String(thrown) }

@@ -1,4 +1,4 @@
-import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
+import type { SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import { sessionStateCollection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { bgpRoutes, speakerStatus } from "../../admin/connect/debug-client.ts"
@@ -35,22 +35,28 @@ interface Answers {
 const askedAtOnce = 16
 
 /** Asks the speakers that the options name, lets `show` print what they say, and gives the exit code. */
-async function ask(options: StatusOptions, show: (answers: Answers) => Promise<boolean> | boolean): Promise<number> {
+async function ask(
+  options: StatusOptions,
+  show: (answers: Answers) => Promise<boolean> | boolean,
+  query?: StatusQuery,
+): Promise<number> {
   if (options.wait === true) await untilFine(options, () => isQuiet(options), Boolean)
   return withDaemons(options, async (found) => {
-    const answers = await answersOf(found)
+    const answers = await answersOf(found, query)
     const fine = answers.asked.length === 0 || (await show(answers))
     for (const one of answers.silent) complain(`troupe: ${one}`)
     return answers.silent.length > 0 ? exitCode.unknown : fine ? exitCode.fine : exitCode.wrong
   })
 }
 
-async function answersOf({ daemons, missing }: Found): Promise<Answers> {
+async function answersOf({ daemons, missing }: Found, query?: StatusQuery): Promise<Answers> {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   if (speakers.length + missing.length === 0) throw new UserError("there is no speaker")
   const answers = { asked: [] as Asked[], silent: [...missing] }
   for (let from = 0; from < speakers.length; from += askedAtOnce)
-    for (const answer of await Promise.all(speakers.slice(from, from + askedAtOnce).map(askOne)))
+    for (const answer of await Promise.all(
+      speakers.slice(from, from + askedAtOnce).map((daemon) => askOne(daemon, query)),
+    ))
       if (typeof answer === "string") answers.silent.push(answer)
       else answers.asked.push(answer)
   return answers
@@ -67,9 +73,9 @@ async function isQuiet(options: StatusOptions): Promise<boolean> {
   }
 }
 
-async function askOne(daemon: Daemon): Promise<Asked | string> {
+async function askOne(daemon: Daemon, query: StatusQuery | undefined): Promise<Asked | string> {
   try {
-    const status = await speakerStatus(daemon.at)
+    const status = await speakerStatus(daemon.at, query)
     return status === null ? `${daemon.name || "the speaker"} does not answer in time` : { daemon, status }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
@@ -93,24 +99,28 @@ export const statusCommand = (options: StatusOptions): Promise<number> =>
   })
 
 export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
-  ask(options, ({ asked }) => {
-    const statuses = asked.map(({ status }) => status)
-    if (!isStructured(options.output)) print(describeLayer2(statuses))
-    else
-      printStructured(
-        options.output,
-        statuses.flatMap(({ node, services }) =>
-          services.map(({ key, ips, layer2, verdict }) => ({
-            node,
-            service: key,
-            ips,
-            ...layer2,
-            order: orderIn(verdict),
-          })),
-        ),
-      )
-    return isFine(statuses)
-  })
+  ask(
+    options,
+    ({ asked }) => {
+      const statuses = asked.map(({ status }) => status)
+      if (!isStructured(options.output)) print(describeLayer2(statuses))
+      else
+        printStructured(
+          options.output,
+          statuses.flatMap(({ node, services }) =>
+            services.map(({ key, ips, layer2, verdict }) => ({
+              node,
+              service: key,
+              ips,
+              ...layer2,
+              order: orderIn(verdict),
+            })),
+          ),
+        )
+      return isFine(statuses)
+    },
+    { services: "all" },
+  )
 
 export interface StatusBgpOptions extends StatusOptions {
   readonly routes?: boolean

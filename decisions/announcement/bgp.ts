@@ -1,4 +1,4 @@
-import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { Endpoint, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import { selectsAny } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
 import { familyOf, type Ip } from "../../protocols/ip.ts"
@@ -6,7 +6,7 @@ import { prefixAround } from "../../protocols/prefix.ts"
 import type { AdvertisedRoute } from "./route.ts"
 import type { Verdict } from "../verdict.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { isLocal, nodesOf, servable } from "./endpoints.ts"
+import { isLocal, isReady, nodesOf, servable } from "./endpoints.ts"
 import { describeNodeFault, type NodeFault, nodeFault, withdrawalFor } from "./node-eligibility.ts"
 import type { Withdrawal } from "./withdrawal.ts"
 
@@ -25,6 +25,7 @@ export type BgpReason =
     }
   | { readonly rule: "node-fault"; readonly fault: NodeFault }
   | { readonly rule: "no-local-endpoints" }
+  | { readonly rule: "only-terminating-endpoints"; readonly readyOn: string }
   | { readonly rule: "no-endpoints" }
   | { readonly rule: "advertised"; readonly advertisement: string; readonly prefixes: readonly string[] }
 
@@ -78,6 +79,8 @@ export function decideBgp(
     return withhold("noLocalEndpoints", { rule: "no-local-endpoints" })
   }
   if (serving.length === 0) return withhold("noEndpoints", { rule: "no-endpoints" })
+  const readyOn = isLocal(service) ? replacementFor(serving, advertisements, view) : undefined
+  if (readyOn !== undefined) return withhold("noLocalEndpoints", { rule: "only-terminating-endpoints", readyOn })
 
   const perAdvertisement = advertisements.map((advertisement) => ({
     advertisement,
@@ -91,6 +94,29 @@ export function decideBgp(
       prefixes: routes.map(({ prefix }) => prefix),
     })),
   }
+}
+
+/**
+ * Returns a node that advertises the Service with a ready endpoint, if this node has only terminating ones. Undefined: this
+ * node keeps advertising, as it always does in MetalLB.
+ */
+function replacementFor(
+  serving: readonly Endpoint[],
+  advertisements: readonly BGPAdvertisement[],
+  view: ClusterView,
+): string | undefined {
+  const { nodeName, speakers, nodes, nodesWithoutPeer, mixedRing } = view
+  const ready = nodesOf(serving.filter(isReady))
+  if (ready.has(nodeName) || mixedRing === true || speakers === "unknown") return undefined
+  return [...ready]
+    .sort()
+    .find(
+      (node) =>
+        (speakers === "off" ? nodes : speakers).has(node) &&
+        nodesWithoutPeer?.has(node) !== true &&
+        nodeFault(view, node) === undefined &&
+        advertisements.every((advertisement) => advertisement.nodes.has(node)),
+    )
 }
 
 function withhold(reason: Withdrawal, because: BgpReason): Verdict<BgpDecision, BgpReason> {
@@ -179,6 +205,8 @@ export function describeBgp(reason: BgpReason): string {
       return `this node may not announce: ${describeNodeFault(reason.fault)}`
     case "no-local-endpoints":
       return "externalTrafficPolicy is Local and no endpoint that can serve runs on this node"
+    case "only-terminating-endpoints":
+      return `externalTrafficPolicy is Local, all endpoints on this node are terminating, and ${reason.readyOn} has a ready one`
     case "no-endpoints":
       return "no endpoint of the Service can serve"
     case "advertised":

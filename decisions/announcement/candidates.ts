@@ -1,10 +1,12 @@
-import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import { selectsAny } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { isLocal, nodesOf, servable } from "./endpoints.ts"
+import type { Precedence } from "./election.ts"
+import { countLocalEndpoints, isLocal, type LocalEndpoints } from "./endpoints.ts"
 import { describeNodeFault, isOurOwn, type NodeFault, nodeFault } from "./node-eligibility.ts"
-import { describeSubnetFault, type Policies, type SubnetFault, subnetFault } from "./policies.ts"
+import { describeSubnetFault, type Policies, policiesFor, type SubnetFault, subnetFault } from "./policies.ts"
 
 /** Why a node is no candidate. */
 export type Dropped =
@@ -17,29 +19,82 @@ export type Dropped =
 
 /** What the candidates of one Service depend on. */
 export interface Question {
-  readonly ips: readonly Ip[]
+  /** The first address is hashed. The others follow it to the same node. */
+  readonly ips: readonly [Ip, ...Ip[]]
   /**
    * All L2Advertisements that select the Service, also those that do not select this node. So all speakers find the same
    * candidates.
    */
   readonly advertisements: readonly L2Advertisement[]
-  /** Nodes with an endpoint that can serve. Undefined: the Service does not need one on the node that announces it. */
-  readonly local: ReadonlySet<string> | undefined
+  /** Undefined if the announcing node needs no endpoint. */
+  readonly local: LocalEndpoints | undefined
+  /** Prefers nodes by their endpoints. Empty in a mixed ring. */
+  readonly preferred: Pick<Precedence, "local">
   readonly policies: Policies | undefined
   readonly view: ClusterView
 }
 
-export const localNodes = (
-  service: ServiceFacts,
-  endpoints: EndpointFacts | undefined,
-): ReadonlySet<string> | undefined => (isLocal(service) ? nodesOf(servable(endpoints)) : undefined)
+/** The input of the one election that Services with a common address hold together. */
+export interface SharedAddress {
+  /** The addresses of all Services. The first is hashed in the election. */
+  readonly ips: readonly [Ip, ...Ip[]]
+  /** The first few Services, sorted, for messages. */
+  readonly services: readonly ServiceKey[]
+  readonly local: LocalEndpoints
+}
 
-/** Every node that is looked at, in name order: those that may be candidates, and those that a reader would ask about. */
-export function considered(view: ClusterView, speakers: ReadonlySet<string> | "off"): readonly string[] {
-  const names = new Set(view.nodes.keys())
-  if (speakers !== "off") for (const name of speakers) names.add(name)
-  if (speakers !== "off") names.add(view.nodeName)
-  return [...names].sort()
+/** Widens an election to other Services, or narrows it to some nodes. */
+export interface ElectionScope {
+  /** Undefined: the Service holds its own election. */
+  readonly shared?: SharedAddress | undefined
+  /** Undefined: all nodes are considered, and the reasons name each of them. */
+  readonly shortlist?: { readonly nodes: readonly string[] } | undefined
+}
+
+/** Collects what the election of a Service depends on. `advertisements` are those that select the Service. */
+export function questionFor(
+  service: ServiceFacts,
+  ips: readonly [Ip, ...Ip[]],
+  advertisements: readonly L2Advertisement[],
+  endpoints: EndpointFacts | undefined,
+  view: ClusterView,
+  shared?: SharedAddress,
+): Question {
+  const local = shared?.local ?? (isLocal(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
+  const preferred = local === undefined || view.mixedRing === true ? {} : { local }
+  const { policies } = policiesFor(advertisements, view.election)
+  return { ips: shared?.ips ?? ips, advertisements, local, preferred, policies, view }
+}
+
+/** Returns the advertisements of a pool that select the Service. */
+export const advertisementsFor = (
+  service: ServiceFacts,
+  ofPool: readonly L2Advertisement[],
+): readonly L2Advertisement[] => ofPool.filter(({ serviceSelectors }) => selectsAny(serviceSelectors, service.labels))
+
+const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
+
+/** Returns an advertisement with `serviceSelectors` if the Service allows sharing. MetalLB announces no such Service. */
+export const sharingConflictIn = (
+  advertisements: readonly L2Advertisement[],
+  service: ServiceFacts,
+): L2Advertisement | undefined =>
+  sharingAnnotations.some((name) => Object.hasOwn(service.annotations, name))
+    ? advertisements.find(({ serviceSelectors }) => serviceSelectors.length > 0)
+    : undefined
+
+/** Returns the nodes that an election considers, sorted by name: all Nodes and members, or those on the shortlist. */
+export function considered(
+  view: ClusterView,
+  speakers: ReadonlySet<string> | "off",
+  { shortlist }: ElectionScope = {},
+): readonly string[] {
+  const names =
+    shortlist?.nodes ??
+    [...new Set([...view.nodes.keys(), ...(speakers === "off" ? [] : speakers), view.nodeName])].sort()
+  return names.filter(
+    (name) => view.nodes.has(name) || (speakers !== "off" && (speakers.has(name) || name === view.nodeName)),
+  )
 }
 
 /** Undefined: it is a candidate. */
@@ -59,6 +114,7 @@ export function whyUnfit(node: string, question: Question): Dropped | undefined 
   const fault = nodeFault(view, node)
   const rules = ineligibleForEveryone(node, question)
   if (rules !== undefined) return rules
+  if (policies === undefined) return fault
   const outside = advertisements
     .filter(({ nodes }) => nodes.has(node))
     .map((advertisement) => subnetFault(advertisement, node, ips, policies))
@@ -75,7 +131,7 @@ export function ineligibleForEveryone(
   const fault = nodeFault(view, node)
   if (fault !== undefined && !isOurOwn(fault)) return fault
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
-  return local !== undefined && !local.has(node) ? "no-local-endpoint" : undefined
+  return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }
 
 /** An advertisement's preferences count only for the nodes that it covers. */

@@ -13,7 +13,13 @@ export interface ClusterView {
    * has not said yet, so nobody may be elected.
    */
   readonly speakers: ReadonlySet<string> | "off" | "unknown"
-  /** Interfaces of this node; absent while the layer 2 thread has not named them. */
+  /** Nodes that have a speaker, alive or not, by gossip or by their speaker Pod. Absent: any Node may have one. */
+  readonly speakerNodes?: ReadonlySet<string>
+  /** A living member of the ring is a MetalLB speaker, so only MetalLB's rules may decide who announces. */
+  readonly mixedRing?: boolean
+  /** Nodes that no BGPPeer selects. Absent: none, or there is no BGPPeer. */
+  readonly nodesWithoutPeer?: ReadonlySet<string>
+  /** The interfaces of this node that an L2Advertisement names. Absent until the layer 2 thread has listed them. */
   readonly interfaces?: ReadonlySet<string>
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer: boolean

@@ -10,7 +10,7 @@ export const usable = (covering: readonly L2Advertisement[], { ips, policies, vi
  * The interfaces that announce a Service. An advertisement that names no interfaces means all; otherwise every interface counts
  * that an advertisement names. The election does not ask for interfaces.
  */
-export function interfacesOf(covering: readonly L2Advertisement[]): "all" | readonly string[] {
+export function interfacesOf(covering: readonly Pick<L2Advertisement, "interfaces">[]): "all" | readonly string[] {
   const names = new Set<string>()
   for (const { interfaces } of covering) {
     if (interfaces === "all") return "all"

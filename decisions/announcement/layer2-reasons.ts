@@ -14,6 +14,10 @@ export type Layer2Reason =
   /** The node is drained and goes on: the speakers that would be next ignore drains. */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
+  /** `services` share an address with this Service and take part in its election. At most five are named. */
+  | { readonly rule: "shared-address"; readonly services: readonly string[] }
+  /** No candidate can serve all Services on the address, and the leader cannot serve this one. */
+  | { readonly rule: "leader-lacks-endpoint"; readonly leader: string; readonly services: readonly string[] }
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly Ranked[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
@@ -37,6 +41,10 @@ export function describeLayer2(reason: Layer2Reason): string {
       return `${reason.node} is drained and goes on: ${reason.for.join(", ")} would be next and knows of no draining`
     case "no-candidates":
       return "no node is a candidate"
+    case "shared-address":
+      return `the address is shared with ${reason.services.join(", ")}, so one node is elected for all of them`
+    case "leader-lacks-endpoint":
+      return `${reason.leader} announces the shared address for ${reason.services.join(", ")} and has no endpoint of this Service, whose externalTrafficPolicy is Local`
     case "election":
       return `candidates for ${reason.ip}, the leader first: ${reason.candidates.map(describeRanked).join(", ")}`
     case "interfaces":
@@ -52,8 +60,10 @@ export function describeLayer2(reason: Layer2Reason): string {
   }
 }
 
-function describeRanked({ node, claim, place, score, digest }: Ranked): string {
+function describeRanked({ node, unserved, terminating, claim, place, score, digest }: Ranked): string {
+  const missing = unserved === undefined ? "" : `no endpoint for ${unserved} of the Services, `
+  const ending = terminating === undefined ? "" : "only terminating endpoints, "
   const claimed = claim === undefined ? "" : `claim ${claim}, `
   const placed = place === undefined ? "" : `place ${place + 1}, `
-  return `${node} (${claimed}${placed}score ${score}, digest ${digest.slice(0, 16)})`
+  return `${node} (${missing}${ending}${claimed}${placed}score ${score}, digest ${digest.slice(0, 16)})`
 }

@@ -1,13 +1,21 @@
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import { selectsAny } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
-import { considered, type Dropped, localNodes, type Question, scoreOf, whyDropped } from "./candidates.ts"
+import {
+  advertisementsFor,
+  considered,
+  type Dropped,
+  type ElectionScope,
+  questionFor,
+  scoreOf,
+  sharingConflictIn,
+  whyDropped,
+} from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { rank } from "./election.ts"
 import { electorate, type Judged } from "./electorate.ts"
-import { servable } from "./endpoints.ts"
+import { isLocal, nodesOf, servable } from "./endpoints.ts"
 import { interfacesOf, noneExists, usable } from "./interfaces.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import { isHandedOver, isOurOwn, type NodeFault, nodeFault, withdrawalFor } from "./node-eligibility.ts"
@@ -25,8 +33,6 @@ export type Layer2Decision =
   /** Gossip has not told yet which nodes are alive. Until then the decision before this one stays in force. */
   | { readonly kind: "undecided" }
 
-const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
-
 /**
  * Whether this node answers for the Service's addresses. The order of the rules decides which reason is given. Every
  * advertisement that selects the Service enters the election, whether it covers this node or not: so that all speakers
@@ -38,19 +44,18 @@ export function decideLayer2(
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
+  scope: ElectionScope = {},
 ): Verdict<Layer2Decision, Layer2Reason> {
   const me = view.nodeName
   const serving = servable(endpoints)
   if (serving.length === 0) return withhold("notOwner", { rule: "no-endpoints" })
 
-  const advertisements = poolAdvertisements.filter(({ serviceSelectors }) =>
-    selectsAny(serviceSelectors, service.labels),
-  )
+  const advertisements = advertisementsFor(service, poolAdvertisements)
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
   }
-  const selective = advertisements.find(({ serviceSelectors }) => serviceSelectors.length > 0)
-  if (selective !== undefined && sharingAnnotations.some((name) => Object.hasOwn(service.annotations, name))) {
+  const selective = sharingConflictIn(advertisements, service)
+  if (selective !== undefined) {
     return withhold("sharedIPWithServiceSelector", {
       rule: "shared-ip-with-service-selector",
       advertisement: selective.name,
@@ -68,27 +73,31 @@ export function decideLayer2(
   }
 
   const { policies, because: chosen } = policiesFor(advertisements, view.election)
-  const question: Question = {
-    ips,
-    advertisements,
-    local: localNodes(service, endpoints),
-    policies,
-    view,
-  }
-  // The first address stands for all of them: the other family of a pair follows it to the same node.
-  const precedence = precedenceFor(ips[0], policies)
-  const inOrder = (nodes: readonly string[]) => rank(nodes, ips[0], (node) => scoreOf(node, advertisements), precedence)
+  const { shared } = scope
+  const question = questionFor(service, ips, advertisements, endpoints, view, shared)
+  const [ip] = question.ips
+  const precedence = { ...question.preferred, ...precedenceFor(ip, policies) }
+  const inOrder = (nodes: readonly string[]) => rank(nodes, ip, (node) => scoreOf(node, advertisements), precedence)
   const { speakers } = view
-  const judged = considered(view, speakers).map((node): Judged => ({ node, why: whyDropped(node, question, speakers) }))
+  const judged = considered(view, speakers, scope).map(
+    (node): Judged => ({ node, why: whyDropped(node, question, speakers) }),
+  )
   const { candidates, because } = electorate(judged, view.unaware ?? new Set(), (nodes) => inOrder(nodes)[0]?.node)
   because.unshift(...chosen)
+  const services = shared?.services.filter((key) => key !== service.key)
+  if (services !== undefined) because.push({ rule: "shared-address", services })
   const own = nodeFault(view, me)
   const withdrawal = own !== undefined && isOurOwn(own) ? withdrawalFor[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...because, { rule: "no-candidates" })
 
   const ranked = inOrder(candidates)
-  because.push(...policyReasons(ips[0], ranked[0], policies), { rule: "election", ip: ips[0], candidates: ranked })
-  if (ranked[0]?.node !== me) return withhold(withdrawal, ...because)
+  because.push(...policyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
+  const leader = ranked[0]?.node
+  if (services !== undefined && leader !== undefined && isLocal(service) && !nodesOf(serving).has(leader)) {
+    const reason = leader === me ? "noLocalEndpoints" : withdrawal
+    return withhold(reason, ...because, { rule: "leader-lacks-endpoint", leader, services })
+  }
+  if (leader !== me) return withhold(withdrawal, ...because)
 
   const interfaces = interfacesOf(usable(covering, question))
   because.push({ rule: "interfaces", interfaces })

@@ -4,6 +4,7 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 import type { Verdict } from "../verdict.ts"
 import { type BgpDecision, type BgpReason, decideBgp } from "./bgp.ts"
+import type { ElectionScope } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import { decideLayer2, type Layer2Decision } from "./layer2.ts"
@@ -39,6 +40,7 @@ export function decideService(
   service: ServiceFacts | undefined,
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
+  scope: ElectionScope = {},
 ): ServiceVerdict {
   if (service === undefined) return stopped("serviceDeleted", { rule: "deleted" })
   if (!isOurs(service, view.loadBalancerClass)) {
@@ -63,7 +65,7 @@ export function decideService(
       pool: pool.name,
       ips,
       bgp: decideBgp(service, ips, pool, endpoints, view),
-      layer2: decideLayer2(service, [first, ...others], pool.l2Advertisements, endpoints, view),
+      layer2: decideLayer2(service, [first, ...others], pool.l2Advertisements, endpoints, view, scope),
     },
     because: [{ rule: "pool", pool: pool.name, ips }],
   }

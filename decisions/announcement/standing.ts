@@ -1,20 +1,22 @@
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import { selectsAny } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { considered, localNodes, type Question, scoreOf, whyUnfit } from "./candidates.ts"
+import { advertisementsFor, considered, type ElectionScope, questionFor, scoreOf, whyUnfit } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { type Precedence, rank } from "./election.ts"
 import { interfacesOf, usable } from "./interfaces.ts"
-import { policiesFor, precedenceFor } from "./policies.ts"
+import { precedenceFor } from "./policies.ts"
 import type { ServiceDecision } from "./service.ts"
 
 /** This node's place in the election for a Service, counted as if all nodes were alive. */
 export interface Standing {
+  /** The first address is the one that the election hashes. */
   readonly ips: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
-  /** The nodes that come before this one, the first of them first. */
+  /** The speakers that rank before this node, best first. Nodes without a speaker are left out. */
   readonly ahead: readonly string[]
+  /** More than `maxLivingAhead` living speakers rank before this node, so it is no standby. `ahead` has only the first of them. */
+  readonly isDistant?: true
   /**
    * By node, the interfaces of those ahead that announce on some interfaces only. Absent: all announce on all of
    * theirs.
@@ -26,6 +28,11 @@ export interface Standing {
   readonly sticky?: { readonly usual: boolean }
 }
 
+/** A node is a standby for an address if at most this many living speakers rank before it. */
+export const maxLivingAhead = 4
+/** Limits the dead speakers in `ahead`. They matter if they are only cut off from gossip. */
+export const maxDeadAhead = 16
+
 /**
  * Ranks the nodes as `decideLayer2` does, but as if all speakers were alive. Speakers that hear each other on the wire
  * settle by this order who answers, before gossip knows who is dead. Undefined: this node is no candidate.
@@ -36,28 +43,34 @@ export function standingOf(
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
+  scope: ElectionScope = {},
 ): Standing | undefined {
   const me = view.nodeName
-  const [first] = ips
+  const [first, ...others] = ips
   const election = layer2.because.find((reason) => reason.rule === "election")
   const { speakers } = view
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
   if (election?.candidates.some(({ node }) => node === me) !== true) return undefined
-  const advertisements = poolAdvertisements.filter(({ serviceSelectors }) =>
-    selectsAny(serviceSelectors, service.labels),
+  const advertisements = advertisementsFor(service, poolAdvertisements)
+  const question = questionFor(service, [first, ...others], advertisements, endpoints, view, scope.shared)
+  const { policies, preferred } = question
+  const nodes = considered(view, speakers, scope).filter(
+    (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
-  const { policies } = policiesFor(advertisements, view.election)
-  const local = localNodes(service, endpoints)
-  const question: Question = { ips, advertisements, local, policies, view }
   const fitBy = (on: ClusterView): readonly string[] =>
-    considered(on, speakers).filter((node) => whyUnfit(node, { ...question, view: on }) === undefined)
+    nodes.filter((node) => whyUnfit(node, { ...question, view: on }) === undefined)
   const fit = fitBy(view)
-  const { claims, spread } = precedenceFor(first, policies)
+  const { claims, spread } = precedenceFor(election.ip, policies)
   const laidOut: Precedence = { ...(spread && { spread }) }
   const inOrder = (precedence: Precedence, among = fit): readonly string[] =>
-    rank(among, first, (node) => scoreOf(node, advertisements), precedence).map(({ node }) => node)
-  const order = inOrder({ ...laidOut, ...(claims && { claims }) })
-  const inElection = aheadIn(order, me)
+    rank(among, election.ip, (node) => scoreOf(node, advertisements), { ...preferred, ...precedence }).map(
+      ({ node }) => node,
+    )
+  // If no speaker is dead, the election has ranked the same nodes already.
+  const elected = election.candidates.map(({ node }) => node)
+  const isElected = view.unaware === undefined && fit.length === elected.length
+  const order = isElected ? elected : inOrder({ ...laidOut, ...(claims && { claims }) })
+  const inElection = aheadIn(order, me, speakers)
   // A member behind a partition has not seen our sticky claim. Rank it as both sides can: without the claim, and by the
   // first place of `spread`.
   const unheard: Precedence = {
@@ -67,24 +80,33 @@ export function standingOf(
   const untold = claims?.has(me) || spread ? inOrder(unheard) : order
   const ahead = [
     ...inElection,
-    ...aheadIn(untold, me).filter((node) => !inElection.includes(node) && !speakers.has(node)),
+    ...aheadIn(untold, me, speakers).filter((node) => !inElection.includes(node) && !speakers.has(node)),
   ]
   const { drained, ...undrained } = view
   const unsaid = drained === undefined ? untold : inOrder(unheard, fitBy(undrained))
-  const aheadIfGossipIsLate = aheadIn(unsaid, me).filter((node) => !ahead.includes(node))
+  const aheadIfGossipIsLate = aheadIn(unsaid, me, speakers).filter((node) => !ahead.includes(node))
   const coveringOf = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {
     const interfaces = interfacesOf(coveringOf(name))
     return interfaces === "all" ? [] : [[name, interfaces] as const]
   })
   return {
-    ips,
+    ips: scope.shared?.ips ?? ips,
     interfaces: interfacesOf(usable(coveringOf(me), question)),
     ahead,
+    ...(elected.indexOf(me) > maxLivingAhead && { isDistant: true }),
     ...(limited.length > 0 && { interfacesOf: Object.fromEntries(limited) }),
     ...(aheadIfGossipIsLate.length > 0 && { aheadIfGossipIsLate }),
     ...(policies?.sticky === true && { sticky: { usual: inOrder(laidOut)[0] === me } }),
   }
 }
 
-const aheadIn = (order: readonly string[], node: string): readonly string[] => order.slice(0, order.indexOf(node))
+function aheadIn(order: readonly string[], self: string, living: ReadonlySet<string>): readonly string[] {
+  let [alive, dead] = [0, 0]
+  return order.slice(0, order.indexOf(self)).filter((node) => {
+    if (alive > maxLivingAhead) return false
+    if (!living.has(node)) return dead++ < maxDeadAhead
+    alive++
+    return true
+  })
+}

@@ -53,7 +53,7 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
   const names = kinds[kind]
   const { path, resource, apiVersion } = custom(namespace, names.resource, names.kind)
   const reconciler = startReconciler({ what: `${names.kind} objects`, workers: 4, reconcile, log, time })
-  let desired: DesiredServiceStatuses | undefined
+  let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
   let following: Feed<StatusObject> | undefined
   const ofService = new Map<ServiceKey, Map<string, StatusObject>>()
   const serviceOf = new Map<string, ServiceKey>()
@@ -226,17 +226,21 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
   return {
     reconciler,
     desire(next: DesiredServiceStatuses): void {
-      const before = desired?.services
-      const sorted = next.services.entries().map(([service, list]) => [service, [...new Set(list)].sort()] as const)
-      const services = new Map(sorted)
-      desired = { ...next, services }
+      const isFirst = desired === undefined
+      // After `forget`, changes alone would delete the objects of all other Services.
+      if (isFirst && next.removed !== undefined) return
+      const services = desired?.services ?? new Map<ServiceKey, readonly string[]>()
+      desired = { nodeName: next.nodeName, services }
       following ??= start(next.nodeName)
-      if (before === undefined) return all()
-      for (const [service, list] of services) {
-        const old = before.get(service)
-        if (old === undefined || !sameList(old, list)) reconciler.want(service)
+      for (const [service, unsorted] of next.services) {
+        const [old, list] = [services.get(service), [...new Set(unsorted)].sort()]
+        services.set(service, list)
+        if (!isFirst && (old === undefined || !sameList(old, list))) reconciler.want(service)
       }
-      for (const service of before.keys()) if (!services.has(service)) reconciler.want(service)
+      for (const service of next.removed ?? services.keys().filter((key) => !next.services.has(key))) {
+        if (services.delete(service)) reconciler.want(service)
+      }
+      if (isFirst) all()
     },
     forget(): void {
       desired = undefined

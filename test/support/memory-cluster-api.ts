@@ -171,7 +171,10 @@ export class MemoryClusterApi implements ClusterApi {
   }
 
   /** By `<kind> <node>`. */
-  desiredServiceStatuses(desired: DesiredServiceStatuses): void {
+  desiredServiceStatuses({ removed, ...update }: DesiredServiceStatuses): void {
+    const before = removed && this.serviceStatuses.get(`${update.kind} ${update.nodeName}`)?.services
+    const desired = { ...update, services: new Map([...(before ?? []), ...update.services]) }
+    for (const key of removed ?? []) desired.services.delete(key)
     this.serviceStatuses.set(`${desired.kind} ${desired.nodeName}`, desired)
     this.serviceStatusSets.push(desired)
   }

@@ -160,16 +160,19 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
 
   const clientEnvironment = sim.environment("client", { addresses: ["10.0.0.100"] })
   const client = clientOn(clientEnvironment, macs)
-  const status = async (host: string): Promise<SpeakerStatus | undefined> => {
+  const status = async (host: string, from = ""): Promise<SpeakerStatus | undefined> => {
     const asked = systems
       .get(host)
       ?.ask<SpeakerMessage, SpeakerStatus>(
         refTo<SpeakerMessage>("/speaker"),
-        (replyTo) => ({ kind: "status", replyTo }),
+        (replyTo) => ({ kind: "status", query: { continue: from }, replyTo }),
         1000,
       )
     const answer = asked && (await sim.settle(asked, { withinMs: 2000 }))
-    return answer?.ok === true ? answer.value : undefined
+    if (answer?.ok !== true) return undefined
+    if (answer.value.continue === undefined) return answer.value
+    const rest = await status(host, answer.value.continue)
+    return rest && { ...rest, services: [...answer.value.services, ...rest.services] }
   }
   const drain = (host: string, drained: boolean): void =>
     systems.get(host)?.send(refTo<SpeakerMessage>("/speaker"), { kind: "drain", drained })

@@ -1,5 +1,5 @@
 import type { Layer2Command, Layer2Report } from "../../../actors/layer2/messages.ts"
-import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
 import type { BfdCommand, BfdReport } from "../../../actors/bfd/messages.ts"
 import type { BgpCommand, BgpReport, SessionReport } from "../../../actors/session/messages.ts"
 import type { Look } from "../../../actors/probe/messages.ts"
@@ -14,8 +14,9 @@ import type { Environment } from "../../../supervision/environment.ts"
 import { endpoints, ip, node, service } from "../announcer/facts.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../configuration.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
+import { isVersionCheck, peersAfter, tablesAfter } from "./tables.ts"
 
-/** What a thread heard: one list for each of its lives. */
+/** What a thread heard: one list for each of its lives, without the periodic version checks. */
 type Heard<M> = M[][]
 
 interface LogLine {
@@ -126,19 +127,21 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
       if (!(await system.kill(path))) throw new Error(`nobody lives at ${path}`)
       await time.pass(1000, quiet)
     },
-    table: () => lastOf(layer2.heard, "table")?.entries,
-    addresses: () => lastOf(layer2.heard, "table")?.entries.map(({ ip }) => ip),
-    peers: () => lastOf(bgp.heard, "peers")?.peers,
+    table: () => tablesAfter(layer2.heard.at(-1) ?? []).at(-1)?.entries,
+    addresses: () =>
+      tablesAfter(layer2.heard.at(-1) ?? [])
+        .at(-1)
+        ?.entries.map(({ ip }) => ip),
+    peers: () => peersAfter(bgp.heard.at(-1) ?? []).at(-1),
     watched: () => lastOf(bfd.heard, "sessions")?.sessions,
     paths: () => lastOf(bgp.heard, "paths")?.paths,
     events: () => cluster.events.map(({ reason, message }) => `${reason}: ${message}`),
     logged: (message: string) => lines.filter((line) => line.message === message).map(({ fields }) => fields),
-    async status(): Promise<SpeakerStatus> {
-      const asked = await system.ask<{ kind: "status"; replyTo: ActorRef<SpeakerStatus> }, SpeakerStatus>(
-        root,
-        (replyTo) => ({ kind: "status", replyTo }),
-        1000,
-      )
+    async status(query: StatusQuery = {}): Promise<SpeakerStatus> {
+      const asked = await system.ask<
+        { kind: "status"; query: StatusQuery; replyTo: ActorRef<SpeakerStatus> },
+        SpeakerStatus
+      >(root, (replyTo) => ({ kind: "status", query, replyTo }), 1000)
       if (!asked.ok) throw new Error(JSON.stringify(asked.error))
       return asked.value
     },
@@ -234,7 +237,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
       return undefined
     },
     receive(_, message, context) {
-      heard.at(-1)?.push(message)
+      if (!isVersionCheck(message)) heard.at(-1)?.push(message)
       if (message.kind === "subscribe") state.subscriber = (message as M & Subscribe<R>).subscriber
       if ("replyTo" in message) {
         const kind = message.kind === "leave" ? "left" : "shut-down"

@@ -1,12 +1,13 @@
 // The packet thread of a speaker on one end of a wire, the kernel and real programs on the other.
 import test from "ava"
 import type { Layer2Config } from "../../../../actors/layer2/layer2.ts"
-import type { Layer2Entry, Layer2Report } from "../../../../actors/layer2/messages.ts"
+import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { TreeNode } from "../../../../supervision/introspection.ts"
 import { type Program, until, Wire } from "../../../support/io/namespaces.ts"
 import { namespaces, vlanDevices } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import type { SpeakerCommand } from "./programs/speaker.ts"
+import type { Layer2Entry } from "../../../support/speaker/tables.ts"
 
 const prerequisites = [namespaces, "arping", "ndisc6", "ping", "tcpdump"]
 const live = requires(prerequisites).serial

@@ -10,6 +10,7 @@ import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisit
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
+import { routesOfSession } from "../../../../actors/session/route-groups.ts"
 
 /** From annotations on the resources to the tables of real routers. */
 
@@ -35,7 +36,10 @@ function desired(link: Link, peerASN: number, annotations: Record<string, string
   const around = view({ nodes: new Map([["charlie", nodeFacts("charlie")]]), snapshot: result.value })
   const { decision } = decideBgp(service(), [address], pool, endpoints("charlie"), around)
   if (decision.kind !== "announce") throw new Error(decision.reason)
-  return desiredPeers({ peers: result.value.peers, labels: {}, routes: decision.routes, drained: false }, "charlie")
+  return desiredPeers({ peers: result.value.peers, labels: {}, drained: false }, "charlie").map((peer) => ({
+    ...peer,
+    routes: routesOfSession(peer.name, decision.routes),
+  }))
 }
 
 const annotations = { "troupe.dev/med": "70", "troupe.dev/as-path-prepend": "2" }

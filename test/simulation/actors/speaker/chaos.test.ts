@@ -7,6 +7,7 @@ import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../../../config/
 import { endpoints, ip, node, service } from "../../../support/announcer/facts.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { plain, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
+import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
 
 /**
  * Services come, go and change, members come and go, and actors die at any moment, in the middle of it all. The first
@@ -155,7 +156,7 @@ test("whatever dies whenever, the threads know what should be, and what is stead
         })
         it.memberStates(model.others)
         await it.quiet()
-        const [tables, routes] = [it.layer2.flat().length, it.bgp.flat().length]
+        const [tables, routes] = [it.layer2.flatMap(tablesAfter).length, it.bgp.flatMap(peersAfter).length]
 
         for (const each of actions) await perform(it, model, each)
         await it.pass(30_000)
@@ -168,16 +169,12 @@ test("whatever dies whenever, the threads know what should be, and what is stead
           it.peers()?.map(({ routes }) => routes.flatMap(({ prefixes }) => prefixes).toSorted()),
           [wanted.routes],
         )
-        for (const message of it.layer2.flat().slice(tables)) {
-          if (message.kind !== "table") continue
+        for (const message of it.layer2.flatMap(tablesAfter).slice(tables)) {
           told++
           assert.ok(message.entries.some(({ ip }) => ip === "192.0.2.9"))
         }
-        for (const message of it.bgp.flat().slice(routes)) {
-          if (message.kind !== "peers") continue
-          assert.ok(
-            message.peers.every(({ routes }) => routes.some(({ prefixes }) => prefixes.includes("192.0.2.9/32"))),
-          )
+        for (const peers of it.bgp.flatMap(peersAfter).slice(routes)) {
+          assert.ok(peers.every(({ routes }) => routes.some(({ prefixes }) => prefixes.includes("192.0.2.9/32"))))
         }
         await it.system.stop()
       },

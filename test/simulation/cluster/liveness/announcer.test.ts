@@ -1,6 +1,6 @@
 // What the announcer tells the layer 2 thread about those before it, the ring about itself, and people.
 import test from "ava"
-import type { Layer2Happened, Layer2Wire } from "../../../../actors/layer2/messages.ts"
+import type { Layer2Happened } from "../../../../actors/layer2/messages.ts"
 import type { Member } from "../../../../cluster/messages.ts"
 import { markVersion } from "../../../../cluster/speaker-mark.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -9,6 +9,7 @@ import { node } from "../../../support/announcer/facts.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { l2Named } from "../../../support/configuration.ts"
 import { member, plain, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
+import { tablesAfter } from "../../../support/speaker/tables.ts"
 
 const wire = { liveness: true, strangers: "defend" } as const
 const macs: Readonly<Record<string, string>> = {
@@ -22,8 +23,7 @@ const marked = (name: string, state: Member["state"] = "alive"): Member => ({
 })
 const all = () => ["alpha", "bravo", "charlie"].map((name) => marked(name))
 
-const told = (it: Speaker): Layer2Wire | undefined =>
-  it.layer2.at(-1)?.findLast((message) => message.kind === "table")?.wire
+const told = (it: Speaker) => tablesAfter(it.layer2.at(-1) ?? []).at(-1)?.wire
 
 /** 192.0.2.10 is led by charlie, which is us; .12 by bravo, then alpha, then charlie; .13 by alpha, then charlie. */
 async function started(over: Parameters<typeof speaker>[0] = {}): Promise<Speaker> {

@@ -8,7 +8,7 @@ import type { DesiredPeer, SessionSettings } from "../../../../actors/session/me
 const session = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 const peer: Peer = { name: "p", nodeSelectors: [], session }
 const sessionsOf = (...peers: readonly Peer[]): SessionSettings[] =>
-  desiredPeers({ peers, labels: { rack: "a" }, routes: [], drained: false }, "worker-1").map((one) => one.session)
+  desiredPeers({ peers, labels: { rack: "a" }, drained: false }, "worker-1").map((one) => one.session)
 
 test("a session has the text of its secrets, and a router id for where there is no IPv4 address", (t) => {
   const settings: PeerSession = { ...session, vrf: "red", passive: true }
@@ -59,5 +59,6 @@ test("which sessions begin and end, and why", (t) => {
 
 test("routes make no difference to it", (t) => {
   const routes = [{ localPref: 0, communities: [], prefixes: ["192.0.2.0/24"] }]
-  t.deepEqual(peerChanges([desired("a")], [{ ...desired("a"), routes }], all), [])
+  const withRoutes: DesiredPeer = { ...desired("a"), routes }
+  t.deepEqual(peerChanges([desired("a")], [withRoutes], all), [])
 })

@@ -1,6 +1,7 @@
 import test from "ava"
 import { type Bursts, heard, nextInMs, takeDue } from "../../../../actors/layer2/bursts.ts"
-import { Ledger, noCounts, reported, sum } from "../../../../actors/layer2/counts.ts"
+import { Ledger, mergeReports, noCounts, Totals } from "../../../../actors/layer2/counts.ts"
+import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
@@ -68,11 +69,13 @@ test("counts are taken once, and the first after that is told", (t) => {
   ledger.add("requestsReceived", a)
   ledger.add("responsesSent", a)
   t.is(begun, 1)
-  const totals = sum(noCounts, ledger.take() ?? noCounts, new Map())
+  const totals = new Totals(new Map())
+  totals.add(ledger.take() ?? noCounts)
   t.is(ledger.take(), undefined)
   ledger.add("responsesSent", a)
   t.is(begun, 2)
-  t.deepEqual(reported(sum(totals, ledger.take() ?? noCounts, new Map())), {
+  totals.add(ledger.take() ?? noCounts)
+  t.deepEqual(totals.report("all"), {
     requestsReceived: { [a]: 2 },
     responsesSent: { [a]: 2 },
     gratuitousSent: {},
@@ -80,12 +83,20 @@ test("counts are taken once, and the first after that is told", (t) => {
 })
 
 test("addresses long gone are forgotten when there are too many; those announced never are", (t) => {
-  let totals = noCounts
+  const all = new Totals(new Map([[ip("10.0.0.0"), "all"]]))
+  const totals = all.counts
+  let merged: Layer2Report | undefined
+  let reported = 0
   for (let i = 0; i < 5000; i++) {
     const ledger = new Ledger(() => {})
     ledger.add("gratuitousSent", ip(`10.0.${i >> 8}.${i & 255}`))
-    totals = sum(totals, ledger.take() ?? noCounts, new Map([[ip("10.0.0.0"), "all"]]))
+    all.add(ledger.take() ?? noCounts)
+    const changes = all.report("changes")
+    reported += Object.keys(changes.gratuitousSent).length
+    merged = mergeReports(merged, { kind: "layer2-report", interfaces: [], ...changes })
   }
+  t.true(reported < 10_000, "reports list only the changed totals")
+  t.deepEqual(merged?.gratuitousSent, all.report("all").gratuitousSent)
   t.is(totals.gratuitousSent.size, 4097)
   t.true(totals.gratuitousSent.has(ip("10.0.0.0")))
   t.false(totals.gratuitousSent.has(ip("10.0.0.1")))

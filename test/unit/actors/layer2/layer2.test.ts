@@ -1,7 +1,7 @@
 // The whole layer 2 tree in virtual time: `a` answers, `b` on the same segment asks and listens.
 import test from "ava"
 import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
-import type { Layer2Command, Layer2Entry, Layer2Report } from "../../../../actors/layer2/messages.ts"
+import type { Layer2Command, Layer2Report, Layer2Table } from "../../../../actors/layer2/messages.ts"
 import { arpFrame, decodeArp, operations } from "../../../../protocols/arp/packet.ts"
 import { broadcastMac, formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
@@ -10,6 +10,7 @@ import { refTo, startSystem } from "../../../../supervision/system.ts"
 import type { PacketPort, PacketSocket, Environment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/help.ts"
 import { ip, mac } from "../../../support/arp/frames.ts"
+import { fullTable, type Layer2Entry } from "../../../support/speaker/tables.ts"
 
 const vip = "10.0.0.100"
 const everywhere = (...ips: readonly string[]): Layer2Entry[] => ips.map((ip) => ({ ip, interfaces: "all" }))
@@ -43,11 +44,7 @@ function scene(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})
   const environment: Environment = { ...plain, packets: { ...plain.packets, ...change(plain.packets) } }
   const log = recordingLog()
   const reports: Scene["reports"] = []
-  const parent: Actor<
-    undefined,
-    undefined,
-    Layer2Report | { readonly kind: "table"; entries: readonly Layer2Entry[] }
-  > = {
+  const parent: Actor<undefined, undefined, Layer2Report | Layer2Table> = {
     kind: "speaker",
     start(_, context) {
       const child = context.spawn<object, unknown, never>({
@@ -81,7 +78,7 @@ function scene(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})
     seen,
     reports,
     ask,
-    table: (entries) => system.send(refTo<Layer2Command>("/speaker"), { kind: "table", entries }),
+    table: (entries) => system.send(refTo<Layer2Command>("/speaker"), fullTable(entries)),
     kill: (path) => system.kill(path),
     async answered(address = vip) {
       const from = seen.length

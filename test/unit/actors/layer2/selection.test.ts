@@ -1,5 +1,5 @@
 import test from "ava"
-import { answersOf, tableOf } from "../../../../actors/layer2/answers.ts"
+import { answerOn } from "../../../../actors/layer2/answers.ts"
 import { compilePattern, judgeInterface } from "../../../../actors/layer2/selection.ts"
 import type { NetworkInterface } from "../../../../supervision/environment.ts"
 
@@ -116,17 +116,9 @@ test("a pattern that is none names the field and itself", (t) => {
   t.is(compiled.error.pattern, "^(eth")
 })
 
-test("entries for one address count together; what is no address is told", (t) => {
-  const table = tableOf([
-    { ip: "192.0.2.1", interfaces: ["eth0"] },
-    { ip: "192.0.2.1", interfaces: ["eth1"] },
-    { ip: "192.0.2.2", interfaces: ["eth1"] },
-    { ip: "2001:DB8:0::1", interfaces: "all" },
-    { ip: "192.0.2.2", interfaces: "all" },
-    { ip: "192.0.2.300", interfaces: "all" },
-  ])
-  t.deepEqual(table.refused, ["192.0.2.300"])
-  const seen = (name: string) => Object.fromEntries(answersOf(table, name))
-  t.deepEqual(seen("eth0"), { "192.0.2.1": "here", "192.0.2.2": "here", "2001:db8::1": "here" })
-  t.deepEqual(seen("eth2"), { "192.0.2.1": "elsewhere", "192.0.2.2": "here", "2001:db8::1": "here" })
+test("an interface answers only for own addresses that select it", (t) => {
+  t.is(answerOn("eth0", { role: "own", interfaces: "all" }), "here")
+  t.is(answerOn("eth0", { role: "own", interfaces: ["eth0", "eth1"] }), "here")
+  t.is(answerOn("eth2", { role: "own", interfaces: ["eth0", "eth1"] }), "elsewhere")
+  t.is(answerOn("eth0", { role: "standby", interfaces: "all" }), undefined)
 })

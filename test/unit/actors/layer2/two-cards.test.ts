@@ -1,11 +1,12 @@
 // One node has two cards on one segment, for example cable and Wi-Fi. Each card hears the ARP of the other one.
 import test from "ava"
 import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
-import type { Layer2Command, Layer2Wire } from "../../../../actors/layer2/messages.ts"
+import type { Layer2Address, Layer2Command } from "../../../../actors/layer2/messages.ts"
 import type { Verify } from "../../../../cluster/messages.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { refTo, startSystem } from "../../../../supervision/system.ts"
 import { recordingLog } from "../../../support/supervision/help.ts"
+import { fullTable } from "../../../support/speaker/tables.ts"
 
 const vip = "10.0.0.100"
 
@@ -15,20 +16,14 @@ function scene() {
   const log = recordingLog()
   const system = startSystem({ name: "layer2", environment: sim.environment("a", { interfaces }), log })
   system.spawn({ id: "layer2", actor: layer2Actor, config: {} })
-  const table = (ips: readonly string[], more: Partial<Layer2Wire> = {}) =>
-    system.send(refTo<Layer2Command>("/layer2"), {
-      kind: "table",
-      entries: ips.map((ip) => ({ ip, interfaces: "all" as const })),
-      wire: {
-        self: "a",
-        liveness: true,
-        strangers: "cease",
-        members: [],
-        standby: [],
-        gossip: refTo<Verify>("/gossip"),
-        ...more,
-      },
-    })
+  const table = (ips: readonly string[], role: Layer2Address["role"] = "own") =>
+    system.send(
+      refTo<Layer2Command>("/layer2"),
+      fullTable(
+        ips.map((ip) => ({ ip, role, interfaces: "all" })),
+        { self: "a", liveness: true, strangers: "cease", members: [], gossip: refTo<Verify>("/gossip") },
+      ),
+    )
   const said = (text: string) => log.lines.filter(({ message }) => message.startsWith(text))
   return { sim, table, said }
 }
@@ -49,7 +44,7 @@ test("no card takes the other for the next leader", async (t) => {
   const { sim, table, said } = scene()
   table([vip])
   await sim.runFor(6000)
-  table([], { handingOver: [{ ip: vip, interfaces: "all" }] })
+  table([vip], "handing-over")
   await sim.runFor(5000)
   t.deepEqual(said("another node has taken the address over"), [])
   t.is(said("no other node was heard").length, 2)

@@ -2,7 +2,7 @@
 import test from "ava"
 import { clientsAmong } from "../../../../actors/probe/arrivals.ts"
 import { askersFor } from "../../../../actors/layer2/askers.ts"
-import { type Counts, Ledger, noCounts, sum } from "../../../../actors/layer2/counts.ts"
+import { type Counts, Ledger, noCounts, Totals } from "../../../../actors/layer2/counts.ts"
 import { requestsHeard } from "../../../../actors/layer2/requests-heard.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
@@ -17,7 +17,13 @@ function after(known: Counts, requests: readonly (readonly [from: string, atMs: 
     ledger.add("requestsReceived", web)
     ledger.asked(web, from as Ip, () => ({ ip: from as Ip, mac: macOf(Number(from.split(".")[3])), atMs }))
   }
-  return sum(known, ledger.take() ?? noCounts, new Map([[web, true]]))
+  return sum(known, ledger.take() ?? noCounts)
+}
+
+function sum(...counts: readonly Counts[]): Counts {
+  const totals = new Totals(new Map())
+  for (const more of counts) totals.add(more)
+  return totals.counts
 }
 
 test("the newest hosts that asked are kept, however many there are", (t) => {
@@ -45,7 +51,7 @@ test("requests for `troupe diagnose` are counted for each sender, and none is fo
     ledger.add("requestsReceived", web)
     const one = { ip: web, mac: macOf(from), interface: "eth0", byBroadcast: 1, toThisNodeAlone: 0, answered: 1 }
     for (let i = 0; i < times; i++) ledger.inquiry({ ...one, atMs: 1_000 })
-    return sum(known, ledger.take() ?? noCounts, new Map())
+    return sum(known, ledger.take() ?? noCounts)
   }
   const counts = ask(ask(ask(noCounts, 11, 200), 12, 3), 11, 200)
   const [heard] = requestsHeard(counts, [web], 500_000)

@@ -9,6 +9,7 @@ import { refTo, startSystem, type System } from "../../../../supervision/system.
 import { node } from "../../../support/announcer/facts.ts"
 import { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { plain, pods, put } from "../../../support/speaker/harness.ts"
+import { isVersionCheck, tablesAfter } from "../../../support/speaker/tables.ts"
 
 /** Three speakers on three simulated hosts, with the real gossip between them. Their layer 2 is a table to look at. */
 
@@ -43,12 +44,17 @@ function ring(seed: number): Ring {
   const systems = new Map<string, System>()
 
   const table = (host: string): ThreadEntry<Layer2Command> => {
+    const heard: Layer2Command[] = []
     const actor: Actor<unknown, unknown, Layer2Command> = {
       kind: "table",
       start: () => void tables.set(host, []),
       receive(_, message) {
-        if (message.kind !== "table") return
-        const ips = message.entries.map(({ ip }) => ip)
+        if (message.kind !== "table" || isVersionCheck(message)) return
+        heard.push(message)
+        const ips =
+          tablesAfter(heard)
+            .at(-1)
+            ?.entries.map(({ ip }) => ip) ?? []
         tables.set(host, ips)
         told.push({ host, ips })
       },

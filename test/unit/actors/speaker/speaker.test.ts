@@ -1,10 +1,10 @@
 import test from "ava"
-import type { BgpCommand } from "../../../../actors/session/messages.ts"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
 import { describeSpeakers } from "../../../../admin/status/speakers.ts"
 import { endpoints, node, service } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
+import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
 
 // 192.0.2.10 and .11 are led by charlie, which is this node; .12 by bravo, then alpha; .13 by alpha, then charlie.
 
@@ -378,13 +378,11 @@ test("the API server is gone: nothing moves, and elections go on", async (t) => 
 })
 
 /** Every table and every set of routes that any life of a thread was told after the first full one. */
-const tables = (it: Speaker) =>
-  it.layer2.flat().flatMap((message) => (message.kind === "table" ? [message.entries.map(({ ip }) => ip)] : []))
+const tables = (it: Speaker) => it.layer2.flatMap(tablesAfter).map(({ entries }) => entries.map(({ ip }) => ip))
 const routes = (it: Speaker) =>
   it.bgp
-    .flat()
-    .filter((message): message is BgpCommand & { kind: "peers" } => message.kind === "peers")
-    .map(({ peers }) => peers.map(({ name, routes }) => [name, ...routes.flatMap((group) => group.prefixes)]))
+    .flatMap(peersAfter)
+    .map((peers) => peers.map(({ name, routes }) => [name, ...routes.flatMap((group) => group.prefixes)]))
 
 const paths = [
   "/speaker/cluster",
@@ -404,8 +402,8 @@ for (const path of paths) {
     const [before, routesBefore] = [tables(it).length, routes(it).length]
     await it.kill(path)
     await it.members("alpha", "bravo", "charlie")
-    const [tablesAfter, routesAfter] = [tables(it).slice(before), routes(it).slice(routesBefore)]
-    for (const table of tablesAfter) t.deepEqual(table, ["192.0.2.10", "192.0.2.11"])
+    const [newTables, routesAfter] = [tables(it).slice(before), routes(it).slice(routesBefore)]
+    for (const table of newTables) t.deepEqual(table, ["192.0.2.10", "192.0.2.11"])
     for (const peers of routesAfter) t.deepEqual(peers, [all])
     t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"], "the thread that lives now knows the table")
     t.deepEqual(prefixes(it), [all])
@@ -414,7 +412,7 @@ for (const path of paths) {
       layer2: path.endsWith("/layer2") || path.endsWith("/announcer") ? 1 : 0,
       bgp: path.endsWith("/bgp") || path.endsWith("/peers") ? 1 : 0,
     }
-    t.deepEqual({ layer2: tablesAfter.length, bgp: routesAfter.length }, expected)
+    t.deepEqual({ layer2: newTables.length, bgp: routesAfter.length }, expected)
     t.deepEqual(
       [it.gossip.length, it.layer2.length, it.bgp.length],
       ["cluster", "layer2", "bgp"].map((thread) => (path.endsWith(`/${thread}`) ? 2 : 1)),

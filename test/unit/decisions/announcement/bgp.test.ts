@@ -1,7 +1,7 @@
 import test from "ava"
 import { type BgpReason, decideBgp, describeBgp } from "../../../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { routesOfSession } from "../../../../actors/peers/routes.ts"
+import { routesOfSession } from "../../../../actors/session/route-groups.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
 import type { BGPAdvertisement } from "../../../../config/snapshot.ts"
 import { bgp, endpoints, ip, node, pool, service, view } from "../../../support/announcer/facts.ts"

@@ -2,7 +2,7 @@
 // Driven by JSON lines; logs, reports and answers are JSON lines.
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
-import type { Layer2Command, Layer2Entry, Layer2Report } from "../../../../../actors/layer2/messages.ts"
+import type { Layer2Command, Layer2Report } from "../../../../../actors/layer2/messages.ts"
 import { descriptorTable } from "../../../../../io/descriptors.ts"
 import type { Actor, Context, ThreadEntry } from "../../../../../supervision/actor.ts"
 import { realEnvironment } from "../../../../../supervision/real-environment.ts"
@@ -10,6 +10,7 @@ import type { ActorRef } from "../../../../../supervision/reference.ts"
 import { refTo, startSystem } from "../../../../../supervision/system.ts"
 import type { ThreadConfig } from "./layer2-thread.ts"
 import { log, tell } from "./log.ts"
+import { fullTable, type Layer2Entry } from "../../../../support/speaker/tables.ts"
 
 export type SpeakerCommand =
   | { readonly kind: "table"; readonly entries: readonly Layer2Entry[] }
@@ -29,7 +30,7 @@ interface SpeakerState {
 }
 
 function tellTable({ layer2, entries }: SpeakerState, context: Context<SpeakerMessage>): void {
-  if (entries !== undefined) context.send(layer2, { kind: "table", entries })
+  if (entries !== undefined) context.send(layer2, fullTable(entries))
 }
 
 const speaker: Actor<ThreadEntry<Layer2Command>, SpeakerState, SpeakerMessage> = {

@@ -1,4 +1,5 @@
-import type { RouteGroup } from "../session/messages.ts"
+import { lowerBound, setOrDelete } from "../../common/collections.ts"
+import type { RouteGroup } from "./messages.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 
 type Attributes = Omit<RouteGroup, "prefixes">
@@ -18,8 +19,9 @@ export function routesOfSession(peer: string, advertised: Iterable<AdvertisedRou
     byPrefix.set(prefix, known === undefined ? route : united(known, route))
   }
   const groups = new Map<string, Attributes & { readonly prefixes: string[] }>()
-  for (const [prefix, { localPref, communities, med, prepend }] of byPrefix) {
-    const key = `${localPref} ${communities.join(" ")} ${med ?? ""} ${prepend ?? ""}`
+  for (const [prefix, route] of byPrefix) {
+    const { localPref, communities, med, prepend } = route
+    const key = groupKey(route)
     const group = groups.get(key)
     if (group === undefined)
       groups.set(key, { ...attributes(localPref, communities, med, prepend), prefixes: [prefix] })
@@ -27,6 +29,27 @@ export function routesOfSession(peer: string, advertised: Iterable<AdvertisedRou
   }
   for (const { prefixes } of groups.values()) prefixes.sort()
   return [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group)
+}
+
+const groupKey = ({ localPref, communities, med, prepend }: Attributes): string =>
+  `${localPref} ${communities.join(" ")} ${med ?? ""} ${prepend ?? ""}`
+
+/** Returns `groups` without the prefixes of `removed` and with those of `added`. Groups that do not change keep their identity. */
+export function patchGroups(
+  groups: readonly RouteGroup[],
+  removed: readonly RouteGroup[],
+  added: readonly RouteGroup[],
+): readonly RouteGroup[] {
+  const byKey = new Map(groups.map((group) => [groupKey(group), group]))
+  const patch = (change: RouteGroup, edit: (prefixes: string[], index: number, prefix: string) => unknown) => {
+    const key = groupKey(change)
+    const prefixes = byKey.get(key)?.prefixes.slice() ?? []
+    for (const prefix of change.prefixes) edit(prefixes, lowerBound(prefixes, prefix), prefix)
+    setOrDelete(byKey, key, prefixes.length === 0 ? undefined : { ...change, prefixes })
+  }
+  for (const group of removed) patch(group, (prefixes, index) => prefixes.splice(index, 1))
+  for (const group of added) patch(group, (prefixes, index, prefix) => prefixes.splice(index, 0, prefix))
+  return [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group)
 }
 
 const attributes = (

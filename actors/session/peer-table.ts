@@ -1,0 +1,46 @@
+import type { Context } from "../../supervision/actor.ts"
+import { Replica } from "../../supervision/desired-state.ts"
+import type { DesiredPeer, PeerList, PeersUpdate, PrefixRoutes, RouteGroup } from "./messages.ts"
+import { patchGroups, routesOfSession } from "./route-groups.ts"
+
+/** With more changed prefixes, it is cheaper to group and sort all routes again. */
+const maxPatchedPrefixes = 256
+
+/** Turns updates by prefix into the desired routes of each peer. */
+export class PeerTable {
+  readonly #replica = new Replica<PeerList, string, PrefixRoutes>()
+  #peers: readonly DesiredPeer[] = []
+
+  /** Applies an update and returns all peers. Returns undefined for a version check and after a gap. */
+  apply({ update }: PeersUpdate, context: Pick<Context<never>, "send">): readonly DesiredPeer[] | undefined {
+    const previous = this.#replica.apply(update, context)
+    if (previous === undefined) return undefined
+    const { header = [], entries } = this.#replica
+    const known = new Map(
+      previous.size > maxPatchedPrefixes ? [] : this.#peers.map(({ name, routes }) => [name, routes]),
+    )
+    const removed = [...previous.values()].flatMap((routes) => routes ?? [])
+    const added = [...previous.keys()].flatMap((prefix) => entries.get(prefix) ?? [])
+    this.#peers = header.map((peer) => {
+      const groups = known.get(peer.name)
+      const routes =
+        groups === undefined
+          ? routesOfSession(peer.name, [...entries.values()].flat())
+          : patchGroups(groups, routesOfSession(peer.name, removed), routesOfSession(peer.name, added))
+      return { ...peer, routes }
+    })
+    return this.#peers.map((peer) => ({ ...peer, routes: withDefaultLocalPref(peer, peer.routes) }))
+  }
+}
+
+const defaultLocalPref = 100
+
+/** Gives iBGP routes without a `localPref` FRR's default. In the FRR modes FRR applies it. */
+function withDefaultLocalPref(
+  { session, frr }: PeerList[number],
+  groups: readonly RouteGroup[],
+): readonly RouteGroup[] {
+  const isInternal = session.peerASN === "internal" || session.peerASN === session.myASN
+  if (!isInternal || frr !== undefined) return groups
+  return groups.map((group) => ({ ...group, localPref: group.localPref || defaultLocalPref }))
+}

@@ -1,0 +1,47 @@
+/** Sets `key` to `value`, or deletes the key if `value` is undefined. */
+export function setOrDelete<Key, Value>(map: Map<Key, Value>, key: Key, value: Value | undefined): void {
+  if (value === undefined) map.delete(key)
+  else map.set(key, value)
+}
+
+/** Empties a set and returns what it held. */
+export function takeAll<Value>(set: Set<Value>): readonly Value[] {
+  const values = [...set]
+  set.clear()
+  return values
+}
+
+/** Returns the index of the first element of a sorted array that is not less than `value`. */
+export function lowerBound(sorted: readonly string[], value: string): number {
+  let [low, high] = [0, sorted.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((sorted[middle] ?? "") < value) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+/** A secondary index: finds the names of the objects that have a key, such as the Services that have an address. */
+export class NameIndex<Key> {
+  readonly #names = new Map<Key, readonly string[]>()
+
+  /** Returns the names in sorted order. */
+  get(key: Key): readonly string[] {
+    return this.#names.get(key) ?? []
+  }
+
+  /** Records that the keys of `name` changed from `before` to `after`. */
+  update(name: string, before: readonly Key[], after: readonly Key[]): void {
+    for (const key of before) {
+      if (after.includes(key)) continue
+      const others = this.get(key).filter((other) => other !== name)
+      setOrDelete(this.#names, key, others.length === 0 ? undefined : others)
+    }
+    for (const key of after) {
+      const names = this.get(key)
+      const index = lowerBound(names, name)
+      if (names[index] !== name) this.#names.set(key, names.toSpliced(index, 0, name))
+    }
+  }
+}

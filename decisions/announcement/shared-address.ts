@@ -1,0 +1,58 @@
+import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { advertisementsFor, type SharedAddress, sharingConflictIn } from "./candidates.ts"
+import type { ClusterView } from "./cluster-view.ts"
+import { countLocalEndpoints, isLocal, servable } from "./endpoints.ts"
+import { serviceAddresses } from "./service.ts"
+
+export interface ServiceWithEndpoints {
+  readonly service: ServiceFacts
+  readonly endpoints: EndpointFacts | undefined
+}
+
+const maxNamedServices = 5
+
+/**
+ * Combines Services that share addresses, so that one node answers for each address. MetalLB elects per Service, and two
+ * nodes answer if the Services have different candidates.
+ *
+ * Returns undefined if separate elections agree anyway, and in a mixed ring, where MetalLB's election stays in force.
+ */
+export function sharedAddressOf(group: readonly ServiceWithEndpoints[], view: ClusterView): SharedAddress | undefined {
+  if (group.length < 2 || view.mixedRing === true) return undefined
+  const electing = group.flatMap(({ service, endpoints }) => {
+    const found = serviceAddresses(service, view)
+    if (found === undefined || servable(endpoints).length === 0) return []
+    const advertisements = advertisementsFor(service, found.pool.l2Advertisements)
+    if (advertisements.length === 0 || sharingConflictIn(advertisements, service) !== undefined) return []
+    return [{ service, endpoints, ips: found.ips }]
+  })
+  const [first] = electing.map(({ ips }) => ips[0]).sort()
+  if (first === undefined || electing.length < 2) return undefined
+  const hasSameAddresses = new Set(electing.map(({ ips }) => ips.join())).size === 1
+  if (hasSameAddresses && !electing.some(({ service }) => isLocal(service))) return undefined
+  const others = new Set(electing.flatMap(({ ips }) => ips).filter((ip) => ip !== first))
+  const services = electing.map(({ service }) => service.key).sort()
+  return {
+    ips: [first, ...[...others].sort()],
+    services: services.slice(0, maxNamedServices),
+    local: countLocalEndpoints(electing),
+  }
+}
+
+/** Returns the Services that have one of `ips`, and those that share a further address with one of them. */
+export function servicesSharing(
+  ips: readonly Ip[],
+  servicesOn: (ip: Ip) => readonly ServiceKey[],
+  addressesOf: (service: ServiceKey) => readonly Ip[],
+): ReadonlySet<ServiceKey> {
+  const addresses = new Set(ips)
+  const services = new Set<ServiceKey>()
+  for (const ip of addresses) {
+    for (const service of servicesOn(ip)) {
+      services.add(service)
+      for (const other of addressesOf(service)) addresses.add(other)
+    }
+  }
+  return services
+}

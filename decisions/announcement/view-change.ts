@@ -1,0 +1,134 @@
+import { isDeepStrictEqual } from "node:util"
+import { addressTag } from "../../cluster/speaker-mark.ts"
+import type { Snapshot } from "../../config/snapshot.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import type { ClusterView } from "./cluster-view.ts"
+import { isLocal } from "./endpoints.ts"
+import { nodeFault } from "./node-eligibility.ts"
+import type { NodeSubnets } from "./policies.ts"
+import { type ElectionInput, entersShortlist, hasSpeaker, type Shortlist } from "./shortlist.ts"
+
+/** The differences between two views that a rule reads. */
+export interface ViewChange {
+  /** Other nodes that changed. */
+  readonly nodes: readonly string[]
+  /** Those of them that may rank better than before. */
+  readonly promoted: readonly string[]
+  /** The `addressTag` of each address whose `sticky` claims or `spread` order changed. */
+  readonly addressTags: ReadonlySet<number>
+}
+
+/** With more changed nodes, most Services are affected, and finding the others costs more than it saves. */
+const maxChangedNodes = 64
+
+/**
+ * Compares two views. Returns "all" if any Service may be affected, and undefined if none is, as when a Node gets a label
+ * that no selector reads. A field of `ClusterView` that this file does not know affects all Services.
+ */
+export function compareViews(before: ClusterView, after: ClusterView): ViewChange | "all" | undefined {
+  if (!isDeepStrictEqual(clusterWide(before), clusterWide(after))) return "all"
+  const [was, is] = [nodeReader(before), nodeReader(after)]
+  const nodes: string[] = []
+  const promoted: string[] = []
+  for (const node of new Set([after.nodeName, ...nodesIn(before), ...nodesIn(after)])) {
+    const isOwn = node === after.nodeName
+    if (!isOwn && !hasSpeaker(node, before) && !hasSpeaker(node, after)) continue
+    const [old, now] = [was(node), is(node)]
+    const hasSameFacts = old.facts === now.facts
+    if (hasSameFacts && old.isAlive === now.isAlive && old.fault === now.fault) continue
+    if (isOwn || nodes.push(node) > maxChangedNodes) return "all"
+    if (!hasSameFacts || !old.isAlive || old.fault !== undefined) promoted.push(node)
+  }
+  const addressTags = changedAddresses(before, after)
+  return nodes.length === 0 && addressTags.size === 0 ? undefined : { nodes, promoted, addressTags }
+}
+
+/** Returns true if a Service has to be decided again. `ips` and `shortlist` are from its last decision; `input` has the new view. */
+export function isAffected(
+  { nodes, promoted, addressTags }: ViewChange,
+  { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: Shortlist | undefined },
+  input: ElectionInput,
+): boolean {
+  const { service, endpoints, shared } = input
+  if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(addressTag(ip)))) return true
+  if (shortlist === undefined) return nodes.length > 0
+  if (nodes.some((node) => shortlist.nodes.includes(node))) return true
+  // BGP holds no election, but it reads the nodes that have endpoints.
+  if (
+    service !== undefined &&
+    isLocal(service) &&
+    endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
+  )
+    return true
+  return promoted.some((node) => entersShortlist(node, shortlist, input))
+}
+
+const nodesIn = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): readonly string[] => [
+  ...nodes.keys(),
+  ...speakerNodes,
+  ...(typeof speakers === "string" ? [] : speakers),
+]
+
+/** The view without the facts about single nodes and addresses. */
+const clusterWide = (view: ClusterView) => ({
+  ...view,
+  nodes: undefined,
+  drained: view.drained?.has(view.nodeName) === true,
+  speakerNodes: undefined,
+  nodesWithoutPeer: undefined,
+  speakers: typeof view.speakers === "string" ? view.speakers : undefined,
+  election: view.election?.kind,
+  snapshot: [...view.snapshot.pools.values()].map(({ name, blocks, l2Advertisements, bgpAdvertisements }) => ({
+    name,
+    blocks,
+    layer2: l2Advertisements.map((advertisement) => ({ ...advertisement, nodes: undefined, scores: undefined })),
+    bgp: bgpAdvertisements.map((advertisement) => ({ ...advertisement, nodes: undefined })),
+  })),
+})
+
+/** Returns a function that gives all that the rules read of one node. */
+function nodeReader(view: ClusterView) {
+  const { nodes, speakers, nodesWithoutPeer, election, snapshot } = view
+  const { layer2, bgp } = advertisementsIn(snapshot)
+  return (node: string) => ({
+    isAlive: typeof speakers === "string" || speakers.has(node),
+    fault: nodeFault(view, node),
+    facts: [
+      nodes.has(node),
+      hasSpeaker(node, view),
+      nodesWithoutPeer?.has(node) === true,
+      layer2.map((advertisement) => advertisement.nodes.has(node) && (advertisement.scores.get(node) ?? 0)),
+      bgp.map((advertisement) => advertisement.nodes.has(node)),
+      election?.kind === "on" && subnetsText(election.subnets.get(node)),
+    ].join(" "),
+  })
+}
+
+const subnetsText = (subnets: NodeSubnets | undefined): string | undefined =>
+  subnets && [subnets.more, ...subnets.list.map((subnet) => `${subnet.interface}=${subnet.prefix.text}`)].join()
+
+/** Each advertisement once, although it may belong to many pools. */
+function advertisementsIn({ pools }: Snapshot) {
+  const distinct = <Named extends { readonly name: string }>(all: Iterable<Named>) => [
+    ...new Map(Array.from(all, (one) => [one.name, one])).values(),
+  ]
+  return {
+    layer2: distinct(pools.values().flatMap((pool) => pool.l2Advertisements)),
+    bgp: distinct(pools.values().flatMap((pool) => pool.bgpAdvertisements)),
+  }
+}
+
+function changedAddresses({ election: before }: ClusterView, { election: after }: ClusterView): ReadonlySet<number> {
+  if (before?.kind !== "on" || after?.kind !== "on") return new Set()
+  return new Set([
+    ...changedKeys(before.claims, after.claims),
+    ...changedKeys(before.spread.orders, after.spread.orders).map(addressTag),
+  ])
+}
+
+const changedKeys = <Key>(before: ReadonlyMap<Key, unknown>, after: ReadonlyMap<Key, unknown>): readonly Key[] =>
+  before === after
+    ? []
+    : [...new Set([...before.keys(), ...after.keys()])].filter(
+        (key) => !isDeepStrictEqual(before.get(key), after.get(key)),
+      )

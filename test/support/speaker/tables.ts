@@ -1,0 +1,70 @@
+import type {
+  Layer2Address,
+  Layer2Command,
+  Layer2Header,
+  Layer2Table,
+  Layer2Wire,
+} from "../../../actors/layer2/messages.ts"
+import type { BgpCommand, DesiredPeer } from "../../../actors/session/messages.ts"
+import { PeerTable } from "../../../actors/session/peer-table.ts"
+import type { Ip } from "../../../protocols/ip.ts"
+import { Replica, type StateUpdate } from "../../../supervision/desired-state.ts"
+import { refTo } from "../../../supervision/system.ts"
+
+/** An address of a layer 2 table. The role defaults to `own`. */
+export type Layer2Entry = Omit<Layer2Address, "role"> & { readonly ip: string; readonly role?: Layer2Address["role"] }
+
+/** Builds the command that replaces the whole table. */
+export const fullTable = (entries: readonly Layer2Entry[], wire?: Layer2Wire): Layer2Table => ({
+  kind: "table",
+  update: {
+    owner: refTo("/test"),
+    topic: "table",
+    version: 1,
+    header: wire === undefined ? {} : { wire },
+    entries: new Map(entries.map(({ ip, role = "own", ...address }) => [ip as Ip, { role, ...address }])),
+  },
+})
+
+const noResync = { send() {} }
+
+/** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
+export function tablesAfter(messages: readonly Layer2Command[]) {
+  const replica = new Replica<Layer2Header, Ip, Layer2Address>()
+  const withRole = (wanted: Layer2Address["role"]): readonly Layer2Entry[] =>
+    [...replica.entries]
+      .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))
+      .sort((a, b) => (a.ip < b.ip ? -1 : 1))
+  return messages.flatMap((message) => {
+    if (message.kind !== "table" || replica.apply(message.update, noResync) === undefined) return []
+    const wire = replica.header?.wire
+    return [
+      {
+        entries: withRole("own"),
+        wire: wire && {
+          ...wire,
+          standby: withRole("standby"),
+          handingOver: withRole("handing-over"),
+          taken: message.taken && [...message.taken].map(String),
+        },
+      },
+    ]
+  })
+}
+
+/** Returns the peers of a BGP thread after each update among `messages`. */
+export function peersAfter(messages: readonly BgpCommand[]): readonly (readonly DesiredPeer[])[] {
+  const table = new PeerTable()
+  return messages.flatMap((message) => {
+    const peers = message.kind === "peers-update" ? table.apply(message, noResync) : undefined
+    return peers === undefined ? [] : [peers]
+  })
+}
+
+/** Returns true for the empty update that the owner of a desired state sends periodically. */
+export const isVersionCheck = ({
+  update,
+}: {
+  readonly kind: string
+  readonly update?: StateUpdate<unknown, unknown, unknown>
+}): boolean => update !== undefined && update.baseVersion === update.version
