@@ -47,6 +47,8 @@ export interface ClusterApi {
   desiredPodReadiness(node: string, wish: "not-ready" | "as-they-are"): void
   /** When the kubelet of this node renewed its Lease last, as text. Undefined: it cannot be read. */
   kubeletRenewed(node: string): Promise<string | undefined>
+  /** Checks the API connection now, and replaces it if it is unresponsive. A silent node may have run the API server. */
+  checkConnection(): void
   /** Somebody else leads now: requests under way are dropped, and nothing is written until it is wished for again. */
   forgetWishes(): void
 }

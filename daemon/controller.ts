@@ -27,6 +27,8 @@ import { json } from "./http/serve.ts"
 import { startWebhooks, webhookMode } from "./webhooks.ts"
 import { workMetrics, workOf } from "./metrics/work.ts"
 
+/** Reports of a dead node arrive through the API server, which may have run on that node. */
+const apiHealthCheckMs = 500
 const answerWithinMs = 2_000
 /** Longer than writes under way may take to end. */
 const standByWithinMs = 20_000
@@ -41,6 +43,7 @@ export async function controllerMain(begun: Begun): Promise<number> {
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   const gossipKey = keepGossipKey(cluster.value, begun)
   const api = kubernetesClusterApi(cluster.value, { namespace, podName: flags.text("pod-name"), log })
+  setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startSystem({
     name: "controller",
     environment: realEnvironment(),

@@ -140,6 +140,7 @@ export function fenced(api: ClusterApi, leading: () => boolean): ClusterApi {
       if (leading()) api.desiredPodReadiness(node, wish)
     },
     kubeletRenewed: (node) => api.kubeletRenewed(node),
+    checkConnection: () => api.checkConnection(),
     forgetWishes: () => api.forgetWishes(),
   }
 }

@@ -46,6 +46,8 @@ import { excludedInterfaces, memberlistFromFile } from "./speaker-files.ts"
 import { speakerMetrics, speakerWork } from "./metrics/speaker.ts"
 import { workMetrics, workOf } from "./metrics/work.ts"
 
+/** For an API server on a node that this speaker does not probe. A silent node triggers a check at once. */
+const apiHealthCheckMs = 2_000
 const answerWithinMs = 2_000
 /** Longer than any question takes, so that the speaker can still say what it has not seen. */
 const probedWithinMs = 6_000
@@ -79,9 +81,11 @@ export async function speakerMain(begun: Begun): Promise<number> {
   const api = kubernetesClusterApi(cluster.value, {
     namespace,
     podName: flags.text("pod-name"),
+    writesServices: false,
     ...(beside && { readExtras: (text) => beside.extras(text) }),
     log,
   })
+  setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const frr = backend.kind === "frr-k8s" ? api.frrK8s({ namespace: backend.namespace, nodeName }) : beside
   // What this node has told frr-k8s before would stay in force, and FRR and this speaker would take the session from each other.
   const toldBefore = flags.text("frrk8s-namespace")

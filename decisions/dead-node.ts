@@ -9,7 +9,7 @@ export interface NodeEvidence {
   readonly node: string
   /** What the speakers of other nodes say now, by the speaker's node. */
   readonly reports: ReadonlyMap<string, Silence>
-  /** Speakers that could not say in time that this node is silent: the API server was out of their reach. */
+  /** Speakers whose report of this node arrived late, and that have not confirmed it with a newer one yet. */
   readonly late: ReadonlySet<string>
   /** All nodes of the cluster. */
   readonly nodes: ReadonlyMap<string, KnownNode>
@@ -113,7 +113,7 @@ export function reasonText(reason: NodeReason): string {
     case "one-witness":
       return "one speaker alone is not believed: two are needed"
     case "reported-late":
-      return `the speakers of ${reason.by.join(", ")} said so late: they could not reach the API server`
+      return `the reports from ${reason.by.join(", ")} arrived late and are not confirmed yet`
     case "too-short":
       return `it must be silent for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-silent":

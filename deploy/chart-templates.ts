@@ -38,14 +38,18 @@ export function rolesTemplate(yaml: string): string {
   return `${header}${when(".Values.rbac.create", texts.join(""))}`
 }
 
-/** Rights that the controller needs only where people want it. */
+/** Renders the rights for `fence` only with that setting, and the admission policy wherever the cluster supports it. */
 export function fenceTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {
     renameRole(document)
     label(document)
-    return print(document)
+    if (document.hasIn(["spec", "policyName"])) document.setIn(["spec", "policyName"], document.getIn(["metadata", "name"]))
+    const condition = String(document.get("kind")).startsWith("ValidatingAdmissionPolicy")
+      ? '.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy"'
+      : 'eq .Values.controller.deadNodes "fence"'
+    return when(condition, print(document))
   })
-  return `${header}${when('and .Values.rbac.create (eq .Values.controller.deadNodes "fence")', texts.join(""))}`
+  return `${header}${when(".Values.rbac.create", texts.join(""))}`
 }
 
 /** Without webhooks, or without anybody who answers them, `failurePolicy: Fail` would refuse every pool. */

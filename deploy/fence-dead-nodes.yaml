@@ -12,6 +12,10 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
+  # The kube-controller-manager that would update them may have run on the dead node.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -56,3 +60,41 @@ subjects:
   - kind: ServiceAccount
     name: controller
     namespace: metallb-system
+---
+# A speaker may write only the reports of its own node. This policy and its binding need Kubernetes 1.30 or later.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: troupe-own-node-reports
+  labels:
+    app: metallb
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [troupe.dev]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [silentnodereports, servicereports]
+  matchConditions:
+    - name: service-account-of-this-namespace
+      expression: "request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':')"
+    - name: token-names-a-node
+      expression: "has(request.userInfo.extra) && 'authentication.kubernetes.io/node-name' in request.userInfo.extra"
+  variables:
+    - name: node
+      expression: "request.userInfo.extra['authentication.kubernetes.io/node-name'][0]"
+  validations:
+    - expression: object.metadata.name == variables.node && object.spec.node == variables.node
+      messageExpression: "'the speaker of ' + variables.node + ' may write only the report of its own node'"
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: troupe-own-node-reports
+  labels:
+    app: metallb
+spec:
+  policyName: troupe-own-node-reports
+  validationActions: [Deny]

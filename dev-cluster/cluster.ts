@@ -2,7 +2,7 @@ import path from "node:path"
 import { lock, unlock } from "../lab/lock.ts"
 import { kubeconfigPath } from "../lab/layout.ts"
 import { nodeMacs } from "../lab/network.ts"
-import { type ProcessTable, processTable } from "../lab/processes.ts"
+import { type ProcessTable, type Program, processTable } from "../lab/processes.ts"
 import { router } from "../lab/router.ts"
 import { type Ran, run } from "../lab/run.ts"
 import { unlessStopped, until } from "../lab/wait.ts"
@@ -14,6 +14,7 @@ import { writeImages } from "./images.ts"
 import { type ClusterLayout, clusterLayout, type NodeHost } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
 import { firstProcess, node, removeCgroups } from "./node.ts"
+import { resetNetworkState, routeApi } from "./stacked.ts"
 
 /** A running Kubernetes of several nodes, with a client and a router beside them. */
 export interface Cluster extends Administrator {
@@ -25,9 +26,11 @@ export interface Cluster extends Administrator {
   readonly macs: ReadonlyMap<string, string>
   /** Runs a program inside a node, as a shell on that machine would. */
   inNode(node: string, command: string, args: readonly string[]): Promise<Ran>
+  /** Returns the programs of the control plane that run on a host. */
+  controlPlaneOn(host: string): readonly Program[]
   /** Takes the power away: no packet leaves the node any more, no process has time for anything. */
   powerOff(node: string): Promise<void>
-  /** Boots it again, with empty disks. */
+  /** Boots it again, with empty disks. Only etcd keeps its data. */
   powerOn(node: string): Promise<void>
   /** Ends every process, removes every namespace, cgroup and file. Safe to call twice. */
   stop(): Promise<void>
@@ -36,6 +39,8 @@ export interface Cluster extends Administrator {
 export interface ClusterOptions {
   readonly name?: string
   readonly nodes?: number
+  /** Runs etcd and the control plane on each of the first three nodes. */
+  readonly stacked?: boolean
   /** The nodes have an image of FRR, from the machine's Debian packages. */
   readonly frr?: boolean
   /** One line for people, about what was done or seen. */
@@ -46,7 +51,7 @@ export interface ClusterOptions {
 
 /** Builds it all; when anything fails, what was built is taken down again before the error is thrown. */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  const { name = "cluster", nodes = 3, said = () => undefined } = options
+  const { name = "cluster", nodes = 3, stacked = false, said = () => undefined } = options
   const unless = <T>(work: Promise<T>): Promise<T> => unlessStopped(options.stopped, work)
   if (!programsBuilt()) said("building Kubernetes, once on this machine: this takes some ten minutes …")
   const programs = path.dirname(await unless(program("kubelet")))
@@ -76,7 +81,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
     undo.push(() => processes.stopAll())
     const entrance = await door(layout.controlPlane.namespace)
     undo.push(() => entrance.close())
-    const controlPlane = await startControlPlane(layout, processes, entrance.port)
+    const controlPlane = await startControlPlane(layout, processes, entrance.port, stacked)
     entrance.open(controlPlane.server)
     processes.start(router(layout))
 
@@ -88,15 +93,15 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
 
     const kubeconfig = kubeconfigPath(layout)
     const admin = administrator(kubeconfig)
-    await unless(until("the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"]))))
+    await unless(until("the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"])), 500))
     said("the API server answers")
-    await controlPlane.startControllers()
+    controlPlane.startControllers()
     await admin.apply([proxyBinding])
     for (const host of layout.nodes) controlPlane.writeNodeKubeconfigs(host)
 
     const nodeReady = (host: string): Promise<unknown> =>
       until(`${host} to be Ready`, 180_000, () =>
-        succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
+        succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])), 500,
       )
     const lastWord = (host: string): Promise<string> =>
       admin.kubectl(["--namespace=kube-node-lease", "get", "lease", host, "--output=jsonpath={.spec.renewTime}"])
@@ -113,16 +118,25 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
         if (first === undefined) return { code: 127, out: "", error: `${host} is not running` }
         return run("nsenter", ["--target", String(first), "--all", "--", command, ...args], { timeoutMs: 60_000 })
       },
+      controlPlaneOn: (host) => controlPlane.programsOn(host),
       async powerOff(host) {
         await run("ip", ["-n", layout.switch.namespace, "link", "set", host, "down"])
-        await processes.kill(host)
+        const names = [host, ...controlPlane.programsOn(host).map(({ name }) => name)]
+        await Promise.all(names.map((name) => processes.kill(name)))
+        const survivor = layout.nodes.find(({ name }) => processes.isRunning(`${name}-kube-apiserver`))
+        if (survivor === undefined) return
+        for (const client of [layout.controlPlane, ...layout.nodes.slice(3)]) await routeApi(layout, client, survivor)
       },
       async powerOn(host) {
-        const before = await lastWord(host)
+        const bootedMs = Date.now()
+        const hosts = layout.nodes.filter(({ name }) => name === host)
+        if (stacked) await Promise.all(hosts.map(resetNetworkState))
         await run("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
-        layout.nodes.filter(({ name }) => name === host).forEach(boot)
-        // For 40 s the API server takes a silent node for a Ready one.
-        await until(`${host} to be heard again`, 60_000, async () => (await lastWord(host)) !== before)
+        for (const one of controlPlane.programsOn(host)) processes.start(one)
+        hosts.forEach(boot)
+        // A silent node stays Ready for 40 s. The request fails while etcd has no quorum.
+        const hasRenewed = async () => Date.parse(await lastWord(host).catch(() => "")) > bootedMs
+        await until(`${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
         await nodeReady(host)
       },
       stop,

@@ -11,25 +11,28 @@ import { program } from "./programs/build.ts"
 import { type Cluster, startCluster } from "./cluster.ts"
 import { demo } from "./demo.ts"
 import { clusterMissing } from "./needs.ts"
+import { stackedPackages } from "./stacked.ts"
 import { addService, application, configure, installTroupe, speakers } from "./troupe.ts"
 
 interface Options {
   readonly name: string
   readonly nodes: string
+  readonly stacked?: boolean
   readonly script?: string
   /** False: a Kubernetes alone, for whoever wants to install Troupe by hand. */
   readonly troupe: boolean
 }
 
 /** `npm run cluster`. Gives the exit code. Whatever happens, nothing is left behind. */
-async function clusterCommand({ name, nodes, script, troupe }: Options): Promise<number> {
+async function clusterCommand({ name, nodes, stacked = false, script, troupe }: Options): Promise<number> {
   if (!isLabName(name)) throw new UserError(`--name ${name}: use small letters, digits and dashes`)
   if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes takes a number from 1 to 9")
+  if (stacked && Number(nodes) < 3) throw new UserError("--stacked needs at least 3 nodes")
   if (script !== undefined && script !== "demo") {
     throw new UserError(`there is no script named ${script}: the one there is, is demo`)
   }
   if (script !== undefined && !troupe) throw new UserError("the script needs Troupe: leave out --no-troupe")
-  const missing = await clusterMissing()
+  const missing = await clusterMissing(stacked ? stackedPackages : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
   const stopped = new AbortController()
@@ -37,7 +40,7 @@ async function clusterCommand({ name, nodes, script, troupe }: Options): Promise
   const began = performance.now()
   const say = (line: string) => console.log(`${((performance.now() - began) / 1000).toFixed(2).padStart(7)} s  ${line}`)
   try {
-    const cluster = await startCluster({ name, nodes: Number(nodes), said: say, stopped: stopped.signal })
+    const cluster = await startCluster({ name, nodes: Number(nodes), stacked, said: say, stopped: stopped.signal })
     try {
       if (script === undefined) return await stay(cluster, troupe, say, stopped)
       const story = async () => {
@@ -164,6 +167,7 @@ const commandLine = new Command("npm run cluster --")
   .description("a real Kubernetes on this machine, with Troupe on it, a client and a router; needs Linux and root")
   .option("--name <name>", "for more than one at a time", "cluster")
   .option("--nodes <n>", "how many nodes, 1 to 9", "3")
+  .option("--stacked", "run etcd and the control plane on each of the first three nodes")
   .option("--no-troupe", "a Kubernetes alone, to install Troupe by hand")
   .option("--script <name>", "run a story unattended and exit 0 only if every step held; there is: demo")
   .showHelpAfterError()

@@ -1,12 +1,13 @@
 import fs from "node:fs"
-import { kubeconfigPath } from "../lab/layout.ts"
-import type { ProcessTable } from "../lab/processes.ts"
+import path from "node:path"
+import { type Host, kubeconfigPath } from "../lab/layout.ts"
+import type { ProcessTable, Program } from "../lab/processes.ts"
 import { administrator, serverArguments, writeCredentials, writeKubeconfig } from "./programs/api-server.ts"
 import { program } from "./programs/build.ts"
 import type { ClusterLayout, NodeHost } from "./layout.ts"
 import { endsWithUs } from "./process.ts"
+import { apiPort, etcdMemberArguments, routeApi, writeSharedCertificate } from "./stacked.ts"
 
-const port = 6443
 const proxyUser = "system:kube-proxy"
 const managerUser = "system:kube-controller-manager"
 const schedulerUser = "system:kube-scheduler"
@@ -15,19 +16,26 @@ const nodeUser = (node: NodeHost): string => `system:node:${node.name}`
 export interface ControlPlane {
   /** Where the API server listens, as seen from the hosts of the cluster. */
   readonly server: { readonly host: string; readonly port: number }
+  /** Returns the control plane's programs on a host. In a stacked cluster they are named like `node-1-etcd`. */
+  programsOn(host: string): readonly Program[]
   /** Kubeconfigs for the programs of a node; they begin to work when the API server is ready. */
   writeNodeKubeconfigs(node: NodeHost): void
   /** Starts what works by the API: only when the API server is ready. */
-  startControllers(): Promise<void>
+  startControllers(): void
 }
 
-/** etcd and the API server, in a namespace of their own. `port` is where the machine's own programs reach the API server. */
+/**
+ * Starts etcd and the API server on the control-plane host or, if `isStacked`, on each of the first three nodes.
+ * `localPort` is where programs outside the namespaces reach the API server.
+ */
 export async function startControlPlane(
   cluster: ClusterLayout,
   processes: ProcessTable,
   localPort: number,
+  isStacked: boolean,
 ): Promise<ControlPlane> {
-  const { namespace, address } = cluster.controlPlane
+  const { address } = cluster.controlPlane
+  const hosts: readonly Host[] = isStacked ? cluster.nodes.slice(0, 3) : [cluster.controlPlane]
   const directory = `${cluster.directory}/control-plane`
   const authority = `${directory}/certificates/apiserver.crt`
   fs.mkdirSync(directory)
@@ -36,49 +44,68 @@ export async function startControlPlane(
     ...[managerUser, schedulerUser, proxyUser].map((name) => ({ name })),
     ...cluster.nodes.map((node) => ({ name: nodeUser(node), group: "system:nodes" })),
   ])
-  const kubeconfig = (file: string, user: string, server = `https://${address}:${port}`): string => {
+  const kubeconfig = (file: string, user: string, server = `https://${address}:${apiPort}`): string => {
     writeKubeconfig(file, server, authority, tokens.get(user) ?? "")
     return `--kubeconfig=${file}`
   }
   // The certificate that the API server makes for itself names `localhost`, and not 127.0.0.1.
   kubeconfig(kubeconfigPath(cluster), administrator.name, `https://localhost:${localPort}`)
 
-  const start = (name: string, command: string, args: readonly string[]) =>
-    processes.start({ name, namespace, ...endsWithUs(command, args) })
-  start("etcd", "etcd", [`--data-dir=${directory}/etcd`, "--unsafe-no-fsync"])
-  start("kube-apiserver", await program("kube-apiserver"), [
-    "--etcd-servers=http://127.0.0.1:2379",
-    "--bind-address=0.0.0.0",
-    `--advertise-address=${address}`,
-    `--secure-port=${port}`,
-    "--authorization-mode=Node,RBAC",
-    "--allow-privileged",
-    // Webhooks are called by the address of their Pod: there is no kube-proxy on this host.
-    "--enable-aggregator-routing",
-    // There is no DNS for the names of nodes: `kubectl logs` and `exec` need their addresses.
-    "--kubelet-preferred-address-types=InternalIP",
-    ...serverArguments(directory),
-  ])
+  if (isStacked) {
+    await writeSharedCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
+    for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries()) await routeApi(cluster, host, hosts[i % hosts.length] ?? host)
+  }
+
+  const binaries = path.dirname(await program("kube-apiserver"))
+  const programOn = (host: Host, name: string, args: readonly string[]): Program => {
+    // API servers name their Leases after the host, so each needs its own host name.
+    const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]
+    const command = endsWithUs("unshare", [...withHostName, name === "etcd" ? name : `${binaries}/${name}`, ...args])
+    return { name: isStacked ? `${host.name}-${name}` : name, namespace: host.namespace, ...command }
+  }
+  const servers = (host: Host) => [
+    programOn(host, "etcd", [
+      `--data-dir=${directory}/etcd-${host.name}`,
+      "--unsafe-no-fsync",
+      ...(isStacked ? etcdMemberArguments(host, hosts) : []),
+    ]),
+    programOn(host, "kube-apiserver", [
+      "--etcd-servers=http://127.0.0.1:2379",
+      "--bind-address=0.0.0.0",
+      `--advertise-address=${host.address}`,
+      `--secure-port=${apiPort}`,
+      "--authorization-mode=Node,RBAC",
+      "--allow-privileged",
+      // Webhooks are called by the address of their Pod: the control-plane host has no kube-proxy.
+      "--enable-aggregator-routing",
+      // There is no DNS for the names of nodes: `kubectl logs` and `exec` need their addresses.
+      "--kubelet-preferred-address-types=InternalIP",
+      ...serverArguments(directory),
+    ]),
+  ]
+  const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]
+  const asManager = kubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser)
+  const asScheduler = kubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser)
+  const controllers = (host: Host) => [
+    programOn(host, "kube-controller-manager", [
+      asManager,
+      "--use-service-account-credentials",
+      `--service-account-private-key-file=${directory}/service-account.key`,
+      `--root-ca-file=${authority}`,
+      ...commonArguments,
+    ]),
+    programOn(host, "kube-scheduler", [asScheduler, ...commonArguments]),
+  ]
+  for (const server of hosts.flatMap(servers)) processes.start(server)
   return {
-    server: { host: address, port },
+    server: { host: address, port: apiPort },
+    programsOn: (name) => hosts.filter((host) => host.name === name).flatMap((host) => [...servers(host), ...controllers(host)]),
     writeNodeKubeconfigs(node) {
       kubeconfig(`${cluster.directory}/${node.name}/kube-proxy.kubeconfig`, proxyUser)
       kubeconfig(`${cluster.directory}/${node.name}/kubeconfig`, nodeUser(node))
     },
-    async startControllers() {
-      start("kube-controller-manager", await program("kube-controller-manager"), [
-        kubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser),
-        "--leader-elect=false",
-        "--use-service-account-credentials",
-        `--service-account-private-key-file=${directory}/service-account.key`,
-        `--root-ca-file=${authority}`,
-        "--bind-address=127.0.0.1",
-      ])
-      start("kube-scheduler", await program("kube-scheduler"), [
-        kubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser),
-        "--leader-elect=false",
-        "--bind-address=127.0.0.1",
-      ])
+    startControllers() {
+      for (const controller of hosts.flatMap(controllers)) processes.start(controller)
     },
   }
 }

@@ -34,8 +34,8 @@ type Message =
 interface Heard {
   readonly report: HeardSilentNodes
   readonly atMs: number
-  /** Silent nodes of which the speaker spoke late. */
-  readonly late: ReadonlySet<string>
+  /** Nodes whose silence was reported late and is not confirmed yet, with the arrival time of the first such report. */
+  readonly late: ReadonlyMap<string, number>
 }
 
 interface DeadNodesState {
@@ -49,6 +49,8 @@ interface DeadNodesState {
   readonly dead: Map<string, NodeVerdict>
   /** Nodes that are in doubt, and why they do not count as dead. */
   doubted: ReadonlyMap<string, NodeVerdict>
+  /** By suspected node, the last logged rule that keeps it from counting as dead. */
+  readonly loggedRules: Map<string, string>
   /** Dead nodes that have an Event which says so. */
   readonly told: Set<string>
   /** Pods there are not ready by our word. */
@@ -66,6 +68,8 @@ interface DeadNodesState {
 
 /** A speaker says within this time that a node is silent, unless the API server is out of its reach. */
 const promptMs = 1_000
+/** A late report is confirmed by one that arrives this much later. That is longer than a round of probes takes. */
+const confirmAfterMs = 400
 /** A speaker repeats its report every second. */
 const freshMs = 3_000
 const lookEveryMs = 500
@@ -93,6 +97,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
       listed: false,
       dead: new Map(),
       doubted: new Map(),
+      loggedRules: new Map(),
       told: new Set(),
       fenced: new Set(),
       leases: new Map(),
@@ -164,13 +169,19 @@ function hear(state: DeadNodesState, reports: readonly HeardSilentNodes[], nowMs
   for (const report of reports) {
     const before = state.reports.get(report.nodeName)
     if (before?.report.renewed === report.renewed) continue
-    const late = [...report.silentForMs].filter(([node, forMs]) =>
-      before?.report.silentForMs.has(node) ? before.late.has(node) : forMs > promptMs,
-    )
+    const late = new Map<string, number>()
+    for (const [node, forMs] of report.silentForMs) {
+      const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > promptMs
+      const sinceMs = before?.late.get(node)
+      // After a gap, this report may have been delayed as well.
+      const hasGap = before !== undefined && nowMs - before.atMs >= freshMs
+      if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
+      else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)
+    }
     const wasSilent = [...(before?.report.silentForMs.keys() ?? [])]
     if (wasSilent.some((node) => !report.silentForMs.has(node))) state.answeredAgainMs = nowMs
     const atMs = state.listed ? nowMs : Number.NEGATIVE_INFINITY
-    state.reports.set(report.nodeName, { report, atMs, late: new Set(late.map(([node]) => node)) })
+    state.reports.set(report.nodeName, { report, atMs, late })
   }
   const there = new Set(reports.map(({ nodeName }) => nodeName))
   for (const speaker of state.reports.keys()) if (!there.has(speaker)) state.reports.delete(speaker)
@@ -188,7 +199,7 @@ function look(state: DeadNodesState, nowMs: number, context: Context<Message>): 
   const { dead, leases, asked, config } = state
   const silent = freshReports(state, nowMs).flatMap(([, { report }]) => [...report.silentForMs.keys()])
   const inDoubt = new Set([...dead.keys(), ...silent])
-  for (const known of [leases, asked]) for (const node of known.keys()) if (!inDoubt.has(node)) known.delete(node)
+  for (const known of [leases, asked, state.loggedRules]) for (const node of known.keys()) if (!inDoubt.has(node)) known.delete(node)
   const doubted = new Map<string, NodeVerdict>()
   for (const node of inDoubt) {
     const verdict = verdictOn(state, node, nowMs)
@@ -197,11 +208,20 @@ function look(state: DeadNodesState, nowMs: number, context: Context<Message>): 
     if (verdict.decision === "not-dead") doubted.set(node, verdict)
     if (verdict.decision === "dead" && !dead.has(node)) died(state, node, verdict, context)
     else if (verdict.decision === "not-dead" && dead.has(node)) returned(state, node, verdict, context)
+    else if (verdict.decision === "not-dead") logSuspicion(state, node, verdict, context)
     if (config.fence) readLease(state, node, nowMs, context)
   }
   state.doubted = doubted
   if (config.leading()) tell(state)
   if (inDoubt.size > 0) context.timers.set("look", lookEveryMs, { kind: "look" })
+}
+
+/** Logs why a silent node does not count as dead, each time the deciding rule changes. */
+function logSuspicion({ loggedRules }: DeadNodesState, node: string, verdict: NodeVerdict, context: Context<Message>): void {
+  const rule = verdict.because.at(-1)?.rule
+  if (rule === undefined || rule === "being-asked" || rule === loggedRules.get(node)) return
+  loggedRules.set(node, rule)
+  context.log.info("a silent node is not fenced", { event: "nodeSuspected", node, reason: textOf(verdict) })
 }
 
 /** Undefined: this controller has not asked the node lately. */

@@ -180,7 +180,10 @@ function ask(state: NodeWatchState, context: Context<Message>): void {
   state.askedMs = nowMs(context)
   askSilent(state, context)
   const { round } = state
-  if (state.questions.thorough) context.timers.set("ask-again", askAgainMs, { kind: "ask-again", round })
+  if (state.questions.thorough) {
+    state.config.api.checkConnection()
+    context.timers.set("ask-again", askAgainMs, { kind: "ask-again", round })
+  }
   context.timers.set("over", answerWithinMs, { kind: "over", round })
 }
 

@@ -14,6 +14,8 @@ export interface Loss {
   readonly node: string
   /** `power` or `link`. */
   readonly loses: string
+  /** Called at the moment of the loss. */
+  readonly onLoss?: () => void
 }
 
 /** The result of one run for one Service address. Times count from the moment when the node was lost. */
@@ -54,9 +56,10 @@ export async function lose(
     const { node, loses } = loss
     const isAnswered = async () => pods.isReady(node) && clients.every(({ asked }) => asked.length > 10)
     await until("the first answers", 20_000, isAnswered)
-    const lostMs = await loseInTurn(cluster, node, () =>
-      loses === "power" ? cluster.powerOff(node) : setLink(cluster, node, "down"),
-    )
+    const lostMs = await loseInTurn(cluster, node, () => {
+      loss.onLoss?.()
+      return loses === "power" ? cluster.powerOff(node) : setLink(cluster, node, "down")
+    })
     await setTimeout(Math.max(0, lostMs + seconds * 1000 + lastAnswerMs - performance.now()))
     const notReadyMs = pods.notReadySinceMs(node) - lostMs
     return { loss, outcomes: clients.map(({ asked }) => ({ ...failures(asked, lostMs, seconds), notReadyMs })) }

@@ -3,9 +3,8 @@ import { setTimeout } from "node:timers/promises"
 import type { Cluster } from "../../dev-cluster/cluster.ts"
 import { cgroup } from "../../dev-cluster/node.ts"
 
-/** With `fence`, a cluster has dealt with a lost node within this time. */
-const turnMs = 2_500
-const controlPlane = ["etcd", "kube-apiserver", "kube-controller-manager"]
+/** With `fence`, a cluster has dealt with a lost node within this time, also if etcd must elect a leader. */
+const turnMs = 4_000
 /** Each weight is given in two units: autogroups and cgroup v2 take a nice value, and cgroup v1 takes shares. */
 const weights = { usual: { nice: 0, shares: 1024 }, highest: { nice: -20, shares: 88_761 } }
 type Weight = typeof weights.usual
@@ -34,9 +33,11 @@ export function loseInTurn(cluster: Cluster, lostNode: string, loseNode: () => P
   return turn
 }
 
-function setWeight({ layout, processes }: Cluster, lostNode: string, { nice, shares }: Weight): void {
+function setWeight(cluster: Cluster, lostNode: string, { nice, shares }: Weight): void {
+  const { layout, processes } = cluster
+  const controlPlane = [layout.controlPlane, ...layout.nodes].flatMap(({ name }) => name === lostNode ? [] : cluster.controlPlaneOn(name))
   // Each program of the control plane has an autogroup of its own (sched(7)). The clients are in the autogroup of this process.
-  for (const pid of [process.pid, ...controlPlane.map((name) => processes.pid(name))])
+  for (const pid of [process.pid, ...controlPlane.map(({ name }) => processes.pid(name))])
     if (fs.existsSync(`/proc/${pid}/autogroup`)) fs.writeFileSync(`/proc/${pid}/autogroup`, String(nice))
   const parentV1 = /:cpu(?:,cpuacct)?:(.*)/.exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1]
   for (const { name } of layout.nodes) {

@@ -9,13 +9,14 @@ interface Wanted {
   /** The names of the clusters to start. */
   readonly names: readonly string[]
   readonly nodes?: number
+  readonly stacked?: boolean
   /** Further programs that the work needs, with their Debian packages. */
   readonly needs?: Readonly<Record<string, string>>
 }
 
 /** Works on real clusters, and takes them down in any case. False: the work failed, or somebody interrupted it. */
 export async function onClusters(
-  { names, nodes = 3, needs }: Wanted,
+  { names, nodes = 3, stacked = false, needs }: Wanted,
   work: (clusters: readonly Cluster[]) => Promise<unknown>,
 ): Promise<boolean> {
   const missing = await clusterMissing(needs)
@@ -25,7 +26,7 @@ export async function onClusters(
   const clusters: Cluster[] = []
   try {
     for (const name of names)
-      clusters.push(await startCluster({ name, nodes, said: console.log, stopped: stopped.signal }))
+      clusters.push(await startCluster({ name, nodes, stacked, said: console.log, stopped: stopped.signal }))
     await unlessStopped(stopped.signal, work(clusters))
     return true
   } catch (error) {

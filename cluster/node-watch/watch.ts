@@ -53,6 +53,8 @@ const perNodeMs = 250
  */
 const heardEveryMs = 5_000
 const whileSilentMs = 1_000
+/** Rounds follow quickly for as long as an etcd election can delay reports: a late report counts only when it is repeated. */
+const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** Kubernetes itself has found out by then. */
 const longSilentMs = 60_000
 const rarelyMs = 15_000
@@ -114,6 +116,8 @@ export function nextQuestions(watch: NodeWatch, nowMs: number): Questions {
   const { others, answeredMs, silentSinceMs, askedAllMs, heard } = watch
   const all = others.slice(0, mostAsked)
   if (silentSinceMs.size > 0) {
+    if (silentSinceMs.values().some((sinceMs) => nowMs - sinceMs < newSilence.forMs))
+      return { ...atOnce(watch), inMs: newSilence.pauseMs }
     const recent = [...silentSinceMs.values()].some((sinceMs) => nowMs - sinceMs < longSilentMs)
     return { nodes: all, thorough: true, inMs: recent ? whileSilentMs : rarelyMs }
   }

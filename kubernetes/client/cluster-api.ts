@@ -13,7 +13,6 @@ import type {
   SilentNodeReport,
   Watched,
 } from "../../config/cluster-api.ts"
-import type { ServiceFacts } from "../../config/facts.ts"
 import type { FrrHost } from "../../config/frr-host.ts"
 import type { Cluster } from "./cluster.ts"
 import { serviceReports, heardServiceReport } from "./service-reports.ts"
@@ -47,7 +46,7 @@ import { type Feed, type FeedOptions, startFeed } from "./feed.ts"
 import { type JsonObject, objectAt, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { ownPod } from "./own-pod.ts"
-import { podReadiness } from "./pod-readiness.ts"
+import { type FencedService, podReadiness } from "./pod-readiness.ts"
 import { poolStatusWriter } from "./pool-status.ts"
 import type { ReconcilerCounts } from "./reconciler.ts"
 import { serviceConditions } from "./service-conditions.ts"
@@ -66,6 +65,8 @@ export interface ClusterApiOptions {
   readonly podName?: string
   /** Hears the text of the ConfigMap `bgpextras`, empty where there is none. Absent: it has no effect. */
   readonly readExtras?: (text: string) => void
+  /** False in speakers, which then cache only the facts of each Service. Default true. */
+  readonly writesServices?: boolean
   readonly log: Log
   readonly time?: Time
 }
@@ -98,10 +99,9 @@ type WrittenResource =
   | "pods/status"
   | "services/status"
 
-/** Kept whole: a status write sends it back. */
-interface KnownService {
-  readonly object: JsonObject
-  readonly facts: ServiceFacts
+interface KnownService extends FencedService {
+  /** The whole object, which a status write sends back. If it is undefined, the writer reads the Service first. */
+  readonly object: JsonObject | undefined
 }
 
 /**
@@ -110,12 +110,12 @@ interface KnownService {
  */
 export function kubernetesClusterApi(
   cluster: Cluster,
-  { namespace, podName, readExtras, log, time = realTime }: ClusterApiOptions,
+  { namespace, podName, readExtras, writesServices = true, log, time = realTime }: ClusterApiOptions,
 ): KubernetesClusterApi {
   const feeds: { stop(): Promise<void> }[] = []
   const events = eventRecorder(cluster, time)
   const knownService = (key: string) => started.service?.values.get(key)?.object
-  const knownServices = () => [...(started.service?.values.values() ?? [])].map(({ facts }) => facts)
+  const knownServices = () => started.service?.values ?? new Map<string, KnownService>()
   const writer = statusWriter(cluster, time, knownService)
   const started: { service?: Feed<KnownService> } = {}
   const topics = new Map<string, Topic>()
@@ -145,7 +145,12 @@ export function kubernetesClusterApi(
   }
 
   const serviceTopic = () => {
-    const feeding = feed<KnownService>(services, (object) => ({ object, facts: serviceFacts(object) }))
+    const feeding = feed<KnownService>(services, (object, previous) => {
+      const facts = serviceFacts(object)
+      const isWritten = writesServices && (facts.type === "LoadBalancer" || previous?.object !== undefined)
+      const publishNotReadyAddresses = objectAt(object, "spec")["publishNotReadyAddresses"] === true
+      return { object: isWritten ? object : undefined, facts, publishNotReadyAddresses }
+    })
     started.service = feeding
     feeding.listen({ changed: (key, service) => writer.seen(key, service?.object) })
     return objectTopic(feeding, (key, service) => (on) => on.service?.(key, service?.facts))
@@ -261,6 +266,7 @@ export function kubernetesClusterApi(
     reportSilentNodes: (report: SilentNodeReport) => silentNodes.report(report),
     desiredPodReadiness: (node, wish) => readiness.wish(node, wish),
     kubeletRenewed,
+    checkConnection: () => cluster.checkConnection(),
     forgetWishes() {
       for (const writer of writers) writer.forget()
     },

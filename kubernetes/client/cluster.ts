@@ -1,9 +1,10 @@
-import type { Duplex, Readable } from "node:stream"
+import { type Duplex, pipeline, type Readable } from "node:stream"
+import { createGunzip } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type RequestCounter, requestCounters } from "./counters.ts"
 import { exactJsonText, parseExactJson } from "../../common/exact-json.ts"
 import { type ApiFailure, refusal, transportFailure, unreachable } from "./failure.ts"
-import type { HttpRequest } from "./exchange.ts"
+import type { Answer, HttpRequest } from "./exchange.ts"
 import { keepConnections } from "./http.ts"
 import { parseJson } from "./json.ts"
 import type { Login, PodPort } from "./login.ts"
@@ -22,6 +23,8 @@ export interface Cluster {
   open(request: ApiRequest): Promise<Result<Readable, ApiFailure>>
   /** A connection of its own to a port of a Pod, as that Pod's loopback sees it. */
   forward(at: PodPort): Promise<Result<Duplex, ApiFailure>>
+  /** Pings the API server, and fails over to a new connection if it is unresponsive. Has no effect over HTTP/1.1. */
+  checkConnection(): void
   counters(): readonly RequestCounter[]
   /** Drops all connections; requests under way fail. */
   close(): Promise<void>
@@ -62,10 +65,12 @@ export function connectCluster(login: Login, time: Time): Cluster {
     const count = (code: string) =>
       counters.count(request.verb, request.resource, code, (time.monotonicMs() - startMs) / 1000)
     try {
-      const { status, retryAfter, body } = await connections.send(httpRequest(server, request, signal), credentials)
+      const response = await connections.send(httpRequest(server, request, signal), credentials)
+      const { status, headers } = response
+      const body = decompress(response)
       count(String(status))
       if (status < 300) return ok(body)
-      return err(refusal(status, await readText(body), retryAfter))
+      return err(refusal(status, await readText(body), headers["retry-after"]))
     } catch (thrown) {
       count("unreachable")
       return err(transportFailure(server, thrown))
@@ -106,6 +111,7 @@ export function connectCluster(login: Login, time: Time): Cluster {
       }),
     open: (request) => limited(request, (signal) => send(request, signal)),
     forward: (at) => login.forward(time, at),
+    checkConnection: () => connections.check(),
     counters: () => counters.read(),
     close: async () => connections.close(),
   }
@@ -115,7 +121,8 @@ function httpRequest(server: string, request: ApiRequest, signal: AbortSignal): 
   const query = new URLSearchParams()
   for (const [name, value] of Object.entries(request.query ?? {}))
     if (value !== undefined) query.set(name, String(value))
-  const headers = { Accept: "application/json", "User-Agent": "troupe" }
+  const encoding = request.verb === "list" ? "gzip" : "identity"
+  const headers = { Accept: "application/json", "Accept-Encoding": encoding, "User-Agent": "troupe" }
   const type = { "Content-Type": request.contentType ?? "application/json" }
   return {
     url: `${server}${request.path}${query.size > 0 ? `?${query.toString()}` : ""}`,
@@ -125,6 +132,10 @@ function httpRequest(server: string, request: ApiRequest, signal: AbortSignal): 
     signal,
   }
 }
+
+/** Errors of the connection reach the reader through the returned stream. */
+const decompress = ({ headers, body }: Answer): Readable =>
+  headers["content-encoding"] === "gzip" ? pipeline(body, createGunzip({ chunkSize: 64 * 1024 }), () => undefined) : body
 
 async function readText(answer: Readable): Promise<string> {
   const decoder = new TextDecoder()

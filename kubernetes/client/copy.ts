@@ -4,10 +4,18 @@ import { type JsonObject, objectAt, textOf } from "./json.ts"
 /** What is known of one collection, by key: `namespace/name`, or the name alone outside namespaces. */
 export interface Copy<T> {
   readonly values: ReadonlyMap<string, T>
-  /** The whole collection: what it lacks is gone. */
-  replace(objects: ReadonlyMap<string, JsonObject>): void
+  /** Converts an object for `replace`, without changing the cache. */
+  convert(key: string, object: JsonObject): Entry<T>
+  /** Replaces the whole collection. Keys that are not in `entries` are deleted. */
+  replace(entries: ReadonlyMap<string, Entry<T>>): void
   put(key: string, object: JsonObject): void
   remove(key: string): void
+}
+
+/** A converted object. `value` is undefined if the object is ignored. */
+export interface Entry<T> {
+  readonly uid: string
+  readonly value: T | undefined
 }
 
 /** Tells differences only. `keep` says what to remember of an object; undefined counts as if it were not there. */
@@ -18,12 +26,15 @@ export function emptyCopy<T>(
   const values = new Map<string, T>()
   const uids = new Map<string, string>()
 
-  function put(key: string, object: JsonObject): void {
+  function convert(key: string, object: JsonObject): Entry<T> {
     const uid = textOf(objectAt(object, "metadata")["uid"])
+    return { uid, value: keep(withoutManagedFields(object), uids.get(key) === uid ? values.get(key) : undefined) }
+  }
+
+  function store(key: string, { uid, value }: Entry<T>): void {
     // Deleted and made again while nobody watched: the old one goes first, so that nothing of it lives on in the new.
     if (values.has(key) && uids.get(key) !== uid) remove(key)
     const previous = values.get(key)
-    const value = keep(withoutManagedFields(object), previous)
     if (value === undefined) return remove(key)
     values.set(key, value)
     uids.set(key, uid)
@@ -38,11 +49,12 @@ export function emptyCopy<T>(
 
   return {
     values,
-    replace(objects) {
-      for (const key of values.keys()) if (!objects.has(key)) remove(key)
-      for (const [key, object] of objects) put(key, object)
+    convert,
+    replace(entries) {
+      for (const key of values.keys()) if (!entries.has(key)) remove(key)
+      for (const [key, entry] of entries) store(key, entry)
     },
-    put,
+    put: (key, object) => store(key, convert(key, object)),
     remove,
   }
 }

@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from "node:http"
 import type { Readable } from "node:stream"
 
 /** The options of `tls.connect` that a kubeconfig can set. */
@@ -21,6 +22,6 @@ export interface HttpRequest {
 /** What a server answers, by HTTP/1.1 or HTTP/2. */
 export interface Answer {
   readonly status: number
-  readonly retryAfter: string | undefined
+  readonly headers: IncomingHttpHeaders
   readonly body: Readable
 }

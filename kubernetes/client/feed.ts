@@ -2,7 +2,7 @@ import type { Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import type { Log } from "./log.ts"
-import { type Reflector, startReflector } from "./reflector.ts"
+import { Reflector } from "./reflector.ts"
 import type { Time } from "./time.ts"
 
 /** One collection, followed once and told to many. */
@@ -47,7 +47,7 @@ export function startFeed<T>({ cluster, collection, keep, log, time }: FeedOptio
   let connection: Connection = { kind: "connecting" }
   const { resource, kind, apiVersion, comesWith } = collection
 
-  const reflector: Reflector<T> = startReflector({
+  const reflector: Reflector<T> = new Reflector({
     cluster,
     collection,
     keep,

@@ -16,6 +16,8 @@ export interface Credentials {
 export interface Connections {
   /** Resolves with the beginning of the answer; rejects with the system's error. */
   send(request: HttpRequest, credentials: Credentials): Promise<Answer>
+  /** Starts a health check of the HTTP/2 connection, if there is one. */
+  check(): void
   /** Requests under way fail. */
   close(): void
 }
@@ -51,6 +53,7 @@ export function keepConnections(time: Time): Connections {
       const { shared, agent } = keptFor(request.url, tls)
       return (await shared?.send(request, headers)) ?? sendAlone(request, headers, agent)
     },
+    check: () => kept?.shared?.check(),
     close() {
       kept?.agent.destroy()
       kept?.shared?.close()
@@ -77,7 +80,7 @@ function sendAlone(
     const sent = request(url, { method, headers, agent, signal }, (answer) => {
       // The caller may not read the answer, and Node ends the process for an error without a listener.
       answer.on("error", () => undefined)
-      resolve({ status: answer.statusCode ?? 0, retryAfter: answer.headers["retry-after"], body: answer })
+      resolve({ status: answer.statusCode ?? 0, headers: answer.headers, body: answer })
     })
     sent.on("error", reject)
     sent.end(body)

@@ -1,6 +1,7 @@
 import { matchesSelector } from "../../config/selector.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Cluster } from "./cluster.ts"
+import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { failedBy, type Reconciled, startReconciler } from "./reconciler.ts"
@@ -16,6 +17,12 @@ const atATime = 16
  */
 const headStartMs = 250
 
+/** The parts of a Service that fencing reads. */
+export interface FencedService {
+  readonly facts: ServiceFacts
+  readonly publishNotReadyAddresses: boolean
+}
+
 /** The new condition `Ready` of a Pod. Undefined: the Pod stays as it is. */
 type Change = (pod: JsonObject) => JsonObject | undefined
 
@@ -23,7 +30,7 @@ type Change = (pod: JsonObject) => JsonObject | undefined
  * Takes the Pods of a dead node out of the endpoints of Services, and back again. Kubernetes does the same, later: its node
  * controller sets the condition `Ready` of these Pods to False. Nothing is deleted, evicted or tainted.
  */
-export function podReadiness(cluster: Cluster, services: () => readonly ServiceFacts[], log: Log, time: Time) {
+export function podReadiness(cluster: Cluster, services: () => ReadonlyMap<string, FencedService>, log: Log, time: Time) {
   const reconciler = startReconciler({ what: "readiness of Pods", workers: 2, reconcile, log, time })
   const wishes = new Map<string, "not-ready" | "as-they-are">()
 
@@ -36,20 +43,33 @@ export function podReadiness(cluster: Cluster, services: () => readonly ServiceF
     const pods = listOf(objectAt(listed.value)["items"]).filter(isObject)
     // kube-proxy takes in the first change of endpoints at once, and the next ones a second later. So Pods behind
     // Services of type LoadBalancer come first.
-    const known = services()
+    const known = [...services().values()].map(({ facts }) => facts)
     const { first = [], then = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "first" : "then",
     )
     const change = wish === "not-ready" ? notReady : readyAgain
     const early = await writeAll(first, change, signal)
     if (early.kind !== "done") return early
+    const isReady = wish === "as-they-are"
+    const earlySlices = await writeEndpoints(first, isReady, signal)
     // Also if nothing was written: another controller may have written these Pods a moment ago.
     if (wish === "not-ready" && first.length > 0) await pause(time, headStartMs, signal)
     if (wishes.get(node) !== wish) return early
     const late = await writeAll(then, change, signal)
     if (late.kind !== "done") return late
-    if (wish === "as-they-are" && wishes.get(node) === wish) wishes.delete(node)
+    const lateSlices = await writeEndpoints(then, isReady, signal)
+    // A lasting error, such as a missing right, is not retried: its back-off would delay the next change of the Pods.
+    const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
+    if (failure?.kind === "failed" && failure.lasting) log.warn("cannot update EndpointSlices", { node, reason: failure.reason })
+    else if (failure !== undefined) return failure
+    if (isReady && wishes.get(node) === wish) wishes.delete(node)
     return { kind: "done", wrote: early.wrote || late.wrote }
+  }
+
+  function writeEndpoints(all: readonly JsonObject[], isReady: boolean, signal: AbortSignal): Promise<Reconciled> {
+    const pods = isReady ? all.filter((pod) => (readyAgain(pod) ?? conditionOf(pod, "Ready"))?.["status"] === "True") : all
+    const followsReadiness = (key: string) => services().get(key)?.publishNotReadyAddresses === false
+    return setEndpointReadiness(cluster, { pods, isReady, followsReadiness }, signal)
   }
 
   async function writeAll(pods: readonly JsonObject[], change: Change, signal: AbortSignal): Promise<Reconciled> {

@@ -1,270 +1,302 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ApiRequest, Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
-import { emptyCopy, keyOf } from "./copy.ts"
+import { type Copy, type Entry, emptyCopy, keyOf } from "./copy.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, numberOf, objectAt, parseJson, textOf } from "./json.ts"
 import { lines } from "./lines.ts"
+import { isFailover } from "./shared-connection.ts"
 import { backOffMs, pause, type Time } from "./time.ts"
 
-/**
- * Keeps a copy of one collection: lists it, then watches it from there, for ever. It survives whatever the API server
- * or the network does; what was known stays known until the server says otherwise.
- */
-export interface Reflector<T> {
-  readonly values: ReadonlyMap<string, T>
-  /** Lists everything once more. Resolves when a list has been told that began after this call. */
-  listAgain(): Promise<void>
-  /** Ends the request under way; resolves when nothing is open any more. */
-  stop(): Promise<void>
-}
-
 export interface ReflectorEvents<T> {
-  /** `value` is undefined when the object is gone. */
+  /** `value` is undefined if the object was deleted. */
   changed(key: string, value: T | undefined): void
-  /** A whole list has been told. The first one makes the copy usable. */
+  /** A complete list has been delivered. The cache is usable after the first one. */
   listed(): void
   connected(): void
   disconnected(reason: string): void
-  /** The server does not know this collection: a definition is not installed. Counts as empty and is asked for again. */
+  /** The CRD is not installed. The collection counts as empty, and the list is retried. */
   missing(): void
-  /** We may list but not watch: the list is read again every minute. */
+  /** RBAC allows `list` but not `watch`. The collection is polled every minute. */
   unwatchable(reason: string): void
 }
 
 export interface ReflectorOptions<T> {
   readonly cluster: Cluster
   readonly collection: Collection
+  /** Converts an object to the cached value. Returns undefined to ignore the object. */
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
   readonly on: ReflectorEvents<T>
   readonly time: Time
 }
 
-/** What one list or watch came to. */
+/** The result of one list or watch. */
 type Outcome =
   | { readonly kind: "listed" }
-  /** Healthy: it lived for a while, or something came. */
-  | { readonly kind: "ended"; readonly healthy: boolean }
-  /** The version is too old for the server: list again. */
+  /** A healthy watch delivered an event or lasted for `healthyMs`. */
+  | { readonly kind: "ended"; readonly isHealthy: boolean }
+  /** 410 Gone: the resourceVersion or the continue token is too old. */
   | { readonly kind: "expired" }
   | { readonly kind: "missing" }
   | { readonly kind: "unwatchable"; readonly reason: string }
   | { readonly kind: "failed"; readonly reason: string; readonly retryAfterMs?: number }
 
+/** The API server compresses only responses above 128 KiB, so smaller pages would cost more bytes. */
 const pageSize = 500
-// Bookmarks come about once a minute. A stream that is silent for longer may be a connection that is no more.
-const silenceMs = 90_000
-// A watch that lived this long was no failure, whatever ended it.
+/** Bookmarks arrive about once a minute. A watch that is idle for longer is reopened. */
+const idleTimeoutMs = 90_000
 const healthyMs = 5_000
 const pollMs = 60_000
 
-export function startReflector<T>({ cluster, collection, keep, on, time }: ReflectorOptions<T>): Reflector<T> {
-  const { path, resource, labelSelector, fieldSelector } = collection
-  const stopped = new AbortController()
-  const copy = emptyCopy(keep, (key, value) => on.changed(key, value))
-  let version: string | undefined
-  let listedMs: number | undefined
-  // A list whose continuation expires is read in one piece the next time.
-  let pages = true
+/** Caches one collection by list and watch, like client-go's Reflector. Starts at once. Errors never clear the cache. */
+export class Reflector<T> {
+  readonly #cluster: Cluster
+  readonly #collection: Collection
+  readonly #on: ReflectorEvents<T>
+  readonly #time: Time
+  readonly #cache: Copy<T>
+  readonly #stopped = new AbortController()
+  readonly #finished: Promise<void>
+  /** Where the next watch starts. Undefined if a list is needed first. */
+  #resourceVersion: string | undefined
+  #listedMs: number | undefined
+  /** False after a continue token expired: the next list is read in one piece. */
+  #isPaginated = true
   /** A watch was open, and none has been forbidden since. */
-  let mayWatch = false
-  let failures = 0
-  /** The callers of `listAgain` that wait for a list which has not begun yet. */
-  let waiting: readonly (() => void)[] = []
-  let endWatch = () => {}
+  #mayWatch = false
+  #failures = 0
+  /** Callers of `listAgain` whose list has not started yet. */
+  #waiters: readonly (() => void)[] = []
+  #currentWatch: AbortController | undefined
 
-  const finished = run()
-  return {
-    values: copy.values,
-    listAgain() {
-      const listed = Promise.withResolvers<void>()
-      waiting = [...waiting, listed.resolve]
-      endWatch()
-      return listed.promise
-    },
-    async stop() {
-      stopped.abort()
-      await finished
-    },
+  constructor({ cluster, collection, keep, on, time }: ReflectorOptions<T>) {
+    this.#cluster = cluster
+    this.#collection = collection
+    this.#on = on
+    this.#time = time
+    this.#cache = emptyCopy(keep, (key, value) => on.changed(key, value))
+    this.#finished = this.#run()
   }
 
-  async function run(): Promise<void> {
-    while (!stopped.signal.aborted) {
-      const outcome = version === undefined || waiting.length > 0 ? await listForAll() : await watch(version)
-      if (!stopped.signal.aborted) await settle(outcome)
+  /** The cached values by `namespace/name`, or by name for cluster-scoped objects. */
+  get values(): ReadonlyMap<string, T> {
+    return this.#cache.values
+  }
+
+  /** Forces a relist. Resolves when a list that started after this call has been delivered. */
+  listAgain(): Promise<void> {
+    const listed = Promise.withResolvers<void>()
+    this.#waiters = [...this.#waiters, listed.resolve]
+    this.#currentWatch?.abort()
+    return listed.promise
+  }
+
+  /** Aborts the open request, and resolves when it has ended. */
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    await this.#finished
+  }
+
+  async #run(): Promise<void> {
+    let outcome: Outcome | undefined
+    while (!this.#stopped.signal.aborted) {
+      const from = this.#waiters.length > 0 ? undefined : this.#resourceVersion
+      outcome = await (from === undefined ? this.#listAndNotify() : this.#watch(from, outcome?.kind !== "listed"))
+      if (!this.#stopped.signal.aborted) await this.#handle(outcome)
     }
   }
 
-  async function listForAll(): Promise<Outcome> {
-    const served = waiting
-    waiting = []
-    const outcome = await list()
-    if (outcome.kind === "listed") for (const listed of served) listed()
-    else waiting = [...served, ...waiting]
-    return outcome
-  }
-
-  async function settle(outcome: Outcome): Promise<void> {
+  async #handle(outcome: Outcome): Promise<void> {
+    const on = this.#on
     switch (outcome.kind) {
       case "listed":
         return
       case "ended":
-        // A server that hangs up at once, again and again, is not to be asked without a pause.
-        return outcome.healthy ? undefined : wait()
+        return outcome.isHealthy ? undefined : this.#backOff()
       case "expired": {
-        const tooSoon = listedMs !== undefined && time.monotonicMs() - listedMs < healthyMs
-        pages = version !== undefined
-        version = undefined
-        return tooSoon || !pages ? wait() : undefined
+        const isTooSoon = this.#listedMs !== undefined && this.#time.monotonicMs() - this.#listedMs < healthyMs
+        this.#isPaginated = this.#resourceVersion !== undefined
+        this.#resourceVersion = undefined
+        return isTooSoon || !this.#isPaginated ? this.#backOff() : undefined
       }
       case "missing":
         on.connected()
-        // Only before the first list: a definition that goes away later took its objects with it, one by one.
-        if (listedMs === undefined) on.listed()
+        // If the CRD is deleted later, the watch has already delivered the deletion of each object.
+        if (this.#listedMs === undefined) on.listed()
         on.missing()
-        version = undefined
-        return wait()
+        this.#resourceVersion = undefined
+        return this.#backOff()
       case "unwatchable":
         on.unwatchable(outcome.reason)
         on.connected()
-        version = undefined
-        return pause(time, pollMs * (0.8 + 0.4 * time.random()), stopped.signal)
+        this.#resourceVersion = undefined
+        return pause(this.#time, pollMs * (0.8 + 0.4 * this.#time.random()), this.#stopped.signal)
       case "failed":
         on.disconnected(outcome.reason)
-        return wait(outcome.retryAfterMs)
+        return this.#backOff(outcome.retryAfterMs)
       default:
         outcome satisfies never
     }
   }
 
-  function wait(atLeastMs = 0): Promise<void> {
-    return pause(time, Math.max(atLeastMs, backOffMs(failures++, time.random())), stopped.signal)
+  #backOff(minMs = 0): Promise<void> {
+    return pause(this.#time, Math.max(minMs, backOffMs(this.#failures++, this.#time.random())), this.#stopped.signal)
   }
 
-  function failed(reason: string, retryAfterMs?: number): Outcome {
-    return omitUndefined({ kind: "failed", reason: `${resource}: ${reason}`, retryAfterMs })
+  #failure(reason: string, retryAfterMs?: number): Outcome {
+    return omitUndefined({ kind: "failed", reason: `${this.#collection.resource}: ${reason}`, retryAfterMs })
   }
 
-  function refused(error: ApiFailure): Outcome {
-    if (error.kind === "unreachable") return failed(error.message)
+  #outcomeOf(error: ApiFailure): Outcome {
+    if (error.kind === "unreachable") return this.#failure(error.message)
     if (error.status === 410) return { kind: "expired" }
     if (error.status === 404) return { kind: "missing" }
-    return failed(error.message, error.retryAfterMs)
+    return this.#failure(error.message, error.retryAfterMs)
   }
 
-  async function list(): Promise<Outcome> {
-    const found = new Map<string, JsonObject>()
+  #request(verb: "list" | "watch", query: ApiRequest["query"], signal: AbortSignal): ApiRequest {
+    const { path, resource, labelSelector, fieldSelector } = this.#collection
+    return { verb, path, resource, query: { labelSelector, fieldSelector, ...query }, signal }
+  }
+
+  async #listAndNotify(): Promise<Outcome> {
+    const waiters = this.#waiters
+    this.#waiters = []
+    const outcome = await this.#list()
+    if (outcome.kind === "listed") for (const resolve of waiters) resolve()
+    else this.#waiters = [...waiters, ...this.#waiters]
+    return outcome
+  }
+
+  /** Converts each page as it arrives, so only one page of raw objects is in memory. The cache changes after the last page. */
+  async #list(): Promise<Outcome> {
+    const entries = new Map<string, Entry<T>>()
     let next: string | undefined
-    let listed = ""
+    let version = ""
     do {
-      const query = { labelSelector, fieldSelector, limit: pages ? pageSize : undefined, continue: next }
-      const page = await cluster.request({
-        verb: "list",
-        path,
-        resource,
-        query,
-        signal: stopped.signal,
-        timeoutMs: 60_000,
-      })
-      if (!page.ok) return refused(page.error)
-      const metadata = objectAt(page.value, "metadata")
-      listed = textOf(metadata["resourceVersion"])
-      const items = isObject(page.value) ? page.value["items"] : undefined
-      // An empty list has been seen as null.
-      if (listed === "" || !(Array.isArray(items) || items === null)) return failed("the API server's list is no list")
+      const query = { limit: this.#isPaginated ? pageSize : undefined, continue: next }
+      const page = await this.#cluster.request({ ...this.#request("list", query, this.#stopped.signal), timeoutMs: 60_000 })
+      if (!page.ok) return this.#outcomeOf(page.error)
+      version = resourceVersionOf(page.value)
+      const { items, metadata } = objectAt(page.value)
+      // Some servers encode an empty list as null.
+      if (version === "" || !(Array.isArray(items) || items === null)) return this.#failure("the API server's list is no list")
       for (const item of items ?? []) {
         const key = keyOf(item)
-        if (key !== undefined) found.set(key, item as JsonObject)
+        if (key !== undefined) entries.set(key, this.#cache.convert(key, item as JsonObject))
       }
-      next = textOf(metadata["continue"]) || undefined
+      next = textOf(objectAt(metadata)["continue"]) || undefined
     } while (next !== undefined)
 
-    pages = true
-    version = listed
-    listedMs = time.monotonicMs()
-    on.connected()
-    copy.replace(found)
-    on.listed()
+    this.#isPaginated = true
+    this.#resourceVersion = version
+    this.#listedMs = this.#time.monotonicMs()
+    this.#on.connected()
+    this.#cache.replace(entries)
+    this.#on.listed()
     return { kind: "listed" }
   }
 
-  async function watch(from: string): Promise<Outcome> {
-    const silence = new AbortController()
-    endWatch = () => silence.abort()
-    const opened = await cluster.open({
-      verb: "watch",
-      path,
-      resource,
-      query: {
-        labelSelector,
-        fieldSelector,
-        watch: true,
-        allowWatchBookmarks: true,
-        resourceVersion: from,
-        // Spread, so that the watches of many clients do not end together.
-        timeoutSeconds: 300 + Math.floor(time.random() * 301),
-      },
-      signal: AbortSignal.any([stopped.signal, silence.signal]),
-    })
-    if (!opened.ok) {
-      if (silence.signal.aborted) return { kind: "ended", healthy: true }
-      // MetalLB's roles let the controller list nodes, and everybody list Pods, without watching them.
-      if (opened.error.kind === "refused" && opened.error.status === 403) {
-        if (!mayWatch) return { kind: "unwatchable", reason: opened.error.message }
-        // An API server that has just started forbids everything until it has read the roles. A list shows whether this is the reason.
-        mayWatch = false
-        version = undefined
-      }
-      return refused(opened.error)
-    }
-    mayWatch = true
-    on.connected()
-
-    const openedMs = time.monotonicMs()
-    let understood = false
-    const healthy = () => understood || time.monotonicMs() - openedMs > healthyMs
-    let cancel = () => {}
-    const heard = () => {
-      cancel()
-      cancel = time.after(silenceMs, () => silence.abort())
-    }
+  async #watch(from: string, isResumed: boolean): Promise<Outcome> {
+    const watch = new AbortController()
+    this.#currentWatch = watch
+    const signal = AbortSignal.any([this.#stopped.signal, watch.signal])
+    // Jitter keeps the watches of many clients from ending together.
+    const timeoutSeconds = 300 + Math.floor(this.#time.random() * 301)
+    const query = { watch: true, allowWatchBookmarks: true, resourceVersion: from, timeoutSeconds }
+    const opened = await this.#cluster.open(this.#request("watch", query, signal))
+    if (!opened.ok) return watch.signal.aborted ? { kind: "ended", isHealthy: true } : this.#watchFailure(opened.error)
+    this.#mayWatch = true
+    this.#on.connected()
+    const ended = new AbortController()
+    if (isResumed) void this.#detectRollback(from, ended.signal)
     try {
-      heard()
-      for await (const line of lines(opened.value, heard)) {
-        const outcome = receive(parseJson(line))
-        if (outcome !== undefined) return outcome
-        understood = true
-      }
-      return { kind: "ended", healthy: healthy() }
-    } catch {
-      // Thrown by the stream, or by our own abort: silence is no fault that anybody should hear of.
-      if (silence.signal.aborted) return { kind: "ended", healthy: true }
-      return failed(`the watch connection to ${cluster.server} broke`)
+      return await this.#readEvents(opened.value, watch)
     } finally {
-      cancel()
-      if (healthy()) failures = 0
+      ended.abort()
     }
   }
 
-  /** One watch event. An outcome ends the watch. */
-  function receive(event: unknown): Outcome | undefined {
-    const garbage = failed("the API server sent something that is no watch event")
-    if (!isObject(event)) return garbage
+  #watchFailure(error: ApiFailure): Outcome {
+    // etcd may be restored during an outage, and its revision may pass ours before we reconnect. Only a list is safe then.
+    // 504 is "Too large resource version".
+    if (error.kind === "unreachable" || error.status === 504) this.#resourceVersion = undefined
+    else if (error.status === 403) {
+      // MetalLB's roles allow some lists without the watch.
+      if (!this.#mayWatch) return { kind: "unwatchable", reason: error.message }
+      // A starting API server forbids everything until it has loaded the roles. A list shows whether that is the cause.
+      this.#mayWatch = false
+      this.#resourceVersion = undefined
+    }
+    return this.#outcomeOf(error)
+  }
+
+  /**
+   * Relists if the server's resourceVersion is below ours, as after a restore of etcd. The server accepts a watch from a future
+   * version, and sends nothing. This runs beside the watch, because a consistent read blocks while etcd elects a leader.
+   */
+  async #detectRollback(from: string, signal: AbortSignal): Promise<void> {
+    for (let failures = 0; !signal.aborted; failures++) {
+      const page = await this.#cluster.request(this.#request("list", { limit: 1, labelSelector: undefined }, signal))
+      if (page.ok) {
+        const current = resourceVersionOf(page.value)
+        if (signal.aborted || !(Number.parseInt(current, 10) < Number(from))) return
+        this.#on.disconnected(`${this.#collection.resource}: the resourceVersion went back from ${from} to ${current}`)
+        return this.listAgain()
+      }
+      await pause(this.#time, backOffMs(failures, this.#time.random()), signal)
+    }
+  }
+
+  async #readEvents(stream: AsyncIterable<Uint8Array>, watch: AbortController): Promise<Outcome> {
+    const openedMs = this.#time.monotonicMs()
+    let hasEvents = false
+    const isHealthy = () => hasEvents || this.#time.monotonicMs() - openedMs > healthyMs
+    let cancelIdleTimer = () => {}
+    const restartIdleTimer = () => {
+      cancelIdleTimer()
+      cancelIdleTimer = this.#time.after(idleTimeoutMs, () => watch.abort())
+    }
+    try {
+      restartIdleTimer()
+      for await (const line of lines(stream, restartIdleTimer)) {
+        const outcome = this.#applyEvent(parseJson(line))
+        if (outcome !== undefined) return outcome
+        hasEvents = true
+      }
+      return { kind: "ended", isHealthy: isHealthy() }
+    } catch (error) {
+      // In both cases the watch resumes at once, and no event is lost.
+      if (watch.signal.aborted || isFailover(error)) return { kind: "ended", isHealthy: true }
+      return this.#failure(`the watch connection to ${this.#cluster.server} broke`)
+    } finally {
+      cancelIdleTimer()
+      if (isHealthy()) this.#failures = 0
+    }
+  }
+
+  /** Returns an outcome if the event ends the watch. */
+  #applyEvent(event: unknown): Outcome | undefined {
+    const malformed = () => this.#failure("the API server sent something that is no watch event")
+    if (!isObject(event)) return malformed()
     const object = objectAt(event, "object")
     if (event["type"] === "ERROR") {
       const status = numberOf(object["code"])
-      return status === 410 ? { kind: "expired" } : failed(textOf(object["message"]) || `status ${status}`)
+      if (status === 504) this.#resourceVersion = undefined
+      return status === 410 ? { kind: "expired" } : this.#failure(textOf(object["message"]) || `status ${status}`)
     }
-    const seen = textOf(objectAt(object, "metadata")["resourceVersion"])
+    const version = resourceVersionOf(object)
     const key = keyOf(object)
-    if (seen === "") return garbage
+    if (version === "") return malformed()
     if (event["type"] !== "BOOKMARK") {
-      if (key === undefined) return garbage
-      if (event["type"] === "ADDED" || event["type"] === "MODIFIED") copy.put(key, object)
-      else if (event["type"] === "DELETED") copy.remove(key)
-      else return garbage
+      if (key === undefined) return malformed()
+      if (event["type"] === "ADDED" || event["type"] === "MODIFIED") this.#cache.put(key, object)
+      else if (event["type"] === "DELETED") this.#cache.remove(key)
+      else return malformed()
     }
-    version = seen
+    this.#resourceVersion = version
     return undefined
   }
 }
+
+const resourceVersionOf = (object: unknown): string => textOf(objectAt(object, "metadata")["resourceVersion"])

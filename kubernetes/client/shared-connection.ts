@@ -1,10 +1,11 @@
 import http2, { type ClientHttp2Session, type ClientHttp2Stream, constants, type OutgoingHttpHeaders } from "node:http2"
-import { isIP } from "node:net"
-import tls, { type TLSSocket } from "node:tls"
+import type { TLSSocket } from "node:tls"
+import { dial } from "./dial.ts"
 import type { Answer, HttpRequest, Tls } from "./exchange.ts"
-import type { Time } from "./time.ts"
+import { pause, type Time } from "./time.ts"
 
-const connectWithinMs = 30_000
+/** A health check waits this long for the PING acknowledgement, plus twice the last round-trip time. */
+const healthTimeoutMs = 200
 const pingEveryMs = 10_000
 /** After so many pings without an answer new requests get a new connection. */
 const suspectAfterPings = 2
@@ -29,8 +30,11 @@ export class SharedConnection {
   readonly #time: Time
   /** Gives undefined if the server does not speak HTTP/2. */
   #current: Promise<Session | undefined> | undefined
-  /** The socket of a connection that is being set up. */
-  #connecting: TLSSocket | undefined
+  readonly #closed = new AbortController()
+  /** Sessions with a running health check. */
+  readonly #checking = new Set<Session>()
+  /** The latest attempt to replace an unresponsive session. New requests wait for it. */
+  #failover: Promise<void> | undefined
   /** The current session, and older sessions that still have requests. */
   readonly #all = new Set<Session>()
 
@@ -47,10 +51,43 @@ export class SharedConnection {
       try {
         return await session?.send(request, headers)
       } catch (error) {
-        if (request.signal.aborted) session?.doubt()
-        if (repeats === mostRepeats || request.signal.aborted || !wasNotProcessed(error)) throw error
+        if (request.signal.aborted) this.check()
+        const isRepeatable = wasNotProcessed(error) || (isFailover(error) && request.method === "GET")
+        if (repeats === mostRepeats || request.signal.aborted || !isRepeatable) throw error
       }
     }
+  }
+
+  /**
+   * Pings the server, and dials again if the answer is late. The connection is replaced only if a new TLS handshake completes
+   * while the old connection is still silent, so a server that is merely slow keeps its clients.
+   */
+  check(): void {
+    for (const session of this.#all) {
+      if (this.#checking.has(session)) continue
+      this.#checking.add(session)
+      void this.#check(session).finally(() => this.#checking.delete(session))
+    }
+  }
+
+  async #check(session: Session): Promise<void> {
+    const { bytesRead } = session.socket
+    const acknowledged = session.probe()
+    // The acknowledgement can queue behind a long response.
+    const isAlive = () => acknowledged.aborted || session.socket.bytesRead !== bytesRead
+    await pause(this.#time, healthTimeoutMs + 2 * session.roundTripMs, acknowledged)
+    if (isAlive()) return
+    this.#failover = dial(this.#server, this.#tls, this.#time, acknowledged).then(
+      (socket) => {
+        if (isAlive()) return void socket.destroy()
+        session.http.destroy(failedOver())
+        this.retire()
+        this.#current = Promise.resolve(this.#open(socket))
+      },
+      // No server answers. The old connection may still recover, and the next check dials again.
+      () => undefined,
+    )
+    await this.#failover
   }
 
   /** Requests under way end by themselves, and the connection with the last of them. */
@@ -60,11 +97,12 @@ export class SharedConnection {
 
   /** Requests under way fail. */
   close(): void {
-    this.#connecting?.destroy(broken())
+    this.#closed.abort(broken())
     for (const session of this.#all) session.http.destroy()
   }
 
   async #usable(): Promise<Session | undefined> {
+    await this.#failover
     const current = (this.#current ??= this.#connect())
     try {
       const session = await current
@@ -84,54 +122,39 @@ export class SharedConnection {
     if (this.#current === connection) this.#current = undefined
   }
 
-  #connect(): Promise<Session | undefined> {
-    const { hostname, port, origin } = this.#server
-    const host = hostname.replace(/^\[(.*)\]$/, "$1")
-    return new Promise((resolve, reject) => {
-      const socket = tls.connect({
-        host,
-        port: Number(port || 443),
-        ALPNProtocols: ["h2", "http/1.1"],
-        // An address is no server name (RFC 6066 §3).
-        ...(isIP(host) === 0 && { servername: host }),
-        ...this.#tls,
-      })
-      this.#connecting = socket
-      const cancel = this.#time.after(connectWithinMs, () => socket.destroy(silence()))
-      socket.once("error", (error) => {
-        cancel()
-        reject(error)
-      })
-      socket.once("secureConnect", () => {
-        cancel()
-        this.#connecting = undefined
-        if (socket.alpnProtocol !== "h2") {
-          socket.destroy()
-          return resolve(undefined)
-        }
-        const settings = { enablePush: false, initialWindowSize: streamWindowBytes }
-        let session: Session | undefined = undefined
-        // This listener has to run before Node's own, which would take an answer that broke off for a whole one.
-        socket.once("close", () => session?.broke())
-        session = new Session(http2.connect(origin, { createConnection: () => socket, settings }), this.#time)
-        this.#all.add(session)
-        session.http.once("close", () => this.#all.delete(session))
-        resolve(session)
-      })
-    })
+  async #connect(): Promise<Session | undefined> {
+    return this.#open(await dial(this.#server, this.#tls, this.#time, this.#closed.signal))
+  }
+
+  #open(socket: TLSSocket): Session | undefined {
+    if (socket.alpnProtocol !== "h2") return void socket.destroy()
+    const session = new Session(this.#server.origin, socket, this.#time)
+    this.#all.add(session)
+    session.http.once("close", () => this.#all.delete(session))
+    return session
   }
 }
 
 /** While requests are under way, the session pings the server and keeps the process running. */
 class Session {
   readonly http: ClientHttp2Session
+  readonly socket: TLSSocket
+  /** Of the last health check. */
+  roundTripMs = 0
   readonly #time: Time
   readonly #requests = new Set<ClientHttp2Stream>()
   #unansweredPings = 0
-  #isInDoubt = false
+  #pendingProbe: AbortSignal | undefined
   #stopPings = () => {}
 
-  constructor(session: ClientHttp2Session, time: Time) {
+  constructor(origin: string, socket: TLSSocket, time: Time) {
+    // This listener must run before Node's own, which would treat a truncated response as complete.
+    socket.once("close", () => {
+      for (const stream of this.#requests) if (!stream.closed) stream.destroy(broken())
+    })
+    const settings = { enablePush: false, initialWindowSize: streamWindowBytes }
+    const session = http2.connect(origin, { createConnection: () => socket, settings })
+    this.socket = socket
     this.http = session
     this.#time = time
     session.once("connect", () => session.setLocalWindowSize(connectionWindowBytes))
@@ -141,20 +164,21 @@ class Session {
 
   /** False when the server wants no more requests (GOAWAY), or when the server may be gone. */
   get takesRequests(): boolean {
-    if (this.http.closed || this.http.destroyed || this.#isInDoubt) return false
+    if (this.http.closed || this.http.destroyed) return false
     return this.#unansweredPings < suspectAfterPings
   }
 
-  /**
-   * A request was given up before its answer began. Until a ping is answered, the next one gets another connection: a leader
-   * has time for one that hangs, and not for two.
-   */
-  doubt(): void {
-    if (this.http.destroyed) return
-    this.#isInDoubt = true
-    this.http.ping((error) => {
-      if (error === null) this.#isInDoubt = false
+  /** Sends a PING unless one is pending. The returned signal aborts on the acknowledgement, or when the session closes. */
+  probe(): AbortSignal {
+    if (this.http.destroyed) return AbortSignal.abort()
+    if (this.#pendingProbe?.aborted === false) return this.#pendingProbe
+    const acknowledged = new AbortController()
+    this.http.ping((error, durationMs) => {
+      if (error === null) this.roundTripMs = durationMs
+      acknowledged.abort(error)
     })
+    this.#pendingProbe = acknowledged.signal
+    return acknowledged.signal
   }
 
   send({ url, method, body, signal }: HttpRequest, headers: OutgoingHttpHeaders): Promise<Answer> {
@@ -169,10 +193,6 @@ class Session {
     })
     if (body !== undefined) stream.end(body)
     return beginningOf(stream)
-  }
-
-  broke(): void {
-    for (const stream of this.#requests) if (!stream.closed) stream.destroy(broken())
   }
 
   #begin(): void {
@@ -208,6 +228,10 @@ function wasNotProcessed(error: unknown): boolean {
   return code === notProcessed || code === "ERR_HTTP2_GOAWAY_SESSION" || code === "ERR_HTTP2_INVALID_SESSION"
 }
 
+/** Returns true if a request failed because its unresponsive connection was replaced by a working one. */
+export const isFailover = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "FAILOVER"
+
+const failedOver = (): Error => Object.assign(new Error("the unresponsive connection was replaced"), { code: "FAILOVER" })
 const notProcessed = "REFUSED_STREAM"
 const refused = (): Error => Object.assign(new Error("the server did not take the request"), { code: notProcessed })
 const silence = (): Error => Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })
@@ -216,7 +240,7 @@ const broken = (): Error => Object.assign(new Error("the connection ended"), { c
 function beginningOf(stream: ClientHttp2Stream): Promise<Answer> {
   return new Promise((resolve, reject) => {
     stream.once("response", (headers) =>
-      resolve({ status: headers[":status"] ?? 0, retryAfter: headers["retry-after"], body: stream }),
+      resolve({ status: headers[":status"] ?? 0, headers, body: stream }),
     )
     // This listener stays: the caller may not read the answer, and Node ends the process for an error without a listener.
     const failed = (error: Error) => reject(stream.rstCode === constants.NGHTTP2_REFUSED_STREAM ? refused() : error)

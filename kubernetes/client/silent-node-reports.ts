@@ -8,7 +8,7 @@ import { microTimestamp } from "./time.ts"
 
 /** Writes this node's SilentNodeReport. */
 export const silentNodeReports = (options: SpeakerReportsOptions) =>
-  speakerReports(silentNodeCollection(options.namespace), specOf, options)
+  speakerReports(silentNodeCollection(options.namespace), specOf, options, { isUrgent: true })
 
 function specOf({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {
   const sinceMs = Math.max(0, nowMs - wallMs)

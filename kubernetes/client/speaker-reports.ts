@@ -2,6 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { failedBy, type Reconciled, startReconciler } from "./reconciler.ts"
 import type { Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
+import { hedge } from "./hedge.ts"
 import type { JsonObject } from "./json.ts"
 import type { Log } from "./log.ts"
 import type { OwnPod } from "./own-pod.ts"
@@ -20,15 +21,17 @@ export function speakerReports<Report extends { readonly nodeName: string }>(
   { path, resource, apiVersion, kind }: Collection,
   specOf: (report: Report, wallMs: number) => JsonObject,
   { cluster, namespace, ownPod, log, time }: SpeakerReportsOptions,
+  { isUrgent = false } = {},
 ) {
   const reconciler = startReconciler({ what: kind, workers: 1, reconcile, log, time })
   let report: Report | undefined
 
   async function reconcile(name: string, signal: AbortSignal): Promise<Reconciled> {
-    if (report === undefined) return { kind: "done", wrote: false }
+    const first = report
+    if (first === undefined) return { kind: "done", wrote: false }
     const owner = await ownPod(signal)
     if (!owner.ok) return failedBy(owner.error)
-    const answer = await cluster.request({
+    const send = (signal: AbortSignal) => cluster.request({
       verb: "patch",
       path: `${path}/${name}`,
       resource,
@@ -39,10 +42,11 @@ export function speakerReports<Report extends { readonly nodeName: string }>(
         apiVersion,
         kind,
         metadata: omitUndefined<JsonObject>({ name, namespace, ownerReferences: owner.value && [owner.value] }),
-        spec: specOf(report, time.wallMs()),
+        spec: specOf(report ?? first, time.wallMs()),
       },
       signal,
     })
+    const answer = await (isUrgent ? hedge(send, time, signal) : send(signal))
     if (answer.ok) return { kind: "done", wrote: true }
     const { error } = answer
     if (error.kind === "refused" && error.status === 404)

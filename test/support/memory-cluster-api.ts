@@ -207,6 +207,8 @@ export class MemoryClusterApi implements ClusterApi {
     this.podReadiness.set(node, wish)
   }
 
+  checkConnection(): void {}
+
   kubeletRenewed = async (node: string): Promise<string | undefined> => this.kubeletLeases.get(node)
 
   forgetWishes(): void {

@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import { services } from "../../../../kubernetes/client/collections.ts"
 import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
-import { startReflector } from "../../../../kubernetes/client/reflector.ts"
+import { Reflector } from "../../../../kubernetes/client/reflector.ts"
 import { connectTo, fakeApi, hurried, status, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const all = services.path
@@ -18,7 +18,7 @@ test("whatever goes wrong between client and server, in the end both know the sa
       const cluster = await connectTo(api, { time })
       const told = new Map<string, string>()
       const wrong: string[] = []
-      const reflector = startReflector<string>({
+      const reflector = new Reflector<string>({
         cluster,
         collection: services,
         time,

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import { services } from "../../../../kubernetes/client/collections.ts"
 import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
-import { startReflector } from "../../../../kubernetes/client/reflector.ts"
+import { Reflector } from "../../../../kubernetes/client/reflector.ts"
 import {
   connectTo,
   type FakeApi,
@@ -24,7 +24,7 @@ async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () 
   const time = hurried(factor)
   const cluster = await connectTo(api, { time })
   const said: string[] = []
-  const reflector = startReflector<string>({
+  const reflector = new Reflector<string>({
     cluster,
     collection: services,
     time,

@@ -1,0 +1,62 @@
+// The parts that only a stacked control plane needs: etcd membership, a shared certificate and a load balancer.
+import fs from "node:fs"
+import { UserError } from "../common/user-error.ts"
+import type { Host } from "../lab/layout.ts"
+import { run } from "../lab/run.ts"
+import type { ClusterLayout } from "./layout.ts"
+
+export const apiPort = 6443
+
+/** Additional programs, with their Debian packages. */
+export const stackedPackages = { conntrack: "conntrack", openssl: "openssl" }
+
+/**
+ * Runs a shell script in a host's network namespace, and returns its output.
+ * @throws {UserError} if the script's last command fails.
+ */
+export async function shellOn({ name, namespace }: Host, script: string): Promise<string> {
+  // npm puts another program named nft first on the PATH.
+  const args = ["netns", "exec", namespace, "sh", "-c", `PATH=/usr/sbin:$PATH; ${script}`]
+  const { code, out, error } = await run("ip", args, { timeoutMs: 30_000 })
+  if (code !== 0) throw new UserError(`${name}: ${script}: ${error.trim()}`)
+  return out
+}
+
+/** Sends the client's new connections to the control-plane address to one API server, as a load balancer would. */
+export async function routeApi({ controlPlane }: ClusterLayout, client: Host, server: Host): Promise<void> {
+  const rule = `ip daddr ${controlPlane.address} tcp dport ${apiPort} dnat to ${server.address}`
+  const table = `table ip balancer { chain out { type nat hook output priority -110; ${rule}; }; }`
+  await shellOn(client, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
+}
+
+/** Clears sockets, conntrack entries and kube-proxy's rules, which outlive a node's processes but not a real reboot. */
+export async function resetNetworkState(host: Host): Promise<void> {
+  await shellOn(host, "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; conntrack --flush")
+}
+
+/** Returns the flags that make the etcd on `host` a member of one cluster, with default timers. */
+export function etcdMemberArguments(host: Host, members: readonly Host[]): readonly string[] {
+  const peerUrl = ({ address }: Host) => `http://${address}:2380`
+  return [
+    `--name=${host.name}`,
+    "--pre-vote", // the default since etcd 3.5
+    "--listen-client-urls=http://0.0.0.0:2379",
+    `--advertise-client-urls=http://${host.address}:2379`,
+    `--listen-peer-urls=${peerUrl(host)}`,
+    `--initial-advertise-peer-urls=${peerUrl(host)}`,
+    `--initial-cluster=${members.map((member) => `${member.name}=${peerUrl(member)}`).join(",")}`,
+  ]
+}
+
+/**
+ * Writes one self-signed certificate for all API servers into their `--cert-dir`.
+ * @throws {UserError} if openssl fails.
+ */
+export async function writeSharedCertificate(directory: string, hosts: readonly Host[]): Promise<void> {
+  fs.mkdirSync(directory)
+  const names = ["DNS:localhost", "IP:10.96.0.1", ...hosts.map(({ address }) => `IP:${address}`)]
+  const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=kube-apiserver"
+  const files = ["-keyout", `${directory}/apiserver.key`, "-out", `${directory}/apiserver.crt`]
+  const { code, error } = await run("openssl", [...request.split(" "), "-addext", `subjectAltName=${names.join(",")}`, ...files])
+  if (code !== 0) throw new UserError(`cannot create the API servers' certificate: ${error.trim()}`)
+}

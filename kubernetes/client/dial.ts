@@ -1,0 +1,59 @@
+import { isIP } from "node:net"
+import tls, { type TLSSocket } from "node:tls"
+import type { Tls } from "./exchange.ts"
+import type { Time } from "./time.ts"
+
+const timeoutMs = 30_000
+/** Start times of further attempts while no SYN is answered. kube-proxy picks an API server for each, also a dead one. */
+const synRetriesMs = [100, 200, 300, 400, 600]
+/** Start times of further attempts while no TLS handshake is complete. A TCP proxy accepts connections for a dead backend. */
+const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000, 16_000]
+
+/**
+ * Opens a TLS connection to an API server. Staggered attempts run side by side, and the first handshake wins (as in RFC 8305 §5).
+ * Rejects with the system's error when all started attempts have failed, after 30 s, or when `signal` aborts.
+ */
+export async function dial(server: URL, options: Tls, time: Time, signal: AbortSignal): Promise<TLSSocket> {
+  signal.throwIfAborted()
+  const host = server.hostname.replace(/^\[(.*)\]$/, "$1")
+  const pending = new Set<TLSSocket>()
+  const { promise, resolve, reject } = Promise.withResolvers<TLSSocket>()
+
+  function attempt(): void {
+    const socket = tls.connect({
+      host,
+      port: Number(server.port || 443),
+      ALPNProtocols: ["h2", "http/1.1"],
+      // An address is no server name (RFC 6066 §3).
+      ...(isIP(host) === 0 && { servername: host }),
+      ...options,
+    })
+    pending.add(socket)
+    socket.once("secureConnect", () => resolve(socket))
+    socket.on("error", (error) => {
+      pending.delete(socket)
+      if (pending.size === 0) reject(error)
+    })
+  }
+  function attemptUnlessAccepted(): void {
+    if (pending.values().every(({ connecting }) => connecting)) attempt()
+  }
+
+  attempt()
+  const abort = () => reject(signal.reason)
+  signal.addEventListener("abort", abort)
+  const timers = [
+    ...synRetriesMs.map((delayMs) => time.after(delayMs, attemptUnlessAccepted)),
+    ...handshakeRetriesMs.map((delayMs) => time.after(delayMs, attempt)),
+    time.after(timeoutMs, () => reject(Object.assign(new Error("no answer"), { code: "ETIMEDOUT" }))),
+  ]
+  try {
+    const winner = await promise
+    pending.delete(winner)
+    return winner
+  } finally {
+    signal.removeEventListener("abort", abort)
+    for (const cancel of timers) cancel()
+    for (const socket of pending) socket.destroy()
+  }
+}

@@ -1,0 +1,60 @@
+import type { ApiRequest, Cluster } from "./cluster.ts"
+import { type JsonObject, listOf, objectAt, textOf } from "./json.ts"
+import { uidOf } from "./metadata.ts"
+import { failedBy, type Reconciled } from "./reconciler.ts"
+
+const resource = "endpointslices"
+/** Only these slices follow the readiness of Pods, so Kubernetes later corrects whatever is written here. */
+const labelSelector = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
+const maxParallelWrites = 16
+
+interface EndpointUpdate {
+  readonly pods: readonly JsonObject[]
+  readonly isReady: boolean
+  /** Returns false for a Service (`namespace/name`) whose endpoints must stay as they are. */
+  readonly followsReadiness: (service: string) => boolean
+}
+
+/**
+ * Sets `ready` and `serving` on the endpoints of these Pods. kube-controller-manager writes the same, but if its leader ran on
+ * the dead node, it does so only after 15 to 20 s.
+ */
+export async function setEndpointReadiness(cluster: Cluster, update: EndpointUpdate, signal: AbortSignal): Promise<Reconciled> {
+  const namespaces = new Set(update.pods.map((pod) => textOf(objectAt(pod, "metadata")["namespace"])))
+  const podUids = new Set(update.pods.map(uidOf))
+  const patches: ApiRequest[] = []
+  for (const namespace of namespaces) {
+    const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/${resource}`
+    const query = { labelSelector, resourceVersion: 0 }
+    const listed = await cluster.request({ verb: "list", path, resource, query, signal })
+    if (!listed.ok) return failedBy(listed.error)
+    for (const slice of listOf(objectAt(listed.value)["items"])) {
+      const { name, labels } = objectAt(slice, "metadata")
+      const service = `${namespace}/${textOf(objectAt(labels)["kubernetes.io/service-name"])}`
+      const body = update.followsReadiness(service) ? patchFor(objectAt(slice), podUids, update.isReady) : []
+      const contentType = "application/json-patch+json"
+      if (body.length > 0) patches.push({ verb: "patch", path: `${path}/${textOf(name)}`, resource, contentType, body, signal })
+    }
+  }
+  for (let i = 0; i < patches.length; i += maxParallelWrites) {
+    const responses = await Promise.all(patches.slice(i, i + maxParallelWrites).map((patch) => cluster.request(patch)))
+    const error = responses.find((response) => !response.ok)?.error
+    // 422: a `test` operation failed, because the endpoints were reordered.
+    if (error) return error.kind === "refused" && error.status === 422 ? { kind: "conflict" } : failedBy(error)
+  }
+  return { kind: "done", wrote: patches.length > 0 }
+}
+
+/** Builds a JSON Patch (RFC 6902). Unlike an update, it does not conflict with another writer of the same values. */
+function patchFor(slice: JsonObject, podUids: ReadonlySet<string>, isReady: boolean): readonly JsonObject[] {
+  return listOf(slice["endpoints"]).flatMap((endpoint, index) => {
+    const uid = textOf(objectAt(endpoint, "targetRef")["uid"])
+    const { serving, terminating } = objectAt(endpoint, "conditions")
+    if (!podUids.has(uid) || serving === isReady) return []
+    return [
+      { op: "test", path: `/endpoints/${index}/targetRef/uid`, value: uid },
+      { op: "add", path: `/endpoints/${index}/conditions/ready`, value: isReady && terminating !== true },
+      { op: "add", path: `/endpoints/${index}/conditions/serving`, value: isReady },
+    ]
+  })
+}
