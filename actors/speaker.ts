@@ -1,4 +1,4 @@
-import type { GossipCommand, GossipCounters } from "../cluster/messages.ts"
+import type { GossipCommand, GossipCounters, Keyring } from "../cluster/messages.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import type { Snapshot } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
@@ -68,6 +68,8 @@ export type SpeakerMessage =
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
   /** What gossip has counted; no answer where there is no gossip. */
   | { readonly kind: "gossip-counters"; readonly replyTo: ActorRef<GossipCounters> }
+  /** The gossip key is being rotated. */
+  | { readonly kind: "keyring"; readonly keyring: Keyring }
   /** Hand over what this node announces, and take nothing until told otherwise; outlives every actor below. */
   | { readonly kind: "drain"; readonly drained: boolean }
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
@@ -112,6 +114,8 @@ interface SpeakerState {
   readonly lastTable: Replica<Layer2Header, Ip, Layer2Address>
   /** What the BGP thread was told last: outlives the actor of BGP peers. */
   readonly lastPeers: Replica<PeerList, string, PrefixRoutes>
+  /** A restarted gossip thread starts with the first key, and is sent this keyring. Absent before the first rotation. */
+  readonly keyring?: Keyring
   /** By command: likewise. */
   readonly drained: boolean
 }
@@ -237,7 +241,12 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   },
   receive(state, message, context) {
     switch (message.kind) {
+      case "keyring":
+        if (state.gossip !== undefined) context.send(state.gossip, message)
+        return { ...state, keyring: message.keyring }
       case "thread-started":
+        if (message.thread === "gossip" && state.gossip && state.keyring)
+          context.send(state.gossip, { kind: "keyring", keyring: state.keyring })
         context.send(state.announcer, message)
         if (message.thread === "layer2" && state.nodeWatch !== undefined)
           context.send(state.nodeWatch, { kind: "layer2-started" })

@@ -44,11 +44,19 @@ async function measure(cluster: Cluster, role: string, ipByNode: ReadonlyMap<str
   const lost = Promise.withResolvers<number>()
   let actualRoles: string[] = []
   async function choose() {
-    await until(`${victim.name} to announce ${ip}`, 60_000, async () => (await arpAnswerer(cluster, ip)) === victim.name, 500)
-    actualRoles = Object.entries(await findLeaders(cluster)).flatMap(([name, node]) => (node === victim.name ? [name] : []))
+    await until(
+      `${victim.name} to announce ${ip}`,
+      60_000,
+      async () => (await arpAnswerer(cluster, ip)) === victim.name,
+      500,
+    )
+    actualRoles = Object.entries(await findLeaders(cluster)).flatMap(([name, node]) =>
+      node === victim.name ? [name] : [],
+    )
     for (const unpin of unpins) await unpin()
     if ((await Promise.all(survivors.map(apiServersOf))).flat().includes(victim.address)) actualRoles.push("api-server")
-    for (const node of survivors) void printFirstUpdate(node, await countUpdates(node), lost.promise).catch(console.error)
+    for (const node of survivors)
+      void printFirstUpdate(node, await countUpdates(node), lost.promise).catch(console.error)
     return { node: victim.name, loses: "power", onLoss: () => lost.resolve(Date.now()) }
   }
   const { loss, outcomes } = await lose(cluster, choose, [ip], options.seconds)
@@ -57,7 +65,8 @@ async function measure(cluster: Cluster, role: string, ipByNode: ReadonlyMap<str
   return () => restore(cluster, loss, ip)
 }
 
-const countUpdates = (node: Host) => shellOn(node, "curl --silent 127.0.0.1:17472/metrics | grep ^metallb_k8s_client_updates_total")
+const countUpdates = (node: Host) =>
+  shellOn(node, "curl --silent 127.0.0.1:17472/metrics | grep ^metallb_k8s_client_updates_total")
 
 /** Prints an upper bound for the time that a speaker's watches were stalled: it includes the time until the EndpointSlices change. */
 async function printFirstUpdate(node: Host, countBefore: string, lost: Promise<number>): Promise<void> {

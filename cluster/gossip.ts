@@ -1,5 +1,5 @@
 import { decodePacket, encodePacket, type PacketSecurity } from "../protocols/memberlist/packet.ts"
-import type { Sealing } from "../protocols/memberlist/encryption.ts"
+import { metallbKeys, type Sealing } from "../protocols/memberlist/encryption.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { NetworkError, TcpListener, UdpPort } from "../supervision/environment.ts"
@@ -35,7 +35,8 @@ export type GossipMessage = GossipCommand | Internal
 
 interface GossipState {
   readonly config: Resolved
-  readonly security: PacketSecurity
+  /** Shared with `streams`. The keys are replaced in place during a rotation. */
+  readonly security: Omit<PacketSecurity, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: MachineState
   /** Closed: this node ignores everybody, until it is told of peers. */
   readonly door: { open: boolean }
@@ -106,6 +107,12 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
         return advance({ ...state, leavers: [...state.leavers, message.replyTo] }, { kind: "leave" }, context)
       case "mark":
         return advance(state, { kind: "meta", meta: encodeMark(message.mark) }, context)
+      case "keyring": {
+        const active = message.keyring.active.flatMap(metallbKeys)
+        state.security.keys = [...active, ...message.keyring.retired.flatMap(metallbKeys)]
+        state.spoken.replace(active)
+        return state
+      }
       case "sync":
         return advance(state, { kind: "sync", node: message.name }, context)
       case "verify":

@@ -20,6 +20,8 @@ export type GossipCommand =
   | { readonly kind: "mark"; readonly mark: SpeakerMark }
   /** Exchanges whole tables with that member now. Ignored if gossip does not know the member. */
   | { readonly kind: "sync"; readonly name: string }
+  /** Replaces the keys that were derived from `secretKey`. */
+  | { readonly kind: "keyring"; readonly keyring: Keyring }
   | Verify
   | { readonly kind: "counters"; readonly replyTo: ActorRef<GossipCounters> }
 
@@ -39,6 +41,14 @@ export interface Verified {
   readonly name: string
   /** `unknown`: there is no such member and nowhere to ask, or too much is asked already. */
   readonly outcome: "alive" | "silent" | "unknown"
+}
+
+/** The gossip secrets during a rotation, byte for byte as in the Secret. Messages with any of them are accepted. */
+export interface Keyring {
+  /** The primary secret first. The others are used only toward a node that uses them. */
+  readonly active: readonly Uint8Array[]
+  /** Never used for sending. */
+  readonly retired: readonly Uint8Array[]
 }
 
 /** Since the actor's start. */

@@ -22,13 +22,13 @@ const answerWithinMs = 4_000
 
 interface CaptureOptions {
   readonly isAllowed: boolean
-  readonly gossipPort: number
+  readonly gossip: CaptureThreadConfig["gossip"]
   readonly logLevel: LogLevel
 }
 
 /** `POST /debug/capture?id=TEXT&address=IP`: frames on this node that concern an address, since the request before. */
-export function captureHandler(system: System, { isAllowed, gossipPort, logLevel }: CaptureOptions): Handler {
-  const config: CaptureThreadConfig = { gossipPort, logLevel, descriptors: descriptorTable() }
+export function captureHandler(system: System, { isAllowed, gossip, logLevel }: CaptureOptions): Handler {
+  const config: CaptureThreadConfig = { gossip, logLevel, descriptors: descriptorTable() }
   const thread = { kind: "module", url: threadModule("capture"), config } as const
   const door = isAllowed ? system.spawn({ id: "capture", actor: captureActor, config: { thread } }) : undefined
   return async ({ method, path, query }) => {

@@ -121,9 +121,9 @@ export async function controllerMain(begun: Begun): Promise<number> {
       begun,
       system,
       notReady: async () => {
-        // Once ready, always ready: who takes over from another controller goes on answering webhooks.
+        // A standby that takes over stays ready, so that it keeps serving webhooks.
         ready ||= !assigning || (lead.role() === "standby" ? synced : ((await allocatorMetrics())?.ready ?? false))
-        if (ready) return undefined
+        if (ready) return lead.notReady()
         return synced ? "not every Service has been looked at yet" : "the API server has not told everything yet"
       },
       readyText: () => (assigning && lead.role() === "standby" ? "standby" : "ok"),

@@ -21,6 +21,8 @@ export interface Leadership {
   readonly lease: () => string | undefined
   /** At this moment, by our own clock: also false in a process that was paused and does not know it yet. */
   readonly leading: () => boolean
+  /** Returns why this controller cannot become the leader, or undefined if it can. */
+  readonly notReady: () => string | undefined
   /** Begins to stand for it. */
   readonly start: (on: LeadershipHandlers) => void
   /** Ends the work, then gives the lease up, so that another takes over at once. */
@@ -99,6 +101,10 @@ export function leadership(cluster: Cluster, { flags, namespace, log }: Pick<Beg
     role: () => role,
     lease: () => (election === undefined ? undefined : leaseName),
     leading: () => alone || (election?.leading() ?? false),
+    notReady: () =>
+      election?.isForbidden()
+        ? `this controller cannot lead without the rights to get, create and update the Lease ${namespace}/${leaseName}`
+        : undefined,
     start(on: LeadershipHandlers): void {
       standing = stand(on)
     },

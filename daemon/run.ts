@@ -21,6 +21,8 @@ export interface Running {
   readonly access: AccessCheck
   /** More questions that the debug socket answers, and the health port for those on this host. */
   readonly handlers: readonly Handler[]
+  /** Run before `handlers` on the health port, which every local user can reach. The debug socket is for its owner only. */
+  readonly guards?: readonly Handler[]
   /** Those that change something: the debug socket alone. */
   readonly socketHandlers?: readonly Handler[]
   /** What is to be done before the actors stop: say good-bye to peers. */
@@ -52,7 +54,7 @@ function openPorts({ begun, system, ...running }: Running): void {
   const health = healthHandler(running.notReady, running.readyText)
   const about = [...running.handlers, actorsHandler(system)]
   const metrics = metricsHandler(running.metrics)
-  begun.answer([health, ...[...about, metrics].map(localOnly)])
+  begun.answer([health, ...[...(running.guards ?? []), ...about, metrics].map(localOnly)])
 
   const port = flags.number("port")
   if (port !== 0) {

@@ -38,6 +38,7 @@ import { ProbeDoor } from "./probe.ts"
 import { openWitness } from "./witness/open.ts"
 import { runUntilStopped } from "./run.ts"
 import { json, text } from "./http/serve.ts"
+import { requireDebugToken } from "./http/debug-access.ts"
 import { captureHandler } from "./capture.ts"
 import { startHistory } from "./history.ts"
 import { gossipMetrics } from "./metrics/gossip.ts"
@@ -81,7 +82,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
   const api = kubernetesClusterApi(cluster.value, {
     namespace,
     podName: flags.text("pod-name"),
-    writesServices: false,
+    isSpeaker: true,
     ...(beside && { readExtras: (text) => beside.extras(text) }),
     log,
   })
@@ -99,7 +100,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
   const history = startHistory(system, begun, { component: "speaker", name: nodeName })
   const capturing = captureHandler(system, {
     isAllowed: flags.boolean("capture"),
-    gossipPort: gossip?.bindPort ?? 7946,
+    gossip: gossip && { address: gossip.bindAddress, port: gossip.bindPort },
     logLevel: begun.logLevel,
   })
   const config: SpeakerConfig = omitUndefined({
@@ -122,6 +123,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
   const entries = begun.simulation?.inlineThreads(config.threads) ?? config.threads
   system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
   const speaker = refTo<SpeakerMessage>("/speaker")
+  secret?.follow((keyring) => system.send(speaker, { kind: "keyring", keyring }))
   let synced = false
   let configured = false
   const status = async (query: StatusQuery = { services: "none" }) => {
@@ -176,6 +178,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
           eventMetrics(to, api.eventCounts())
         }),
       access: accessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
+      guards: [requireDebugToken(cluster.value, namespace)],
       handlers: [
         async ({ path, query }) =>
           path === "/debug/status" ? json((await status(statusQueryOf(query))) ?? null) : undefined,

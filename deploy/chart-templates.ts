@@ -43,7 +43,8 @@ export function fenceTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {
     renameRole(document)
     label(document)
-    if (document.hasIn(["spec", "policyName"])) document.setIn(["spec", "policyName"], document.getIn(["metadata", "name"]))
+    if (document.hasIn(["spec", "policyName"]))
+      document.setIn(["spec", "policyName"], document.getIn(["metadata", "name"]))
     const condition = String(document.get("kind")).startsWith("ValidatingAdmissionPolicy")
       ? '.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy"'
       : 'eq .Values.controller.deadNodes "fence"'

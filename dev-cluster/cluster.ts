@@ -100,8 +100,11 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
     for (const host of layout.nodes) controlPlane.writeNodeKubeconfigs(host)
 
     const nodeReady = (host: string): Promise<unknown> =>
-      until(`${host} to be Ready`, 180_000, () =>
-        succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])), 500,
+      until(
+        `${host} to be Ready`,
+        180_000,
+        () => succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
+        500,
       )
     const lastWord = (host: string): Promise<string> =>
       admin.kubectl(["--namespace=kube-node-lease", "get", "lease", host, "--output=jsonpath={.spec.renewTime}"])

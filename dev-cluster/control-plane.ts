@@ -53,7 +53,8 @@ export async function startControlPlane(
 
   if (isStacked) {
     await writeSharedCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
-    for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries()) await routeApi(cluster, host, hosts[i % hosts.length] ?? host)
+    for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries())
+      await routeApi(cluster, host, hosts[i % hosts.length] ?? host)
   }
 
   const binaries = path.dirname(await program("kube-apiserver"))
@@ -99,7 +100,8 @@ export async function startControlPlane(
   for (const server of hosts.flatMap(servers)) processes.start(server)
   return {
     server: { host: address, port: apiPort },
-    programsOn: (name) => hosts.filter((host) => host.name === name).flatMap((host) => [...servers(host), ...controllers(host)]),
+    programsOn: (name) =>
+      hosts.filter((host) => host.name === name).flatMap((host) => [...servers(host), ...controllers(host)]),
     writeNodeKubeconfigs(node) {
       kubeconfig(`${cluster.directory}/${node.name}/kube-proxy.kubeconfig`, proxyUser)
       kubeconfig(`${cluster.directory}/${node.name}/kubeconfig`, nodeUser(node))

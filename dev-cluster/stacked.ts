@@ -31,7 +31,10 @@ export async function routeApi({ controlPlane }: ClusterLayout, client: Host, se
 
 /** Clears sockets, conntrack entries and kube-proxy's rules, which outlive a node's processes but not a real reboot. */
 export async function resetNetworkState(host: Host): Promise<void> {
-  await shellOn(host, "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; conntrack --flush")
+  await shellOn(
+    host,
+    "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; conntrack --flush",
+  )
 }
 
 /** Returns the flags that make the etcd on `host` a member of one cluster, with default timers. */
@@ -57,6 +60,11 @@ export async function writeSharedCertificate(directory: string, hosts: readonly 
   const names = ["DNS:localhost", "IP:10.96.0.1", ...hosts.map(({ address }) => `IP:${address}`)]
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=kube-apiserver"
   const files = ["-keyout", `${directory}/apiserver.key`, "-out", `${directory}/apiserver.crt`]
-  const { code, error } = await run("openssl", [...request.split(" "), "-addext", `subjectAltName=${names.join(",")}`, ...files])
+  const { code, error } = await run("openssl", [
+    ...request.split(" "),
+    "-addext",
+    `subjectAltName=${names.join(",")}`,
+    ...files,
+  ])
   if (code !== 0) throw new UserError(`cannot create the API servers' certificate: ${error.trim()}`)
 }

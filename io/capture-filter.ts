@@ -6,7 +6,8 @@ export interface CaptureFilter {
   readonly interfaceIndex: number
   /** IPv4 or IPv6, as text. */
   readonly address: string
-  readonly gossipPort: number
+  /** The socket of this speaker's gossip. Undefined if gossip is off. */
+  readonly gossip: { readonly address: string; readonly port: number } | undefined
 }
 
 /** An instruction whose jumps lead to names. Without `yes` or `no` the next instruction follows. */
@@ -41,10 +42,10 @@ const bgpPort = 179
 const bfdPorts = [3784, 3785, 4784]
 
 /** Undefined: that is no address. */
-export function captureProgram({ address, gossipPort }: CaptureFilter): Buffer | undefined {
+export function captureProgram({ address, gossip }: CaptureFilter): Buffer | undefined {
   const bytes = addressBytes(address)
   if (bytes === undefined) return undefined
-  return link(bytes.length === 4 ? aboutIpv4(bytes, gossipPort) : aboutIpv6(bytes, gossipPort))
+  return link(bytes.length === 4 ? aboutIpv4(bytes, gossip) : aboutIpv6(bytes, gossip))
 }
 
 /** Jumps to `accept` if these bytes stand at that place of the frame. */
@@ -56,24 +57,58 @@ function ifThere(bytes: Uint8Array, place: number, name: string, otherwise: stri
   ]).flat()
 }
 
-/** Ports of TCP and UDP; the loads differ between the families. */
-const byPort = (source: Row, destination: Row, gossipPort: number): readonly Row[] => [
-  ifEqual(tcp, "tcp"),
-  ifEqual(udp, "udp", "refuse"),
-  { ...source, name: "tcp" },
-  ifEqual(gossipPort, "accept"),
+/** Where the headers of one address family have their fields. */
+interface Layout {
+  readonly addressBytes: number
+  readonly protocol: number
+  readonly source: { readonly address: number; readonly port: Row }
+  readonly destination: Layout["source"]
+}
+const ipv4Layout: Layout = {
+  addressBytes: 4,
+  protocol: 23,
+  source: { address: 26, port: at("halfWordBehindHeader", 14) },
+  destination: { address: 30, port: at("halfWordBehindHeader", 16) },
+}
+const ipv6Layout: Layout = {
+  addressBytes: 16,
+  protocol: 20,
+  source: { address: 22, port: at("halfWord", 54) },
+  destination: { address: 38, port: at("halfWord", 56) },
+}
+
+/** Accepts packets from or to the speaker's own gossip socket. Other programs use the same port on other addresses. */
+function ifGossip(layout: Layout, gossip: CaptureFilter["gossip"], otherwise: string): readonly Row[] {
+  const bytes = gossip && addressBytes(gossip.address)
+  if (gossip === undefined || bytes?.length !== layout.addressBytes) return []
+  return [
+    layout.source.port,
+    ifEqual(gossip.port, undefined, "to gossip port"),
+    ...ifThere(bytes, layout.source.address, "from gossip address", "to gossip port"),
+    { ...layout.destination.port, name: "to gossip port" },
+    ifEqual(gossip.port, undefined, otherwise),
+    ...ifThere(bytes, layout.destination.address, "to gossip address", otherwise),
+  ]
+}
+
+/** Accepts gossip, and jumps to `source` for BGP and BFD. */
+const byPort = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly Row[] => [
+  at("byte", layout.protocol),
+  ifEqual(tcp, "ports"),
+  ifEqual(udp, "ports", "refuse"),
+  at("byte", layout.protocol, "ports"),
+  ...ifGossip(layout, gossip, "routing"),
+  at("byte", layout.protocol, "routing"),
+  ifEqual(udp, "bfd"),
+  layout.source.port,
   ifEqual(bgpPort, "source"),
-  destination,
-  ifEqual(gossipPort, "accept"),
+  layout.destination.port,
   ifEqual(bgpPort, "source", "refuse"),
-  { ...source, name: "udp" },
-  ifEqual(gossipPort, "accept"),
-  destination,
-  ifEqual(gossipPort, "accept"),
+  { ...layout.destination.port, name: "bfd" },
   ...bfdPorts.map((port, i) => ifEqual(port, "source", i === bfdPorts.length - 1 ? "refuse" : undefined)),
 ]
 
-const aboutIpv4 = (bytes: Uint8Array, gossipPort: number): readonly Row[] => [
+const aboutIpv4 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly Row[] => [
   at("halfWord", 12),
   ifEqual(arp, "sender"),
   ifEqual(ipv4, undefined, "refuse"),
@@ -81,8 +116,7 @@ const aboutIpv4 = (bytes: Uint8Array, gossipPort: number): readonly Row[] => [
   at("halfWord", 20),
   { code: 0x45, operand: 0x1fff, yes: "refuse" },
   headerLength,
-  at("byte", 23),
-  ...byPort(at("halfWordBehindHeader", 14), at("halfWordBehindHeader", 16), gossipPort),
+  ...byPort(ipv4Layout, gossip),
   ...ifThere(bytes, 26, "source", "destination"),
   ...ifThere(bytes, 30, "destination", "refuse"),
   ...ifThere(bytes, 28, "sender", "target"),
@@ -91,12 +125,12 @@ const aboutIpv4 = (bytes: Uint8Array, gossipPort: number): readonly Row[] => [
 ]
 
 /** Without extension headers. Of ICMPv6: Router and Neighbour Discovery (RFC 4861 §4). */
-const aboutIpv6 = (bytes: Uint8Array, gossipPort: number): readonly Row[] => [
+const aboutIpv6 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly Row[] => [
   at("halfWord", 12),
   ifEqual(ipv6, undefined, "refuse"),
   at("byte", 20),
   ifEqual(icmpv6, "icmpv6"),
-  ...byPort(at("halfWord", 54), at("halfWord", 56), gossipPort),
+  ...byPort(ipv6Layout, gossip),
   at("byte", 54, "icmpv6"),
   ...[133, 134].map((type) => ifEqual(type, "source")),
   ifEqual(135, "target"),

@@ -2,7 +2,7 @@ import net from "node:net"
 import { routerOn } from "./link-routers.ts"
 import { errno, family, ipv6Option, level, socketOption, socketType } from "./linux.ts"
 import { done, type Outcome, refusal } from "./outcome.ts"
-import { closeDescriptor, listen, socket } from "./system-calls.ts"
+import { closeDescriptor, interfaceIndex, listen, socket } from "./system-calls.ts"
 import { explainSilence, tcpCounters } from "./tcp-counters.ts"
 import { bindTo, listenerKeys, setNumber, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
 
@@ -85,6 +85,7 @@ export const tcpWithOptions = {
   },
   tcpRouting: true,
   tcpListening: true,
+  interfaceIndex,
 } as const
 
 function kernelHasAuthentication(): boolean {

@@ -76,6 +76,8 @@ export interface Network {
   readonly tellLink?: (device: string, message: Uint8Array) => Outcome<void>
   /** `listenTcp` honours all that `TcpListenAt` and `TcpListener` can say. Absent: an address and a port, and no more. */
   readonly tcpListening?: boolean
+  /** Returns the ifindex of a device, or 0 if it does not exist. Absent where sockets cannot be bound to devices. */
+  readonly interfaceIndex?: (device: string) => number
 }
 
 export interface UdpHandlers {
@@ -185,7 +187,8 @@ export interface CaptureFilter {
   readonly interfaceIndex: number
   /** IPv4 or IPv6, as text. */
   readonly address: string
-  readonly gossipPort: number
+  /** The socket of this speaker's gossip. Undefined if gossip is off. */
+  readonly gossip: Endpoint | undefined
 }
 
 export interface NetworkInterface {

@@ -35,6 +35,10 @@ const loadMs = 30_000
 /** After `terminate`: a thread inside a system call takes a moment to notice. */
 const terminateMs = 5_000
 const snapshotMs = 1_000
+/** A worker that hangs in a system call cannot be terminated, and keeps some 12 MiB. With this many, the next one waits. */
+const maxHungWorkers = 2
+/** By module URL, the exits of workers that were given up. */
+const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** The spec of an actor whose incarnations are workers. */
 export function threadSpec(thread: ModuleThread): Spec {
@@ -128,6 +132,14 @@ class ThreadHost {
     this.#cell = cell
     const { id, url, shutdownMs } = this.#thread
     const config = isPromise(this.#thread.config) ? await this.#arrived(this.#thread.config) : this.#thread.config
+    const hung = hungWorkers.get(url)
+    if (hung !== undefined && hung.size >= maxHungWorkers) {
+      this.#kernel.log.error("the thread is not restarted until one of its hung workers exits", {
+        thread: id,
+        hung: hung.size,
+      })
+      await this.#arrived(Promise.race(hung))
+    }
     // Of all numbers that fit, so that no two threads and no two lives of one count from the same.
     const uidBase = (1 + (this.#kernel.environment.random.u32() >>> 12)) * 2 ** 32
     const birth: ThreadBirth = { thread: id, path: cell.location, uid: cell.uid, uidBase, shutdownMs, config }
@@ -198,6 +210,10 @@ class ThreadHost {
     this.#lastResort ??= this.#kernel.environment.timers.after(terminateMs, () => {
       // It may hang for ever, and must not keep the process.
       worker.unref()
+      const hung = hungWorkers.get(this.#thread.url) ?? new Set()
+      const exited = new Promise<void>((resolve) => worker.once("exit", () => resolve()))
+      hungWorkers.set(this.#thread.url, hung.add(exited))
+      void exited.then(() => hung.delete(exited))
       this.#finish("thread does not end")
     })
     if (this.#loaded) void worker.terminate()

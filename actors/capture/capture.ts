@@ -2,7 +2,7 @@ import { parseIp } from "../../protocols/ip.ts"
 import { prefixAround, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { NetworkInterface, PacketSocket } from "../../supervision/environment.ts"
+import type { NetworkInterface, PacketSocket, CaptureFilter } from "../../supervision/environment.ts"
 import type { CaptureCommand, Captured, CapturedFrame } from "./messages.ts"
 
 /** A thread costs some 14 MB of memory. */
@@ -38,9 +38,7 @@ export const captureActor: Actor<
   },
 }
 
-export interface FramesConfig {
-  readonly gossipPort: number
-}
+export type FramesConfig = Pick<CaptureFilter, "gossip">
 
 interface Capture {
   readonly sockets: readonly PacketSocket[]
@@ -105,7 +103,7 @@ function taken(capture: Capture, nowMs: number): Captured {
   return { kind: "captured", frames, dropped, interfaces: sockets.length, ...(problem !== undefined && { problem }) }
 }
 
-function begin(address: string, { gossipPort }: FramesConfig, { environment }: Context<FramesMessage>): Capture {
+function begin(address: string, { gossip }: FramesConfig, { environment }: Context<FramesMessage>): Capture {
   const { clock, packets } = environment
   const sockets: PacketSocket[] = []
   const problems: string[] = []
@@ -118,7 +116,7 @@ function begin(address: string, { gossipPort }: FramesConfig, { environment }: C
   const capture: Capture = { sockets, problem: undefined, askedMs: 0, frames: [], bytes: 0, dropped: 0 }
   for (const { index, name } of chosen) {
     const opened = packets.capture?.(
-      { interfaceIndex: index, address, gossipPort },
+      { interfaceIndex: index, address, gossip },
       {
         frame(bytes) {
           if (capture.frames.length >= mostFrames || capture.bytes + bytes.length > mostBytes) capture.dropped++

@@ -199,7 +199,8 @@ function look(state: DeadNodesState, nowMs: number, context: Context<Message>): 
   const { dead, leases, asked, config } = state
   const silent = freshReports(state, nowMs).flatMap(([, { report }]) => [...report.silentForMs.keys()])
   const inDoubt = new Set([...dead.keys(), ...silent])
-  for (const known of [leases, asked, state.loggedRules]) for (const node of known.keys()) if (!inDoubt.has(node)) known.delete(node)
+  for (const known of [leases, asked, state.loggedRules])
+    for (const node of known.keys()) if (!inDoubt.has(node)) known.delete(node)
   const doubted = new Map<string, NodeVerdict>()
   for (const node of inDoubt) {
     const verdict = verdictOn(state, node, nowMs)
@@ -217,7 +218,12 @@ function look(state: DeadNodesState, nowMs: number, context: Context<Message>): 
 }
 
 /** Logs why a silent node does not count as dead, each time the deciding rule changes. */
-function logSuspicion({ loggedRules }: DeadNodesState, node: string, verdict: NodeVerdict, context: Context<Message>): void {
+function logSuspicion(
+  { loggedRules }: DeadNodesState,
+  node: string,
+  verdict: NodeVerdict,
+  context: Context<Message>,
+): void {
   const rule = verdict.because.at(-1)?.rule
   if (rule === undefined || rule === "being-asked" || rule === loggedRules.get(node)) return
   loggedRules.set(node, rule)

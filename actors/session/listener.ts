@@ -43,10 +43,13 @@ export type ListenerMessage =
   | { readonly kind: "knock"; readonly incoming: Incoming; readonly secure: (minimumTtl: number) => string | undefined }
   | { readonly kind: "failed"; readonly error: string }
   | { readonly kind: "again" }
+  | { readonly kind: "check-device" }
 
 interface ListenerState {
   readonly config: ListenerConfig
   readonly listener?: TcpListener
+  /** The ifindex that the socket is bound to. A recreated VRF has the same name and another index. */
+  readonly deviceIndex?: number | undefined
   readonly error?: string
   /** By address. */
   readonly admitted: ReadonlyMap<string, Admission>
@@ -66,6 +69,7 @@ const largestTtl = 255
 export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage> = {
   kind: "bgp-listener",
   async start(config, context) {
+    if (config.at.device !== undefined) context.timers.every("check-device", retryMs, { kind: "check-device" })
     const state = await open(
       {
         config,
@@ -87,13 +91,24 @@ export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage
         return report(knock(state, message, context), context)
       case "failed":
         return report(state.listener === undefined ? state : { ...state, error: message.error }, context)
-      case "again": {
-        const next = await open(state, context)
-        return report(admit(next, [...next.admitted.values()], context), context)
-      }
+      case "again":
+        return reopen(state, context)
+      case "check-device":
+        return state.listener === undefined || deviceIndexOf(state, context) === state.deviceIndex
+          ? state
+          : reopen(state, context)
     }
   },
   stop: ({ listener }) => listener?.close(),
+}
+
+const deviceIndexOf = ({ config: { at } }: ListenerState, { environment }: Context<ListenerMessage>) =>
+  at.device === undefined ? undefined : environment.network.interfaceIndex?.(at.device)
+
+async function reopen(state: ListenerState, context: Context<ListenerMessage>): Promise<ListenerState> {
+  state.listener?.close()
+  const next = await open(state, context)
+  return report(admit(next, [...next.admitted.values()], context), context)
 }
 
 async function open(state: ListenerState, context: Context<ListenerMessage>): Promise<ListenerState> {
@@ -104,6 +119,7 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
     ...(environment.network.tcpListening === true ? { ttl: largestTtl } : {}),
     ...(at.address === "::" && environment.network.tcpListening === true ? { onlyIpv6: true as const } : {}),
   }
+  const deviceIndex = deviceIndexOf(state, context)
   const opened = await environment.network.listenTcp(options, {
     connection: (tcp) =>
       receiveConnection(environment, tcp, (incoming) =>
@@ -122,7 +138,7 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
   const { error: _, listener: _old, ...rest } = state
   if (opened.ok) {
     context.log.info("listening for BGP peers", { op: "listen", ...where(state) })
-    return { ...rest, listener: opened.value, keyed: new Set() }
+    return { ...rest, listener: opened.value, deviceIndex, keyed: new Set() }
   }
   const error = describeNetworkError(opened.error)
   if (error !== state.error) context.log.error("cannot listen for BGP peers", { op: "listen", ...where(state), error })

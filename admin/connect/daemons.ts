@@ -1,11 +1,13 @@
 import fs from "node:fs"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { pods } from "../../kubernetes/client/collections.ts"
+import { requestDebugToken } from "../../kubernetes/client/debug-token.ts"
+import { readPodToken } from "../../kubernetes/client/service-account.ts"
 import { usualConfig } from "../../kubernetes/client/usual-config.ts"
 import { debugSocket, labDirectory, labTitle } from "./local-labs.ts"
 import { type OurPod, ourPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { DebugAt } from "./debug-client.ts"
+import type { DebugAt, TokenSource } from "./debug-client.ts"
 import { list } from "../manifests/cluster.ts"
 import { type ClusterOptions, type Place, placeOf, withCluster } from "./cluster.ts"
 import { defaultTroupeNamespace } from "./troupe-namespace.ts"
@@ -55,7 +57,8 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: Found)
   if (!named && (usual === undefined || usual === "pod")) {
     if (node !== undefined)
       throw new UserError(`--node ${node}: of which cluster? Give --kubeconfig, --context or --lab`)
-    return use({ daemons: [{ name: "", at: { host: "127.0.0.1", port: 17472 } }], missing: [] })
+    const token = async () => (await tokenFromEnvironment()) ?? readPodToken()
+    return use({ daemons: [{ name: "", at: { host: "127.0.0.1", port: 17472, token } }], missing: [] })
   }
   return withCluster(options, async (cluster) => use(await clusterDaemons(cluster, options)))
 }
@@ -76,11 +79,13 @@ async function clusterDaemons(
   const all = ourPods(listed.objects)
   if (all.length === 0)
     throw new UserError(`No controller or speaker found in ${where}. Use --troupe-namespace for another namespace.`)
+  const token = debugTokenSource(cluster, namespace)
   const daemonOf = (pod: OurPod): Daemon => ({
     name: nameOf(pod),
     component: pod.component,
     at: {
       name: `Pod ${pod.name}`,
+      token,
       async connect() {
         const forwarded = await cluster.forward({ namespace, pod: pod.name, port: pod.healthPort })
         if (!forwarded.ok) throw new UserError(`Pod ${pod.name} cannot be reached: ${forwarded.error.message}`)
@@ -100,6 +105,22 @@ async function clusterDaemons(
       .map(({ pod }) => daemonOf(pod))
       .toSorted(byName),
     missing: missing.map(({ name, component }) => `${name}: its ${component} does not run`),
+  }
+}
+
+const tokenFromEnvironment: TokenSource = async () => process.env["TROUPE_TOKEN"]
+
+const tokenReuseMs = 60_000
+
+/** Requests a token on first use, and shares it among all speakers for a minute. */
+function debugTokenSource(cluster: Cluster, namespace: string): TokenSource {
+  let cached: { readonly atMs: number; readonly token: ReturnType<typeof requestDebugToken> } | undefined
+  return async () => {
+    if (cached === undefined || Date.now() - cached.atMs > tokenReuseMs)
+      cached = { atMs: Date.now(), token: requestDebugToken(cluster, namespace) }
+    const token = await cached.token
+    if (!token.ok) throw new UserError(token.error)
+    return token.value
   }
 }
 
@@ -140,5 +161,5 @@ function hostPort(text: string): DebugAt {
   const [, host = "", digits = ""] = /^(.*):(\d{1,5})$/.exec(text) ?? []
   const port = Number(digits)
   if (port < 1 || port > 65_535) throw new UserError(`--address ${text}: give host:port`)
-  return { host: host.replace(/^\[(.*)\]$/, "$1") || "127.0.0.1", port }
+  return { host: host.replace(/^\[(.*)\]$/, "$1") || "127.0.0.1", port, token: tokenFromEnvironment }
 }

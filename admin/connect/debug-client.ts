@@ -15,8 +15,11 @@ import { reasonOf } from "../../common/output.ts"
 /** Where a daemon answers questions about itself: its debug socket, its health port, or a way to that port. */
 export type DebugAt =
   | string
-  | { readonly host: string; readonly port: number }
-  | { readonly name: string; readonly connect: () => Promise<Duplex> }
+  | { readonly host: string; readonly port: number; readonly token?: TokenSource }
+  | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: TokenSource }
+
+/** Returns the bearer token for capture and probes, if there is one. Rejects with a UserError if the user lacks the right. */
+export type TokenSource = () => Promise<string | undefined>
 
 export interface ActorsAnswer {
   /** Of Troupe. */
@@ -121,6 +124,7 @@ async function ask(
   signal?: AbortSignal,
 ): Promise<string> {
   const name = typeof at === "string" ? at : "name" in at ? at.name : `${at.host}:${at.port}`
+  const token = method === "POST" && typeof at === "object" ? await at.token?.() : undefined
   const stream = typeof at === "object" && "connect" in at ? await at.connect() : undefined
   stream?.on("error", () => undefined)
   const where =
@@ -129,7 +133,7 @@ async function ask(
       : // An agent, even of its own, would make connections by itself.
         { createConnection: () => stream, host: "localhost" }
   try {
-    const headers = { connection: "close" }
+    const headers = { connection: "close", ...(token && { authorization: `Bearer ${token}` }) }
     return await answerOf(name, { ...where, method, path, headers, timeout: timeoutMs, ...(signal && { signal }) })
   } finally {
     stream?.destroy()

@@ -8,12 +8,20 @@ const managerLease = ["--namespace=kube-system", "lease", "kube-controller-manag
 const apiService = "10.96.0.1"
 
 async function holderOf(cluster: Cluster, lease: readonly string[]): Promise<string> {
-  const identity = await cluster.kubectl(["get", ...lease, "--ignore-not-found", "--output=jsonpath={.spec.holderIdentity}"])
+  const identity = await cluster.kubectl([
+    "get",
+    ...lease,
+    "--ignore-not-found",
+    "--output=jsonpath={.spec.holderIdentity}",
+  ])
   return identity.split("_")[0] ?? ""
 }
 
 const etcdctl = ({ layout }: Cluster, command: string) =>
-  shellOn(layout.controlPlane, `etcdctl --endpoints=${layout.nodes.map(({ address }) => `${address}:2379`).join(",")} ${command}`)
+  shellOn(
+    layout.controlPlane,
+    `etcdctl --endpoints=${layout.nodes.map(({ address }) => `${address}:2379`).join(",")} ${command}`,
+  )
 
 async function etcdMembers(cluster: Cluster) {
   const rows = (await etcdctl(cluster, "endpoint status")).split("\n").map((line) => line.split(", "))
@@ -44,7 +52,12 @@ export async function moveManagerAway(cluster: Cluster, from: readonly Host[]): 
   const managers = names.flatMap((name) => cluster.controlPlaneOn(name)).filter(({ name }) => name.endsWith("manager"))
   for (const { name } of managers) await cluster.processes.kill(name)
   await cluster.kubectl(["delete", ...managerLease])
-  await until("a new leader", 60_000, async () => !["", ...names].includes(await holderOf(cluster, managerLease)), 1_000)
+  await until(
+    "a new leader",
+    60_000,
+    async () => !["", ...names].includes(await holderOf(cluster, managerLease)),
+    1_000,
+  )
   for (const manager of managers) cluster.processes.start(manager)
 }
 
@@ -57,9 +70,12 @@ export async function apiServersOf(host: Host): Promise<readonly string[]> {
 /** Makes the daemons on `host` reconnect to one API server. Returns a function that lets kube-proxy choose again. */
 export async function pinApiServer(host: Host, server: Host): Promise<() => Promise<unknown>> {
   const rule = `ip daddr ${apiService} tcp dport 443 dnat to ${server.address}:${apiPort}`
-  const chains = ["output", "prerouting"].map((hook) => `chain ${hook} { type nat hook ${hook} priority -110; ${rule}; };`)
+  const chains = ["output", "prerouting"].map(
+    (hook) => `chain ${hook} { type nat hook ${hook} priority -110; ${rule}; };`,
+  )
   await shellOn(host, `nft 'table ip pin { ${chains.join(" ")} }'`)
   for (const other of new Set(await apiServersOf(host)))
-    if (other !== server.address) await shellOn(host, `conntrack --delete --orig-dst ${apiService} --reply-src ${other} || true`)
+    if (other !== server.address)
+      await shellOn(host, `conntrack --delete --orig-dst ${apiService} --reply-src ${other} || true`)
   return () => shellOn(host, "nft delete table ip pin")
 }

@@ -35,7 +35,9 @@ export function loseInTurn(cluster: Cluster, lostNode: string, loseNode: () => P
 
 function setWeight(cluster: Cluster, lostNode: string, { nice, shares }: Weight): void {
   const { layout, processes } = cluster
-  const controlPlane = [layout.controlPlane, ...layout.nodes].flatMap(({ name }) => name === lostNode ? [] : cluster.controlPlaneOn(name))
+  const controlPlane = [layout.controlPlane, ...layout.nodes].flatMap(({ name }) =>
+    name === lostNode ? [] : cluster.controlPlaneOn(name),
+  )
   // Each program of the control plane has an autogroup of its own (sched(7)). The clients are in the autogroup of this process.
   for (const pid of [process.pid, ...controlPlane.map(({ name }) => processes.pid(name))])
     if (fs.existsSync(`/proc/${pid}/autogroup`)) fs.writeFileSync(`/proc/${pid}/autogroup`, String(nice))

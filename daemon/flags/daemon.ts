@@ -214,7 +214,7 @@ export const speakerFlags: readonly Flag[] = [
     kind: "text",
     default: "memberlist",
     env: "METALLB_ML_SECRET_NAME",
-    help: "name of the memberlist Secret, read by the API while its file is not there. MetalLB's speaker has no such flag",
+    help: "name of the memberlist Secret, read while its file is missing and watched for a new key. MetalLB's speaker has no such flag",
   },
   { name: "ml-wan-config", kind: "boolean", default: "false", help: "gossip timing for slow networks" },
   {

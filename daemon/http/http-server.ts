@@ -30,7 +30,10 @@ type AnyServer = http.Server | HttpsServer | Http2SecureServer
  */
 export async function create(tls: Tls | undefined, listener: http.RequestListener): Promise<Result<AnyServer, string>> {
   try {
-    return ok(await (tls?.http2 ? createHttp2(tls, listener) : createHttp1(tls, listener)))
+    const server = await (tls?.http2 ? createHttp2(tls, listener) : createHttp1(tls, listener))
+    // Node would answer an unknown Expect header and a missing Host header itself, and so bypass the limits on requests.
+    server.on("checkExpectation", listener)
+    return ok(Object.assign(server, { requireHostHeader: false }))
   } catch (error) {
     // What OpenSSL says about a certificate or key quotes neither.
     return err(`cannot serve over TLS: ${reasonOf(error)}`)

@@ -42,7 +42,7 @@ export class Ports {
     )
     to.counter(
       "troupe_port_refused_total",
-      "What a port closed or refused to protect this process: idle connections beyond the limit of the port (connections) or of one address (connections-of-source), requests refused by their headers (headers), unfinished bodies beyond the memory for all (bodies) or the time for one (body-late)",
+      "What a port closed or refused to protect this process: idle connections beyond the limit of the port (connections) or of one address (connections-of-source), requests refused by their headers (headers), unfinished bodies beyond the memory for all (bodies) or the time for one (body-late), connections that pipeline requests (pipelining), and the oldest of too many open requests or unread responses (requests)",
       ["port", "reason"],
       ports.flatMap(([name, port]) =>
         [...(port.server()?.refused() ?? [])].map(([reason, count]) => [[name, reason], count] as const),

@@ -7,6 +7,7 @@ import { Bodies } from "./bodies.ts"
 import { Connections } from "./connections.ts"
 import { create, reasonOf, secureOptions, type Tls } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
+import { RequestQueue, type RequestRefusal } from "./requests.ts"
 
 export interface Answer {
   readonly status: number
@@ -42,7 +43,7 @@ export interface Server {
   readonly close: () => Promise<void>
 }
 
-export type Refusal = "connections" | "connections-of-source" | "headers" | "bodies" | "body-late"
+export type Refusal = "connections" | "connections-of-source" | "headers" | "bodies" | "body-late" | RequestRefusal
 
 export const text = (body: string, status = 200): Answer => ({ status, body: `${body}\n` })
 export const json = (value: unknown, status = 200): Answer => ({
@@ -85,6 +86,7 @@ export async function serve(at: ListenAt, handlers: readonly Handler[]): Promise
   const connections = new Connections(connectionLimits, refuse)
   const rules = "bodies" in at ? at.bodies : undefined
   const bodies = new Bodies(rules?.budgetBytes ?? 0, refuse)
+  const requests = new RequestQueue(refuse)
 
   async function respond(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
     const head = headOf(request)
@@ -94,13 +96,17 @@ export async function serve(at: ListenAt, handlers: readonly Handler[]): Promise
     const body = hasBody(request) ? await bodies.read(request) : { text: "", release: () => undefined }
     if (body === undefined) return
     const answered = connections.answering(request.socket)
-    send(response, await answer({ ...head, body: body.text }, handlers))
+    const result = await answer({ ...head, body: body.text }, handlers)
+    requests.reserve(response, (result.bytes ?? result.body).length)
+    send(response, result)
     answered()
     body.release()
   }
 
   const tls = "tls" in at ? at.tls : undefined
-  const made = await create(tls, (request, response) => void respond(request, response))
+  const made = await create(tls, (request, response) =>
+    requests.add(request, response, () => void respond(request, response)),
+  )
   if (!made.ok) return made
   const server = made.value
   server.on("connection", (socket: Socket) => connections.add(socket))

@@ -49,13 +49,13 @@ export async function redisStore({ where, prefix, ...connection }: WitnessAddres
   const ask = async (by: Claimant, questions: readonly WitnessQuestion[]): Promise<readonly WitnessAnswer[]> => {
     await ready()
     if (questions.length === 0) await redis.ping()
-    const answers: WitnessAnswer[] = []
-    for (let at = 0; at < questions.length; at += addressesPerScript) {
-      const some = questions.slice(at, at + addressesPerScript)
-      const { keys, args } = asked(prefix, by, some)
-      answers.push(...readAnswers(await redis.eval(script, keys.length, ...keys, ...args), some.length))
-    }
-    return answers
+    // The scripts are pipelined, so an exchange takes one round trip. Each is short, so that Redis can serve other clients.
+    const batches = Array.from({ length: Math.ceil(questions.length / addressesPerScript) }, async (_, i) => {
+      const batch = questions.slice(i * addressesPerScript, (i + 1) * addressesPerScript)
+      const { keys, args } = asked(prefix, by, batch)
+      return readAnswers(await redis.eval(script, keys.length, ...keys, ...args), batch.length)
+    })
+    return (await Promise.all(batches)).flat()
   }
   return {
     where,

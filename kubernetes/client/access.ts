@@ -12,12 +12,15 @@ export type Access =
   /** `reason` is for our log: it may tell more than a stranger should know. */
   | { readonly kind: "unavailable"; readonly text: string; readonly reason: string }
 
-export interface AccessOptions {
+export type AccessOptions = {
   readonly cluster: Cluster
-  /** A path of ours that is no resource, such as `/metrics`; the verb is `get`. */
-  readonly nonResourceURL: string
   readonly time?: Time
-}
+} & /** Allows users who may `get` this path, such as `/metrics`. */
+(
+  | { readonly nonResourceURL: string }
+  /** Allows only this user, with a token for this audience. */
+  | { readonly user: string; readonly audience: string }
+)
 
 export interface AccessCheck {
   /** Of a request's `Authorization` header, empty when there is none. */
@@ -47,7 +50,7 @@ const timeoutMs = 5_000
  * minute, refusals for ten seconds, failures not at all; of the credential only a hash is kept. Whoever sends made-up tokens
  * without end keeps out other newcomers, and nobody who was let in before.
  */
-export function accessCheck({ cluster, nonResourceURL, time = realTime }: AccessOptions): AccessCheck {
+export function accessCheck({ cluster, time = realTime, ...rule }: AccessOptions): AccessCheck {
   const remembered = new Map<string, { readonly access: Access; readonly untilMs: number }>()
   const underWay = new Map<string, Promise<Access>>()
   let newcomers = 0
@@ -105,7 +108,11 @@ export function accessCheck({ cluster, nonResourceURL, time = realTime }: Access
       path: "/apis/authentication.k8s.io/v1/tokenreviews",
       resource: "tokenreviews",
       timeoutMs,
-      body: { apiVersion: "authentication.k8s.io/v1", kind: "TokenReview", spec: { token } },
+      body: {
+        apiVersion: "authentication.k8s.io/v1",
+        kind: "TokenReview",
+        spec: "audience" in rule ? { token, audiences: [rule.audience] } : { token },
+      },
     })
     if (!reviewed.ok) return unavailable("Authentication", reviewed.error)
     const who = objectAt(reviewed.value, "status")
@@ -114,6 +121,13 @@ export function accessCheck({ cluster, nonResourceURL, time = realTime }: Access
     if (who["authenticated"] !== true || name === "") {
       return { kind: "unauthenticated", text: "Unauthorized: the API server does not accept the bearer token" }
     }
+    if ("audience" in rule) {
+      const isAllowed = name === rule.user && textsOf(who["audiences"]).includes(rule.audience)
+      return isAllowed
+        ? { kind: "allowed", user: name }
+        : { kind: "forbidden", text: `Authorization denied for user ${name}` }
+    }
+    const { nonResourceURL } = rule
     const answered = await cluster.request({
       verb: "create",
       path: "/apis/authorization.k8s.io/v1/subjectaccessreviews",

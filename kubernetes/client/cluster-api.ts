@@ -65,8 +65,8 @@ export interface ClusterApiOptions {
   readonly podName?: string
   /** Hears the text of the ConfigMap `bgpextras`, empty where there is none. Absent: it has no effect. */
   readonly readExtras?: (text: string) => void
-  /** False in speakers, which then cache only the facts of each Service. Default true. */
-  readonly writesServices?: boolean
+  /** A speaker writes no Services, and gets only LoadBalancer Services and their endpoints. That saves memory. */
+  readonly isSpeaker?: boolean
   readonly log: Log
   readonly time?: Time
 }
@@ -110,7 +110,7 @@ interface KnownService extends FencedService {
  */
 export function kubernetesClusterApi(
   cluster: Cluster,
-  { namespace, podName, readExtras, writesServices = true, log, time = realTime }: ClusterApiOptions,
+  { namespace, podName, readExtras, isSpeaker = false, log, time = realTime }: ClusterApiOptions,
 ): KubernetesClusterApi {
   const feeds: { stop(): Promise<void> }[] = []
   const events = eventRecorder(cluster, time)
@@ -146,8 +146,12 @@ export function kubernetesClusterApi(
 
   const serviceTopic = () => {
     const feeding = feed<KnownService>(services, (object, previous) => {
+      const isLoadBalancer = objectAt(object, "spec")["type"] === "LoadBalancer"
+      // A Service whose type changes is still delivered, so that it does not look deleted.
+      if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
       const facts = serviceFacts(object)
-      const isWritten = writesServices && (facts.type === "LoadBalancer" || previous?.object !== undefined)
+      const isWritten =
+        !isSpeaker && (isLoadBalancer || "conditions" in objectAt(object, "status") || previous?.object !== undefined)
       const publishNotReadyAddresses = objectAt(object, "spec")["publishNotReadyAddresses"] === true
       return { object: isWritten ? object : undefined, facts, publishNotReadyAddresses }
     })
@@ -164,6 +168,7 @@ export function kubernetesClusterApi(
           log.error(`EndpointSlice ${keyOf(object)} has no label kubernetes.io/service-name; it is left out`)
         return facts
       }),
+      isSpeaker ? started.service : undefined,
     )
 
   const nodeFeed = once(() => feed(nodes, nodeFacts))

@@ -135,7 +135,9 @@ function httpRequest(server: string, request: ApiRequest, signal: AbortSignal): 
 
 /** Errors of the connection reach the reader through the returned stream. */
 const decompress = ({ headers, body }: Answer): Readable =>
-  headers["content-encoding"] === "gzip" ? pipeline(body, createGunzip({ chunkSize: 64 * 1024 }), () => undefined) : body
+  headers["content-encoding"] === "gzip"
+    ? pipeline(body, createGunzip({ chunkSize: 64 * 1024 }), () => undefined)
+    : body
 
 async function readText(answer: Readable): Promise<string> {
   const decoder = new TextDecoder()

@@ -1,13 +1,14 @@
 import { isIP } from "node:net"
+import { setImmediate } from "node:timers/promises"
 import tls, { type TLSSocket } from "node:tls"
 import type { Tls } from "./exchange.ts"
-import type { Time } from "./time.ts"
+import { pause, type Time } from "./time.ts"
 
 const timeoutMs = 30_000
-/** Start times of further attempts while no SYN is answered. kube-proxy picks an API server for each, also a dead one. */
-const synRetriesMs = [100, 200, 300, 400, 600]
-/** Start times of further attempts while no TLS handshake is complete. A TCP proxy accepts connections for a dead backend. */
-const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000, 16_000]
+/** Pauses between attempts while no SYN is answered. kube-proxy picks an API server for each, also a dead one. */
+const synRetriesMs = [100, 100, 100, 100, 200]
+/** Pauses between attempts while no TLS handshake is complete. A TCP proxy accepts connections for a dead backend. */
+const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
 
 /**
  * Opens a TLS connection to an API server. Staggered attempts run side by side, and the first handshake wins (as in RFC 8305 §5).
@@ -43,8 +44,8 @@ export async function dial(server: URL, options: Tls, time: Time, signal: AbortS
   const abort = () => reject(signal.reason)
   signal.addEventListener("abort", abort)
   const timers = [
-    ...synRetriesMs.map((delayMs) => time.after(delayMs, attemptUnlessAccepted)),
-    ...handshakeRetriesMs.map((delayMs) => time.after(delayMs, attempt)),
+    repeat(synRetriesMs, attemptUnlessAccepted, time),
+    repeat(handshakeRetriesMs, attempt, time),
     time.after(timeoutMs, () => reject(Object.assign(new Error("no answer"), { code: "ETIMEDOUT" }))),
   ]
   try {
@@ -56,4 +57,18 @@ export async function dial(server: URL, options: Tls, time: Time, signal: AbortS
     for (const cancel of timers) cancel()
     for (const socket of pending) socket.destroy()
   }
+}
+
+/** Runs after each pause, and returns a cancel function. Pending I/O is read first, so a stalled process does not dial needlessly. */
+function repeat(pausesMs: readonly number[], run: () => void, time: Time): () => void {
+  const cancelled = new AbortController()
+  void (async () => {
+    for (const pauseMs of pausesMs) {
+      await pause(time, pauseMs, cancelled.signal)
+      await setImmediate()
+      if (cancelled.signal.aborted) return
+      run()
+    }
+  })()
+  return () => cancelled.abort()
 }

@@ -19,7 +19,11 @@ interface EndpointUpdate {
  * Sets `ready` and `serving` on the endpoints of these Pods. kube-controller-manager writes the same, but if its leader ran on
  * the dead node, it does so only after 15 to 20 s.
  */
-export async function setEndpointReadiness(cluster: Cluster, update: EndpointUpdate, signal: AbortSignal): Promise<Reconciled> {
+export async function setEndpointReadiness(
+  cluster: Cluster,
+  update: EndpointUpdate,
+  signal: AbortSignal,
+): Promise<Reconciled> {
   const namespaces = new Set(update.pods.map((pod) => textOf(objectAt(pod, "metadata")["namespace"])))
   const podUids = new Set(update.pods.map(uidOf))
   const patches: ApiRequest[] = []
@@ -33,7 +37,8 @@ export async function setEndpointReadiness(cluster: Cluster, update: EndpointUpd
       const service = `${namespace}/${textOf(objectAt(labels)["kubernetes.io/service-name"])}`
       const body = update.followsReadiness(service) ? patchFor(objectAt(slice), podUids, update.isReady) : []
       const contentType = "application/json-patch+json"
-      if (body.length > 0) patches.push({ verb: "patch", path: `${path}/${textOf(name)}`, resource, contentType, body, signal })
+      if (body.length > 0)
+        patches.push({ verb: "patch", path: `${path}/${textOf(name)}`, resource, contentType, body, signal })
     }
   }
   for (let i = 0; i < patches.length; i += maxParallelWrites) {

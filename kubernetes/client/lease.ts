@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
@@ -34,15 +35,6 @@ export interface ElectionHandlers {
   stopped(reason: string): void | Promise<void>
 }
 
-export interface Election {
-  /** By our clock, at this moment: also false in a process that was paused and does not know it yet. Ask before a write. */
-  leading(): boolean
-  /** Who holds the lease as far as we know; empty: nobody. */
-  holder(): string
-  /** Stops leading, waits for the work to end, then gives the lease up so that another takes it at once. */
-  stop(): Promise<void>
-}
-
 interface Observed {
   readonly lease: JsonObject
   readonly record: LeaseRecord
@@ -53,9 +45,9 @@ interface Observed {
 type Attempt =
   | { readonly kind: "held"; readonly term: number; readonly fromMs: number }
   | { readonly kind: "other"; readonly holder: string }
-  | { readonly kind: "failed"; readonly reason: string }
+  | { readonly kind: "failed"; readonly error: ApiFailure }
 
-/** The error of the Result says which option is wrong. */
+/** Starts an election. Returns an error that names the invalid option, if there is one. */
 export function elect(
   cluster: Pick<Cluster, "request">,
   options: ElectionOptions,
@@ -63,195 +55,239 @@ export function elect(
   log: Log,
   time: Time = realTime,
 ): Result<Election, string> {
-  const { namespace, name, identity } = options
-  const { leaseDurationMs = 15_000, renewDeadlineMs = 10_000, retryPeriodMs = 2_000 } = options
-  const fault = faultIn({ ...options, leaseDurationMs, renewDeadlineMs, retryPeriodMs })
-  if (fault !== undefined) return err(fault)
+  const complete = { leaseDurationMs: 15_000, renewDeadlineMs: 10_000, retryPeriodMs: 2_000, ...options }
+  const error = validate(complete)
+  return error === undefined ? ok(new Election(cluster, complete, on, log, time)) : err(error)
+}
 
-  const collection = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`
-  const path = `${collection}/${name}`
-  const resource = "leases"
-  const ending = new AbortController()
-  let observed: Observed | undefined
-  let leading = false
-  let untilMs = 0
-  /** Of the present term: `stopped` was called, and what it returned. */
-  let ended: Promise<void> | undefined
-  let workOver = false
-  let complaint = ""
+export type { Election }
 
-  const finished = run()
-  return ok({
-    leading: () => leading && time.monotonicMs() < untilMs,
-    holder: () => observed?.record.holder ?? "",
-    async stop() {
-      ending.abort()
-      if (leading) end("stopped")
-      await finished
-    },
-  })
+/** One candidate for a Lease. It campaigns from its creation until `stop`. */
+class Election {
+  readonly #cluster: Pick<Cluster, "request">
+  readonly #options: Required<ElectionOptions>
+  readonly #on: ElectionHandlers
+  readonly #log: Log
+  readonly #time: Time
+  /** `namespace/name`, for messages. */
+  readonly #key: string
+  readonly #stopping = new AbortController()
+  readonly #finished: Promise<void>
+  #observed: Observed | undefined
+  #isLeader = false
+  #deadlineMs = 0
+  /** The result of the `stopped` handler, once it was called for the current term. */
+  #draining: Promise<void> | undefined
+  #isDrained = false
+  #lastLoggedError = ""
+  #forbiddenSinceMs: number | undefined
 
-  async function run(): Promise<void> {
-    while (!ending.signal.aborted) {
-      const held = await acquire()
+  constructor(
+    cluster: Pick<Cluster, "request">,
+    options: Required<ElectionOptions>,
+    on: ElectionHandlers,
+    log: Log,
+    time: Time,
+  ) {
+    this.#cluster = cluster
+    this.#options = options
+    this.#on = on
+    this.#log = log
+    this.#time = time
+    this.#key = `${options.namespace}/${options.name}`
+    this.#finished = this.#run()
+  }
+
+  /** Checks the clock, so it is also false in a process that has just resumed from a long pause. Call it before each write. */
+  leading(): boolean {
+    return this.#isLeader && this.#time.monotonicMs() < this.#deadlineMs
+  }
+
+  /** Returns the last observed holder, or an empty string. */
+  holder(): string {
+    return this.#observed?.record.holder ?? ""
+  }
+
+  /** Returns true if RBAC has denied the Lease for the whole renew deadline. A starting API server denies it only briefly. */
+  isForbidden(): boolean {
+    const sinceMs = this.#forbiddenSinceMs
+    return sinceMs !== undefined && this.#time.monotonicMs() - sinceMs >= this.#options.renewDeadlineMs
+  }
+
+  /** Steps down, waits for the work to end, and releases the Lease so that another candidate takes it at once. */
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    if (this.#isLeader) this.#stepDown("stopped")
+    await this.#finished
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#stopping.signal.aborted) {
+      const held = await this.#acquire()
       if (held === undefined) return
-      untilMs = held.fromMs + renewDeadlineMs
-      leading = true
-      void tell(() => on.started(held.term))
-      await hold()
-      await ended
-      ended = undefined
-      workOver = false
+      this.#deadlineMs = held.fromMs + this.#options.renewDeadlineMs
+      this.#isLeader = true
+      void this.#notify(() => this.#on.started(held.term))
+      await this.#renew()
+      await this.#draining
+      this.#draining = undefined
+      this.#isDrained = false
     }
   }
 
-  /** Until we hold it for long enough to begin, or are told to stop. */
-  async function acquire(): Promise<Extract<Attempt, { kind: "held" }> | undefined> {
-    while (!ending.signal.aborted) {
-      const attempted = await attempt(false)
-      if (ending.signal.aborted) {
-        // Taken in the same moment as we were told to stop.
-        if (attempted.kind === "held") await release()
+  /** Retries until the Lease is ours. Returns undefined after `stop`. */
+  async #acquire(): Promise<Extract<Attempt, { kind: "held" }> | undefined> {
+    const { renewDeadlineMs, retryPeriodMs } = this.#options
+    const { signal } = this.#stopping
+    while (!signal.aborted) {
+      const attempt = await this.#tryAcquireOrRenew(false)
+      if (signal.aborted) {
+        if (attempt.kind === "held") await this.#release()
         return undefined
       }
-      if (attempted.kind === "held" && time.monotonicMs() < attempted.fromMs + renewDeadlineMs) return attempted
-      if (attempted.kind === "failed") complain(attempted.reason)
-      // Candidates that started together should not stay in step.
-      await pause(time, retryPeriodMs * (1 + 1.2 * time.random()), ending.signal)
+      this.#record(attempt)
+      if (attempt.kind === "held" && this.#time.monotonicMs() < attempt.fromMs + renewDeadlineMs) return attempt
+      await pause(this.#time, retryPeriodMs * (1 + 1.2 * this.#time.random()), signal)
     }
     return undefined
   }
 
-  /** Renews until it is lost, or until the work has ended after `stop`. */
-  async function hold(): Promise<void> {
-    const over = new AbortController()
-    const lose = (reason: string) => {
-      over.abort()
-      end(reason)
+  /** Renews the Lease until it is lost, or until the work has ended after `stop`. */
+  async #renew(): Promise<void> {
+    const { renewDeadlineMs } = this.#options
+    const lost = new AbortController()
+    const lose = (reason = `could not renew the lease ${this.#key} for ${renewDeadlineMs / 1000} s`) => {
+      lost.abort()
+      this.#stepDown(reason)
     }
-    const late = `could not renew the lease ${namespace}/${name} for ${renewDeadlineMs / 1000} s`
-    let cancel = () => {}
-    const setDeadline = () => {
-      cancel()
-      cancel = time.after(untilMs - time.monotonicMs(), () => lose(late))
-    }
-    setDeadline()
-    while (!over.signal.aborted) {
-      if (ended === undefined) await pause(time, retryPeriodMs, AbortSignal.any([over.signal, ending.signal]))
-      else await within(ended, retryPeriodMs, over.signal)
-      if (over.signal.aborted) break
-      if (workOver) {
-        await release()
+    const startDeadline = () => this.#time.after(this.#deadlineMs - this.#time.monotonicMs(), () => lose())
+    let cancelDeadline = startDeadline()
+    while (!lost.signal.aborted) {
+      await this.#waitForRenewal(lost.signal)
+      if (lost.signal.aborted) break
+      if (this.#isDrained) {
+        await this.#release()
         break
       }
-      const outcome = await attempt(true, over.signal)
-      if (time.monotonicMs() >= untilMs) lose(late)
-      else if (outcome.kind === "other") lose(`the lease ${namespace}/${name} is held by ${outcome.holder || "nobody"}`)
-      else if (outcome.kind === "failed") complain(outcome.reason)
-      else {
-        untilMs = outcome.fromMs + renewDeadlineMs
-        setDeadline()
+      const attempt = await this.#tryAcquireOrRenew(true, lost.signal)
+      if (this.#time.monotonicMs() >= this.#deadlineMs) {
+        lose()
+        break
+      }
+      this.#record(attempt)
+      if (attempt.kind === "other") lose(`the lease ${this.#key} is held by ${attempt.holder || "nobody"}`)
+      else if (attempt.kind === "held") {
+        this.#deadlineMs = attempt.fromMs + renewDeadlineMs
+        cancelDeadline()
+        cancelDeadline = startDeadline()
       }
     }
-    cancel()
+    cancelDeadline()
   }
 
-  /** Or until the work is over; then no timer stays behind to keep the process. */
-  async function within(work: Promise<void>, limitMs: number, signal: AbortSignal): Promise<void> {
-    const done = new AbortController()
-    await Promise.race([work, pause(time, limitMs, AbortSignal.any([signal, done.signal]))])
-    done.abort()
+  /** Waits for one retry period. Returns early on `stop`, and again when the work has ended. */
+  async #waitForRenewal(lost: AbortSignal): Promise<void> {
+    const drained = new AbortController()
+    void this.#draining?.then(() => drained.abort())
+    const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
+    await pause(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }
 
-  /** The work of this term is to end, now. */
-  function end(reason: string): void {
-    leading = false
-    ended ??= tell(() => on.stopped(reason)).then(() => {
-      workOver = true
+  #stepDown(reason: string): void {
+    this.#isLeader = false
+    this.#draining ??= this.#notify(() => this.#on.stopped(reason)).then(() => {
+      this.#isDrained = true
     })
   }
 
-  async function tell(handler: () => void | Promise<void>): Promise<void> {
+  async #notify(handler: () => void | Promise<void>): Promise<void> {
     try {
       await handler()
     } catch (error) {
-      log.error("a handler of the leader election failed", { error })
+      this.#log.error("a handler of the leader election failed", { error })
     }
   }
 
-  function complain(reason: string): void {
-    if (reason === complaint || reason === "") return
-    complaint = reason
-    log.warn(`cannot ${leading ? "renew" : "read or take"} the lease ${namespace}/${name}`, { reason })
+  /** Tracks denials, and logs each new error once. */
+  #record(attempt: Attempt): void {
+    const error = attempt.kind === "failed" ? attempt.error : undefined
+    if (error?.kind === "refused" && error.status === 403) this.#forbiddenSinceMs ??= this.#time.monotonicMs()
+    else this.#forbiddenSinceMs = undefined
+    if (attempt.kind === "held") this.#lastLoggedError = ""
+    if (error === undefined || error.message === this.#lastLoggedError) return
+    this.#lastLoggedError = error.message
+    this.#log.warn(`cannot ${this.#isLeader ? "renew" : "read or take"} the lease ${this.#key}`, {
+      reason: error.message,
+    })
   }
 
-  async function attempt(renewing: boolean, signal?: AbortSignal): Promise<Attempt> {
-    // So that one request that hangs does not cost the lease.
-    const limits = { timeoutMs: renewDeadlineMs / 2, ...(signal && { signal }) }
-    // A renewal needs no reading before: if somebody wrote meanwhile the version says so.
-    if (renewing && observed?.record.holder === identity) {
-      const renewed = await write(observed, limits)
-      if (renewed.ok) return renewed.value
+  async #tryAcquireOrRenew(isRenewal: boolean, signal?: AbortSignal): Promise<Attempt> {
+    const { identity } = this.#options
+    // A renewal needs no read first: the resourceVersion detects another writer.
+    if (isRenewal && this.holder() === identity) {
+      const renewed = await this.#claim(this.#observed, signal)
+      if (renewed.kind === "held") return renewed
     }
-    const got = await cluster.request({ verb: "get", path, resource, ...limits })
-    if (!got.ok) {
-      const none = got.error.kind === "refused" && got.error.status === 404
-      if (!none) return failed(got.error)
-      const created = await write(undefined, limits)
-      return created.ok ? created.value : failed(created.error)
+    const current = await this.#request("get", undefined, signal)
+    if (!current.ok) {
+      const { error } = current
+      return error.kind === "refused" && error.status === 404
+        ? this.#claim(undefined, signal)
+        : { kind: "failed", error }
     }
-    const seen = observe(objectAt(got.value))
-    const { holder, durationMs } = seen.record
-    const valid = time.monotonicMs() < seen.sinceMs + durationMs
-    if (holder !== identity && holder !== "" && valid) return { kind: "other", holder }
-    // Nobody's, or over. A leader that finds it so has lost it, and begins anew.
-    if (renewing && holder !== identity) return { kind: "other", holder }
-    const written = await write(seen, limits)
-    return written.ok ? written.value : failed(written.error)
+    const { record, sinceMs } = current.value
+    const isHeld = record.holder !== "" && this.#time.monotonicMs() < sinceMs + record.durationMs
+    // A leader that finds the Lease released or expired has lost it, and must start a new term.
+    if (record.holder !== identity && (isHeld || isRenewal)) return { kind: "other", holder: record.holder }
+    return this.#claim(current.value, signal)
   }
 
-  async function write(
-    present: Observed | undefined,
-    limits: { readonly signal?: AbortSignal; readonly timeoutMs: number },
-  ): Promise<Result<Attempt, ApiFailure>> {
-    const fromMs = time.monotonicMs()
-    const wallMs = time.wallMs()
-    const goesOn = leading || ended !== undefined
-    const before = present ?? observed
-    const term = before === undefined ? 0 : before.record.term + (goesOn ? 0 : 1)
-    const acquireTime = goesOn ? before?.record.spec["acquireTime"] : microTimestamp(wallMs)
+  /** Writes our identity into the Lease. Creates the Lease if `current` is undefined. */
+  async #claim(current: Observed | undefined, signal: AbortSignal | undefined): Promise<Attempt> {
+    const { namespace, name, identity, leaseDurationMs } = this.#options
+    const fromMs = this.#time.monotonicMs()
+    const wallMs = this.#time.wallMs()
+    const isSameTerm = this.#isLeader || this.#draining !== undefined
+    const previous = current ?? this.#observed
+    const term = previous === undefined ? 0 : previous.record.term + (isSameTerm ? 0 : 1)
+    const acquireTime = isSameTerm ? previous?.record.spec["acquireTime"] : microTimestamp(wallMs)
     const spec = claimed({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
-    const metadata = { name, namespace }
-    const body = present
-      ? { ...present.lease, spec: { ...present.record.spec, ...spec } }
-      : { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec }
-    const request = present ? ({ verb: "update", path } as const) : ({ verb: "create", path: collection } as const)
-    const answer = await cluster.request({ ...request, resource, body, ...limits })
-    if (!answer.ok) return answer
-    observe(objectAt(answer.value))
-    complaint = ""
-    return ok({ kind: "held", term, fromMs })
+    const body = current
+      ? { ...current.lease, spec: { ...current.record.spec, ...spec } }
+      : { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec }
+    const written = await this.#request(current ? "update" : "create", body, signal)
+    return written.ok ? { kind: "held", term, fromMs } : { kind: "failed", error: written.error }
   }
 
-  function observe(lease: JsonObject): Observed {
+  /** Tries once. If that fails, the Lease expires. */
+  async #release(): Promise<void> {
+    if (this.#observed?.record.holder !== this.#options.identity) return
+    const { lease, record } = this.#observed
+    await this.#request("update", { ...lease, spec: released(record.spec, this.#time.wallMs()) })
+  }
+
+  /** Sends a request, and remembers the Lease in the response. The timeout leaves time for a second request before the deadline. */
+  async #request(
+    verb: "get" | "create" | "update",
+    body: unknown,
+    signal?: AbortSignal,
+  ): Promise<Result<Observed, ApiFailure>> {
+    const { namespace, name, renewDeadlineMs } = this.#options
+    const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases${verb === "create" ? "" : `/${name}`}`
+    const response = await this.#cluster.request(
+      omitUndefined({ verb, path, resource: "leases", body, signal, timeoutMs: renewDeadlineMs / 2 }),
+    )
+    if (!response.ok) return response
+    const lease = objectAt(response.value)
     const record = leaseRecord(lease)
-    const same = observed !== undefined && isDeepStrictEqual(observed.record.spec, record.spec)
-    observed = { lease, record, sinceMs: same && observed ? observed.sinceMs : time.monotonicMs() }
-    return observed
-  }
-
-  /** One attempt: if it fails the lease simply runs out. */
-  async function release(): Promise<void> {
-    if (observed?.record.holder !== identity) return
-    const body = { ...observed.lease, spec: released(observed.record.spec, time.wallMs()) }
-    const answer = await cluster.request({ verb: "update", path, resource, body, timeoutMs: 5_000 })
-    if (answer.ok) observe(objectAt(answer.value))
+    const previous = this.#observed
+    const isUnchanged = previous !== undefined && isDeepStrictEqual(previous.record.spec, record.spec)
+    this.#observed = { lease, record, sinceMs: isUnchanged ? previous.sinceMs : this.#time.monotonicMs() }
+    return ok(this.#observed)
   }
 }
 
-const failed = (error: ApiFailure): Attempt => ({ kind: "failed", reason: error.message })
-
-function faultIn(options: Required<ElectionOptions>): string | undefined {
+function validate(options: Required<ElectionOptions>): string | undefined {
   const { namespace, name, identity, leaseDurationMs, renewDeadlineMs, retryPeriodMs } = options
   if (namespace === "" || name === "") return "leader election: the Lease needs a namespace and a name"
   if (identity === "") return "leader election: the identity is empty"

@@ -30,7 +30,12 @@ type Change = (pod: JsonObject) => JsonObject | undefined
  * Takes the Pods of a dead node out of the endpoints of Services, and back again. Kubernetes does the same, later: its node
  * controller sets the condition `Ready` of these Pods to False. Nothing is deleted, evicted or tainted.
  */
-export function podReadiness(cluster: Cluster, services: () => ReadonlyMap<string, FencedService>, log: Log, time: Time) {
+export function podReadiness(
+  cluster: Cluster,
+  services: () => ReadonlyMap<string, FencedService>,
+  log: Log,
+  time: Time,
+) {
   const reconciler = startReconciler({ what: "readiness of Pods", workers: 2, reconcile, log, time })
   const wishes = new Map<string, "not-ready" | "as-they-are">()
 
@@ -60,14 +65,17 @@ export function podReadiness(cluster: Cluster, services: () => ReadonlyMap<strin
     const lateSlices = await writeEndpoints(then, isReady, signal)
     // A lasting error, such as a missing right, is not retried: its back-off would delay the next change of the Pods.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
-    if (failure?.kind === "failed" && failure.lasting) log.warn("cannot update EndpointSlices", { node, reason: failure.reason })
+    if (failure?.kind === "failed" && failure.lasting)
+      log.warn("cannot update EndpointSlices", { node, reason: failure.reason })
     else if (failure !== undefined) return failure
     if (isReady && wishes.get(node) === wish) wishes.delete(node)
     return { kind: "done", wrote: early.wrote || late.wrote }
   }
 
   function writeEndpoints(all: readonly JsonObject[], isReady: boolean, signal: AbortSignal): Promise<Reconciled> {
-    const pods = isReady ? all.filter((pod) => (readyAgain(pod) ?? conditionOf(pod, "Ready"))?.["status"] === "True") : all
+    const pods = isReady
+      ? all.filter((pod) => (readyAgain(pod) ?? conditionOf(pod, "Ready"))?.["status"] === "True")
+      : all
     const followsReadiness = (key: string) => services().get(key)?.publishNotReadyAddresses === false
     return setEndpointReadiness(cluster, { pods, isReady, followsReadiness }, signal)
   }

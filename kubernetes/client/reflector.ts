@@ -175,12 +175,16 @@ export class Reflector<T> {
     let version = ""
     do {
       const query = { limit: this.#isPaginated ? pageSize : undefined, continue: next }
-      const page = await this.#cluster.request({ ...this.#request("list", query, this.#stopped.signal), timeoutMs: 60_000 })
+      const page = await this.#cluster.request({
+        ...this.#request("list", query, this.#stopped.signal),
+        timeoutMs: 60_000,
+      })
       if (!page.ok) return this.#outcomeOf(page.error)
       version = resourceVersionOf(page.value)
       const { items, metadata } = objectAt(page.value)
       // Some servers encode an empty list as null.
-      if (version === "" || !(Array.isArray(items) || items === null)) return this.#failure("the API server's list is no list")
+      if (version === "" || !(Array.isArray(items) || items === null))
+        return this.#failure("the API server's list is no list")
       for (const item of items ?? []) {
         const key = keyOf(item)
         if (key !== undefined) entries.set(key, this.#cache.convert(key, item as JsonObject))

@@ -28,6 +28,15 @@ export function serviceAccount(environment: NodeJS.ProcessEnv, root: string): Lo
   }
 }
 
+/** Returns the ServiceAccount token of this Pod, or undefined outside a Pod. */
+export function readPodToken(): string | undefined {
+  try {
+    return readFileSync(`${directory}/token`, "utf8").trim()
+  } catch {
+    return undefined
+  }
+}
+
 function namespaceFrom(read: (name: string) => string): string | undefined {
   try {
     return read("namespace").trim()

@@ -1,4 +1,5 @@
 import http2, { type ClientHttp2Session, type ClientHttp2Stream, constants, type OutgoingHttpHeaders } from "node:http2"
+import { setImmediate } from "node:timers/promises"
 import type { TLSSocket } from "node:tls"
 import { dial } from "./dial.ts"
 import type { Answer, HttpRequest, Tls } from "./exchange.ts"
@@ -76,6 +77,8 @@ export class SharedConnection {
     // The acknowledgement can queue behind a long response.
     const isAlive = () => acknowledged.aborted || session.socket.bytesRead !== bytesRead
     await pause(this.#time, healthTimeoutMs + 2 * session.roundTripMs, acknowledged)
+    // If this process was stalled, the acknowledgement may still be unread.
+    await setImmediate()
     if (isAlive()) return
     this.#failover = dial(this.#server, this.#tls, this.#time, acknowledged).then(
       (socket) => {
@@ -231,7 +234,8 @@ function wasNotProcessed(error: unknown): boolean {
 /** Returns true if a request failed because its unresponsive connection was replaced by a working one. */
 export const isFailover = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "FAILOVER"
 
-const failedOver = (): Error => Object.assign(new Error("the unresponsive connection was replaced"), { code: "FAILOVER" })
+const failedOver = (): Error =>
+  Object.assign(new Error("the unresponsive connection was replaced"), { code: "FAILOVER" })
 const notProcessed = "REFUSED_STREAM"
 const refused = (): Error => Object.assign(new Error("the server did not take the request"), { code: notProcessed })
 const silence = (): Error => Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })
@@ -239,9 +243,7 @@ const broken = (): Error => Object.assign(new Error("the connection ended"), { c
 
 function beginningOf(stream: ClientHttp2Stream): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    stream.once("response", (headers) =>
-      resolve({ status: headers[":status"] ?? 0, headers, body: stream }),
-    )
+    stream.once("response", (headers) => resolve({ status: headers[":status"] ?? 0, headers, body: stream }))
     // This listener stays: the caller may not read the answer, and Node ends the process for an error without a listener.
     const failed = (error: Error) => reject(stream.rstCode === constants.NGHTTP2_REFUSED_STREAM ? refused() : error)
     stream.on("error", failed)

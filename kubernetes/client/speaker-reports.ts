@@ -31,21 +31,22 @@ export function speakerReports<Report extends { readonly nodeName: string }>(
     if (first === undefined) return { kind: "done", wrote: false }
     const owner = await ownPod(signal)
     if (!owner.ok) return failedBy(owner.error)
-    const send = (signal: AbortSignal) => cluster.request({
-      verb: "patch",
-      path: `${path}/${name}`,
-      resource,
-      // Server-side apply also creates the object.
-      query: { fieldManager: "troupe-speaker", force: true },
-      contentType: "application/apply-patch+yaml",
-      body: {
-        apiVersion,
-        kind,
-        metadata: omitUndefined<JsonObject>({ name, namespace, ownerReferences: owner.value && [owner.value] }),
-        spec: specOf(report ?? first, time.wallMs()),
-      },
-      signal,
-    })
+    const send = (signal: AbortSignal) =>
+      cluster.request({
+        verb: "patch",
+        path: `${path}/${name}`,
+        resource,
+        // Server-side apply also creates the object.
+        query: { fieldManager: "troupe-speaker", force: true },
+        contentType: "application/apply-patch+yaml",
+        body: {
+          apiVersion,
+          kind,
+          metadata: omitUndefined<JsonObject>({ name, namespace, ownerReferences: owner.value && [owner.value] }),
+          spec: specOf(report ?? first, time.wallMs()),
+        },
+        signal,
+      })
     const answer = await (isUrgent ? hedge(send, time, signal) : send(signal))
     if (answer.ok) return { kind: "done", wrote: true }
     const { error } = answer

@@ -38,15 +38,17 @@ export function objectTopic<T>(feed: Feed<T>, told: (key: string, value: T | und
   return topic
 }
 
-/** All slices of a Service together, once for all that changed in one turn. */
-export function endpointsTopic(feed: Feed<SliceFacts>): Topic {
+/** All slices of a Service together, once for all that changed in one turn. With `services`, only for the Services in that feed. */
+export function endpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>): Topic {
   const slicesOf = new Map<ServiceKey, Set<string>>()
   const serviceOf = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
+  /** Services whose endpoints were delivered. Their changes are delivered until the last slice is deleted. */
+  const published = new Set<ServiceKey>()
   const topic: Topic = {
     ready: () => feed.listed,
     connections: () => [feed.connection],
-    now: () => slicesOf.keys().map(told),
+    now: () => published.values().map(told),
     listeners: new Set(),
   }
 
@@ -72,11 +74,22 @@ export function endpointsTopic(feed: Feed<SliceFacts>): Topic {
   }
 
   function flush(): void {
-    const services = [...dirty]
+    const keys = [...dirty]
     dirty.clear()
-    for (const service of services) tellAll(topic, told(service))
+    for (const key of keys) if (published.has(key) || (services?.values.has(key) ?? true)) publish(key)
   }
 
+  function publish(key: ServiceKey): void {
+    if (slicesOf.has(key)) published.add(key)
+    else published.delete(key)
+    tellAll(topic, told(key))
+  }
+
+  services?.listen({
+    changed(key) {
+      if (slicesOf.has(key) && !published.has(key)) publish(key)
+    },
+  })
   feed.listen({
     changed(slice, facts) {
       if (dirty.size === 0) queueMicrotask(flush)

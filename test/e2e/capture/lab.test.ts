@@ -37,7 +37,15 @@ live("request and reply of an exchange by ARP, from the node that answers; BGP w
   const request = new RegExp(`Request who-has ${ip} `)
   const reply = new RegExp(`Reply ${ip} is-at `)
   const both = (file: string) => request.test(read(file, "arp")) && reply.test(read(file, "arp"))
-  const file = await capture(ip, both, () => arpAnswerer(lab, ip))
+  const file = await capture(ip, both, async () => {
+    // Client traffic that only happens to use the gossip port.
+    const curl = ["netns", "exec", lab.layout.client.namespace, "curl", "--max-time", "1"]
+    spawnSync("ip", [...curl, `http://${ip}:7946/`])
+    spawnSync("ip", [...curl, "--local-port", "7946", `http://${ip}/`])
+    await arpAnswerer(lab, ip)
+  })
+  t.is(read(file, `tcp and host ${lab.layout.client.address}`), "")
+  t.not(read(file, "udp port 7946"), "", "gossip is captured")
   const packets = readByTshark(file)
   const nodes = lab.layout.nodes.map(({ name }) => `${name} eth0`)
   t.deepEqual([...new Set(packets.map(({ from }) => from))].sort(), nodes, "an interface for each node")

@@ -1,6 +1,7 @@
 import ava, { type ExecutionContext } from "ava"
 import * as actions from "../../../lab/actions.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
+import { troupe } from "../../../lab/processes.ts"
 import { run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { UserError } from "../../../common/user-error.ts"
@@ -88,6 +89,42 @@ test("the router has a route to each node, and `troupe status` in a speaker's Po
   await actions.routedVia(cluster, `${shop.ipv6}/128`, names)
   for (const ip of [shop.ipv4, shop.ipv6]) await answeredByAll(cluster, ip)
   t.regex(await troupeIn(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
+})
+
+test("a speaker's token writes only its own node's report, and capture needs a Kubernetes right", 2, async (t) => {
+  const kubectl = async (line: string) =>
+    (await cluster.kubectl([`--namespace=${systemNamespace}`, ...line.split(" ")])).trim()
+  const pod = await kubectl(
+    "get pods -l app.kubernetes.io/component=speaker --field-selector=spec.nodeName=node-1 -o jsonpath={.items[0].metadata.name}",
+  )
+  const token = await kubectl(`create token metallb-speaker --bound-object-kind=Pod --bound-object-name=${pod}`)
+  const report = (name: string, node: string) => {
+    const spec = { node, renewTime: new Date().toISOString(), silent: [], answered: [] }
+    const input = JSON.stringify({
+      apiVersion: "troupe.dev/v1beta1",
+      kind: "SilentNodeReport",
+      metadata: { name, namespace: systemNamespace },
+      spec,
+    })
+    return cluster
+      .kubectl([`--token=${token}`, "create", "--dry-run=server", "--validate=false", "--filename=-"], { input })
+      .catch(String)
+  }
+  t.regex(await report("node-1", "node-1"), /created|already exists/)
+  t.regex(await report("node-2", "node-1"), /may write only the report of its own node/)
+  t.regex(await report("node-1", "node-2"), /may write only the report of its own node/)
+
+  const url = `http://127.0.0.1:17472/debug/capture?id=a&address=${web.ipv4}`
+  for (const wrong of ["", await kubectl("create token default")])
+    t.regex(
+      (await cluster.inNode("node-1", "curl", ["-sXPOST", `-HAuthorization: Bearer ${wrong}`, url])).out,
+      /^Unauthorized/,
+    )
+  const capture = ["capture", web.ipv4, "--packets=1", "--write=/dev/null"]
+  await troupeIn(cluster, ...capture)
+  const { command, args } = troupe(...capture, "--nodes=node-1", `--kubeconfig=${cluster.kubeconfig}`)
+  const captured = await run(command, args, { timeoutMs: 60_000 })
+  t.is(captured.code, 0, captured.error)
 })
 
 test("all speakers are replaced, and no request is lost", 4, async (t) => {

@@ -8,6 +8,7 @@ import type { ActorRef } from "../../../supervision/reference.ts"
 import { simulate } from "../../../supervision/simulator/environment.ts"
 import { startSystem } from "../../../supervision/system.ts"
 import { ip, node as nodeFacts } from "../announcer/facts.ts"
+import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 
 const silentLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
@@ -52,6 +53,8 @@ export async function fleet(
   const machines = new Map<string, Machine>()
   const fences: Fence[] = []
   let apiAway = false
+  let areWritesStalled = false
+  const log = memoryLog()
   const now = () => simulator.nowMs()
 
   const machine = (name: string): Machine => {
@@ -60,7 +63,7 @@ export async function fleet(
     return found
   }
   const together = (a: string, b: string) => machine(a).side === machine(b).side
-  const reachesApi = (name: string) => machine(name).side === 0 && !apiAway
+  const reachesApi = (name: string) => machine(name).side === 0 && !apiAway && !areWritesStalled
   /** The kernel answers. */
   const answers = ({ state }: Machine) => state !== "off" && state !== "hung"
 
@@ -141,7 +144,7 @@ export async function fleet(
     if (what === "not-ready") fences.push({ node, atMs: now(), machine: { ...machine(node) } })
     wish(node, what)
   }
-  startSystem({ name: "controller", environment, log: silentLog }).spawn({
+  startSystem({ name: "controller", environment, log }).spawn({
     id: "dead-nodes",
     actor: deadNodesActor,
     config: { api: cluster, fence: true, limits: { afterMs: 0, atOnce: 1 }, leading },
@@ -213,6 +216,12 @@ export async function fleet(
       }
       for (const a of names) for (const b of names) if (a < b && !together(a, b)) simulator.network.partition(a, b)
       for (const name of names) if (machine(name).side !== 0) simulator.network.partition(name, "controller")
+      deliver()
+    },
+    controllerLog: log.lines,
+    /** Holds back the speakers' reports while the controller stays connected, as during an etcd election. */
+    stallWrites(isStalled: boolean) {
+      areWritesStalled = isStalled
       deliver()
     },
     apiServer(is: "away" | "back") {

@@ -6,7 +6,7 @@ import test from "ava"
 import { gossipSecret } from "../../../daemon/gossip-secret.ts"
 import { startDaemon } from "../../support/controller/daemon.ts"
 import { namespace, type Stage, stage } from "../../support/controller/processes.ts"
-import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
+import { connectTo, memoryLog } from "../../support/kubernetes/client/fake-api.ts"
 import { until } from "../../support/supervision/help.ts"
 
 let at: Stage
@@ -23,15 +23,17 @@ test("a key that is mounted is read from its file, to the byte", async (t) => {
     boolean: () => false,
     warnings: [],
   })
-  const request = () => Promise.reject(new Error("nobody should ask"))
-  const secret = gossipSecret({ request }, { flags: flagsOf(at.directory), namespace, log: memoryLog() })
+  const cluster = await connectTo(at.api)
+  const secret = gossipSecret(cluster, { flags: flagsOf(at.directory), namespace, log: memoryLog() })
   t.deepEqual([...((await secret?.key) ?? [])], [0x61, 0xff, 0x0a])
   t.is(secret?.missing(), undefined)
-  t.is(gossipSecret({ request }, { flags: flagsOf(""), namespace, log: memoryLog() }), undefined)
+  t.deepEqual(cluster.counters(), [])
+  t.is(gossipSecret(cluster, { flags: flagsOf(""), namespace, log: memoryLog() }), undefined)
 })
 
 /** Below the range that the kernel gives out by itself, so that nobody gets it in between. */
 const gossipPort = 31_000 + (process.pid % 1000)
+const healthPort = gossipPort - 1000
 async function listens(): Promise<boolean> {
   const socket = connect({ host: "127.0.0.1", port: gossipPort })
   const connected = once(socket, "connect").then(
@@ -41,7 +43,7 @@ async function listens(): Promise<boolean> {
   return connected.finally(() => socket.destroy())
 }
 
-test("a speaker starts before there is a gossip key, says what it waits for, and joins with the key alone", async (t) => {
+test("a speaker waits for the gossip key, follows a new one, and refuses capture and probes without a token", async (t) => {
   const speaker = startDaemon({
     directory: at.directory,
     name: "speaker",
@@ -50,6 +52,7 @@ test("a speaker starts before there is a gossip key, says what it waits for, and
       `--kubeconfig=${at.kubeconfig()}`,
       `--namespace=${namespace}`,
       "--node-name=a",
+      `--health-probe-port=${healthPort}`,
       "--ml-labels=a=b",
       "--ml-bindaddr=127.0.0.1",
       `--ml-bindport=${gossipPort}`,
@@ -74,6 +77,16 @@ test("a speaker starts before there is a gossip key, says what it waits for, and
   await until(async () => (await speaker.ask("/readyz")) === "ok\n", 30_000)
   await until(listens, 30_000)
   t.false(speaker.lines().some(({ msg }) => /will not be encrypted/.test(String(msg))))
+
+  const data = { secretkey: Buffer.from("b".repeat(22)).toString("base64") }
+  at.api.objects.put({ apiVersion: "v1", kind: "Secret", metadata: { name: "memberlist", namespace }, data })
+  await until(() => speaker.lines().some(({ msg }) => String(msg).startsWith("gossip key rotation started")))
+
+  for (const path of ["capture?id=a&address=192.0.2.1", "probe?service=default/web&ask=interfaces"]) {
+    const post = async (headers = {}) =>
+      (await fetch(`http://127.0.0.1:${healthPort}/debug/${path}`, { method: "POST", headers })).status
+    t.deepEqual([await post(), await post({ authorization: "Bearer of-another-user" })], [401, 403], path)
+  }
   speaker.child.kill("SIGTERM")
   t.is(await speaker.ended, 0)
 })

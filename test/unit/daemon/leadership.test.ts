@@ -45,3 +45,22 @@ test("who is not known to the API server is not told what the role allows, and a
   await cluster.close()
   await api.close()
 })
+
+test("a controller that loses the right to the Lease is not ready until the right is back", async (t) => {
+  const api = await fakeApi()
+  let isForbidden = false
+  for (let i = 0; i < 1_000; i++) api.intercept(() => isForbidden, status(403, "Forbidden", "leases is forbidden"))
+  const cluster = await connectTo(api)
+  const lead = leadership(cluster, { flags: { ...flags, text: () => "2s" }, namespace, log: memoryLog() })
+  lead.start({ started() {}, stopped: async () => undefined })
+  await until(lead.leading, "leadership")
+  isForbidden = true
+  await until(() => lead.notReady() !== undefined, "a reason")
+  t.regex(lead.notReady() ?? "", /rights .* the Lease metallb-system\/troupe-controller/)
+  isForbidden = false
+  await until(lead.leading, "leadership again")
+  t.is(lead.notReady(), undefined)
+  await lead.stop()
+  await cluster.close()
+  await api.close()
+})

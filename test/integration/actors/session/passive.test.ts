@@ -1,4 +1,5 @@
 import anyTest, { type ExecutionContext } from "ava"
+import { execFileSync, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import net from "node:net"
 import type { DesiredPeer, ListenerReport, SessionSettings } from "../../../../actors/session/messages.ts"
@@ -227,3 +228,30 @@ test("TCP-AO where the kernel has none: idle, with the version that it takes", a
   t.notRegex(JSON.stringify([speaker.reports, speaker.lines]), /geheim/)
   await speaker.system.stop()
 })
+
+requires(namespaces).serial(
+  "a listener in a VRF accepts connections again after the device is recreated",
+  async (t) => {
+    // A socket binds to a veth as it does to a VRF, and every kernel has veths.
+    const { namespace } = addLink()
+    const vrf = `tv${process.pid}`
+    const [ours = "", theirs = ""] = [1, 2].map((host) => `fd65:${(process.pid & 0xffff).toString(16)}::${host}`)
+    const ip = (line: string) => execFileSync("ip", line.split(" "))
+    const port = await freePort()
+    const speaker = start()
+    t.teardown(() => speaker.system.stop())
+    for (const accepted of [1, 2]) {
+      ip(`link add ${vrf} up type veth peer name vrf0 netns ${namespace}`)
+      ip(`-n ${namespace} link set vrf0 up`)
+      ip(`addr add ${ours}/64 dev ${vrf} nodad`)
+      ip(`-n ${namespace} addr add ${theirs}/64 dev vrf0 nodad`)
+      if (accepted === 1) speaker.want(passive("router", theirs, port, { vrf, routerId: "192.0.2.1" }))
+      await until("the listener", () => listeners(speaker)[0]?.peers === 1)
+      const connect = ["netns", "exec", namespace, "bash", "-c", `: </dev/tcp/${ours}/${port}`]
+      await until("a connection", () => spawnSync("ip", connect).status === 0)
+      await until("the report", () => listeners(speaker)[0]?.accepted === accepted)
+      ip(`link delete ${vrf}`)
+    }
+    t.is(listeners(speaker)[0]?.vrf, vrf)
+  },
+)

@@ -1,7 +1,7 @@
 // Redis as the witness: a real one, and what is none.
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
-import { createServer, type Server } from "node:net"
+import { connect, createServer, type Server } from "node:net"
 import os from "node:os"
 import path from "node:path"
 import { once } from "node:events"
@@ -290,4 +290,25 @@ test("where it is, as text: what can be asked for, and what people see of it", (
     t.regex(refused.ok ? "" : refused.error, /^witness must be redis:/, text)
   }
   t.false(where("redis://r.example", { prefix: "two words" }).ok)
+})
+
+test.serial("an exchange about 4,096 addresses takes one round trip", async (t) => {
+  const redis = await server()
+  const questions = Array.from({ length: 4_096 }, (_, i) => claim(undefined, `10.0.${i >> 8}.${i & 255}`))
+  // From the first address on, the proxy withholds replies until it has seen the last address.
+  const proxy = createServer((client) => {
+    const upstream = connect(redis.socket)
+    let received = ""
+    for (const socket of [client, upstream]) socket.on("error", () => undefined)
+    client.pipe(upstream).pipe(client)
+    client.on("data", (data) => {
+      received += String(data)
+      if (received.includes("10.0.15.255")) upstream.resume()
+      else if (received.includes("10.0.0.0")) upstream.pause()
+    })
+  })
+  const port = await freePort()
+  open.push(proxy.listen(port, "127.0.0.1"))
+  const answers = await as(await store(`redis://127.0.0.1:${port}`), "alpha").ask(...questions)
+  t.is(answers.filter(({ own }) => own?.node === "alpha").length, questions.length)
 })

@@ -26,6 +26,8 @@ export interface FakeApi {
   objects(collection: string): readonly FakeObject[]
   /** Forgets what happened: a watch from before now gets 410. */
   compact(): void
+  /** Empties the store and resets the resourceVersion, as a restore of etcd from an old snapshot does. */
+  restore(): void
   /** Answers the next request that matches instead of the store. */
   intercept(matches: (request: Request) => boolean, answer: Answer): void
   /** Writes to the open watches of a collection as it is. */
@@ -172,6 +174,11 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
       event(collection, known ? "MODIFIED" : "ADDED", keep(collection, object))
     },
     objects: (collection) => [...(store.get(collection)?.values() ?? [])],
+    restore() {
+      store.clear()
+      history.length = 0
+      version = 100
+    },
     compact() {
       compacted = version
       history.length = 0

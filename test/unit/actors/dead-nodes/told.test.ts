@@ -75,3 +75,17 @@ test("a leader whose machine stands still for 300 ms keeps its Pods in Services"
     t.deepEqual(environment.fences, [], `${phaseMs} ms after a probe`)
   }
 })
+
+test("late reports fence a node once they are confirmed, and the log gives the reason for the wait", async (t) => {
+  const environment = await fleet(6, 3)
+  await environment.pass(15_000)
+  environment.stallWrites(true)
+  environment.powerOff("node-2")
+  await environment.pass(2_000)
+  environment.stallWrites(false)
+  await environment.pass(300)
+  t.deepEqual(environment.fences, [])
+  t.regex(environment.controllerLog.join("\n"), /a silent node is not fenced .*node-2.*arrived late/)
+  await environment.pass(700)
+  t.is(environment.cluster.podReadiness.get("node-2"), "not-ready")
+})

@@ -3,6 +3,7 @@ import type { Layer2Command } from "../../../../actors/layer2/messages.ts"
 import { type SpeakerMessage, speakerActor } from "../../../../actors/speaker.ts"
 import { gossipActor } from "../../../../cluster/gossip.ts"
 import type { GossipCommand } from "../../../../cluster/messages.ts"
+import { KeyRotation } from "../../../../daemon/keyring.ts"
 import type { Actor, Log, ThreadEntry } from "../../../../supervision/actor.ts"
 import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
 import { refTo, startSystem, type System } from "../../../../supervision/system.ts"
@@ -26,7 +27,7 @@ interface Ring {
   /** Every table that was told: who, and what. */
   readonly told: { readonly host: string; readonly ips: readonly string[] }[]
   readonly systems: Map<string, System>
-  start(host: string): void
+  start(host: string, secretKey?: string): void
   die(host: string): void
   /** Exactly these hosts answer, one for each address, in the order of `addresses`. */
   led(...by: readonly string[]): boolean
@@ -62,10 +63,10 @@ function ring(seed: number): Ring {
     return { kind: "inline", actor, config: undefined }
   }
   const idle: Actor<unknown, unknown, { readonly kind: string }> = { kind: "idle", start() {}, receive() {} }
-  const gossip = (host: string): ThreadEntry<GossipCommand> => ({
+  const gossip = (host: string, secretKey: string): ThreadEntry<GossipCommand> => ({
     kind: "inline",
     actor: gossipActor,
-    config: { name: host, bindAddress: addressOf(host), bindPort: 7946, profile: "lan", secretKey: "hush" },
+    config: { name: host, bindAddress: addressOf(host), bindPort: 7946, profile: "lan", secretKey },
   })
 
   return {
@@ -73,7 +74,7 @@ function ring(seed: number): Ring {
     tables,
     told,
     systems,
-    start(host) {
+    start(host, secretKey = "hush") {
       const environment = sim.environment(host, { addresses: [addressOf(host)] })
       const system = startSystem({ name: host, environment, log: silent })
       systems.set(host, system)
@@ -85,7 +86,7 @@ function ring(seed: number): Ring {
           api: cluster,
           memberlistLabels: "component=speaker",
           threads: {
-            gossip: gossip(host),
+            gossip: gossip(host, secretKey),
             layer2: table(host),
             bgp: { kind: "inline", actor: idle, config: undefined },
           },
@@ -161,4 +162,44 @@ test("who leaves in an orderly way is followed before it has gone", async (t) =>
     t.true(answering("charlie"), `seed ${seed}: still there`)
     t.true(answering("bravo"), `seed ${seed}: already there`)
   }
+})
+
+/** Starts a ring, and lets the speakers see a new key 30 s apart. */
+async function rotatingRing(seed: number) {
+  const it = ring(seed)
+  for (const host of hosts) it.start(host)
+  await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
+  const tablesBefore = it.told.length
+  const { timers } = it.sim.environment("clock", { addresses: ["10.0.1.1"] })
+  for (const system of it.systems.values()) {
+    const speaker = refTo<SpeakerMessage>("/speaker")
+    const rotation = new KeyRotation(Buffer.from("hush"), timers, (keyring) =>
+      system.send(speaker, { kind: "keyring", keyring }),
+    )
+    rotation.rotateTo(Buffer.from("new"))
+    await it.sim.runFor(30_000)
+  }
+  return { ...it, tablesBefore }
+}
+
+test("a rotation of the gossip key moves no address, survives a thread restart, and locks out the old key", async (t) => {
+  for (const seed of seeds.slice(0, 3)) {
+    const it = await rotatingRing(seed)
+    await it.sim.runFor(300_000)
+    t.true(await it.systems.get("charlie")?.kill("/speaker/cluster"))
+    await it.sim.runFor(60_000)
+    t.is(it.told.length, it.tablesBefore, `seed ${seed}`)
+    it.die("charlie")
+    it.start("charlie", "hush")
+    await it.sim.runFor(60_000)
+    t.true(it.tables.get("bravo")?.includes("192.0.2.10"), `seed ${seed}`)
+  }
+})
+
+test("a speaker that restarts during a rotation joins with the new key alone", async (t) => {
+  const it = await rotatingRing(1)
+  it.die("charlie")
+  it.start("charlie", "new")
+  await it.sim.runFor(25_000)
+  t.true(it.led("charlie", "charlie", "bravo", "alpha"))
 })

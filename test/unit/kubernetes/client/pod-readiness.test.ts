@@ -25,6 +25,7 @@ async function nodeWithPods(t: ExecutionContext, time: Time) {
   fake.put("/api/v1/pods", pod("starting", "web", { type: "Ready", status: "False", reason: "ContainersNotReady" }))
   fake.put("/api/v1/services", service("inside", "ClusterIP", "cache"))
   fake.put("/api/v1/services", service("outside", "LoadBalancer", "web"))
+  fake.put("/api/v1/services", { ...service("peers", "ClusterIP", "web"), spec: { publishNotReadyAddresses: true } })
   const cluster = await connectTo(fake)
   const api = kubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
   t.teardown(async () => {
@@ -72,4 +73,43 @@ test("the other Pods wait, also after another controller's write; a node that is
   pauses[0]?.()
   await until(() => writes().length > 0, "a Pod is ready again")
   t.deepEqual(podsOf(writes()), ["web-1"])
+})
+
+test("a dead node's endpoints are updated without kube-controller-manager, except with publishNotReadyAddresses", async (t) => {
+  const { fake, api, writes } = await nodeWithPods(t, realTime)
+  const slices = "/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices"
+  const patches = () => writes().filter(({ url }) => url.pathname.startsWith(slices))
+  for (const [count, isReady] of [
+    [1, false],
+    [2, true],
+  ] as const) {
+    const conditions = { ready: !isReady, serving: !isReady }
+    const endpoints = ["uid-elsewhere", "uid-web-1"].map((uid) => ({ targetRef: { uid }, conditions }))
+    for (const name of ["peers", "outside"])
+      fake.put(slices, { metadata: { name, labels: { "kubernetes.io/service-name": name } }, endpoints })
+    api.desiredPodReadiness("node-1", isReady ? "as-they-are" : "not-ready")
+    await until(() => patches().length >= count, "a patch")
+    t.deepEqual(JSON.parse(patches().at(-1)?.body ?? ""), [
+      { op: "test", path: "/endpoints/1/targetRef/uid", value: "uid-web-1" },
+      { op: "add", path: "/endpoints/1/conditions/ready", value: isReady },
+      { op: "add", path: "/endpoints/1/conditions/serving", value: isReady },
+    ])
+  }
+  t.true(patches().every(({ url }) => url.pathname.endsWith("/outside")))
+})
+
+test("a report of a silent node is repeated while the first write hangs", async (t) => {
+  const { fake, api } = await nodeWithPods(t, realTime)
+  fake.intercept(
+    ({ method }) => method === "PATCH",
+    () => {},
+  )
+  api.reportSilentNodes({
+    nodeName: "node-2",
+    silentForMs: new Map([["node-1", 250]]),
+    answered: [],
+    wallMs: Date.now(),
+  })
+  await until(() => api.writeCounts().silentnodereports.writes === 1, "the report")
+  t.is(api.writeCounts().silentnodereports.retries, 0, "no timeout was waited for")
 })

@@ -1,3 +1,4 @@
+import { gzipSync } from "node:zlib"
 import test, { type ExecutionContext } from "ava"
 import { services } from "../../../../kubernetes/client/collections.ts"
 import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
@@ -14,7 +15,9 @@ import {
 
 const all = services.path
 const service = (name: string, more: object = {}) => ({ metadata: { name, namespace: "shop", ...more } })
-const isList = (request: Request) => request.url.pathname === all && !request.url.searchParams.has("watch")
+/** A list with `limit=1` only reads the current resourceVersion. */
+const isList = ({ url }: Request) =>
+  url.pathname === all && !url.searchParams.has("watch") && url.searchParams.get("limit") !== "1"
 const isWatch = (request: Request) => request.url.searchParams.has("watch")
 
 /** Follows the Services of a fake server; what happens is told as a list of words. Hurried: 30 s are 0.3 s. */
@@ -196,6 +199,7 @@ test("a body that is no list: said and retried", async (t) => {
 test("a silent stream is given up after a while, without an alarm, and a bookmark moves the place to go on from", async (t) => {
   const { api, said, watching } = await follow(t, undefined, 300)
   await watching()
+  for (let version = 100; version < 777; version++) api.putUnseen("/api/v1/nodes", { metadata: { name: "other" } })
   api.say(all, `${JSON.stringify({ type: "BOOKMARK", object: { metadata: { resourceVersion: "777" } } })}\n`)
   await until(() => api.requests.filter(isWatch).length >= 2, "a second watch")
   t.is(api.requests.filter(isWatch)[1]?.url.searchParams.get("resourceVersion"), "777")
@@ -303,4 +307,41 @@ test("asked to list again, it tells what a silent watch has missed", async (t) =
   api.put(all, service("c"))
   await until(() => changes().length === 3, "the next watch tells what is new")
   t.false(said.some((line) => line.startsWith("lost")))
+})
+
+test("after a restore of etcd the lower resourceVersion is noticed, and the cache follows", async (t) => {
+  const { api, said, reflector, watching } = await follow(t, (api) => {
+    for (const name of ["a", "b", "c"]) api.put(all, service(name))
+  })
+  await watching()
+  api.restore()
+  api.putUnseen(all, service("old"))
+  api.endWatches(all, "end")
+  await until(() => reflector.values.has("shop/old"), "the restored Service")
+  t.deepEqual([...reflector.values.keys()], ["shop/old"])
+  t.true(said.includes("lost: services: the resourceVersion went back from 103 to 101"))
+})
+
+test("after an outage the cache is relisted, because a restored etcd may have passed the old resourceVersion", async (t) => {
+  const { api, reflector, watching } = await follow(t, (api) => api.put(all, service("a")))
+  await watching()
+  api.restore()
+  for (const name of ["x", "y"]) api.putUnseen(all, service(name))
+  api.intercept(isWatch, (_, socket) => socket.destroy())
+  api.endWatches(all, "reset")
+  await until(() => reflector.values.has("shop/x"), "the restored Services")
+  t.false(reflector.values.has("shop/a"))
+})
+
+test("lists are requested with gzip, and a truncated one is retried", async (t) => {
+  const body = gzipSync(JSON.stringify({ metadata: { resourceVersion: "100" }, items: [service("a")] }))
+  const { changes, watching } = await follow(t, (api) => {
+    for (const bytes of [body.subarray(0, 30), body])
+      api.intercept(
+        ({ headers }) => headers["accept-encoding"] === "gzip",
+        (response) => response.writeHead(200, { "content-encoding": "gzip" }).end(bytes),
+      )
+  })
+  await watching()
+  t.deepEqual(changes(), ["shop/a plain"])
 })

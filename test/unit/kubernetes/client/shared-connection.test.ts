@@ -4,16 +4,23 @@ import { once } from "node:events"
 import type { Http2ServerResponse } from "node:http2"
 import net, { type AddressInfo, type Socket } from "node:net"
 import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
+import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import {
   certificate,
   connectTo,
   type FakeApi,
   fakeApi,
-  hurried,
+  memoryLog,
   until,
 } from "../../../support/kubernetes/client/fake-api.ts"
 
+/** Never starts a second attempt to connect, so that a busy machine does not change the number of connections. */
+const withoutHedging: Time = {
+  ...realTime,
+  after: (ms, run) => (ms >= 1_000 && ms !== 9_000 ? () => {} : realTime.after(ms, run)),
+}
 const trusting = (cert: string) => ({
   cluster: { "certificate-authority-data": Buffer.from(cert).toString("base64") },
 })
@@ -26,7 +33,7 @@ const watch = (cluster: Cluster) =>
 test("watches and requests at the same time share one connection", async (t) => {
   const pair = await certificate()
   const api = await fakeApi(pair)
-  const cluster = await connectTo(api, trusting(pair.cert))
+  const cluster = await connectTo(api, { ...trusting(pair.cert), time: clock().time })
   const watches = await Promise.all(Array.from({ length: 30 }, () => watch(cluster)))
   t.true(watches.every(({ ok }) => ok))
   await until(() => api.watches() === 30, "30 watches")
@@ -50,7 +57,7 @@ test("watches and requests at the same time share one connection", async (t) => 
 test("a server that speaks HTTP/1.1 alone is served, too", async (t) => {
   const pair = await certificate()
   const api = await fakeApi({ ...pair, ALPNProtocols: ["http/1.1"] })
-  const cluster = await connectTo(api, trusting(pair.cert))
+  const cluster = await connectTo(api, { ...trusting(pair.cert), time: clock().time })
   for (let i = 0; i < 20; i++) t.true((await list(cluster)).ok)
   // The first one only asked for HTTP/2.
   t.true(api.connections <= 2, `${api.connections} connections`)
@@ -61,7 +68,7 @@ test("a server that speaks HTTP/1.1 alone is served, too", async (t) => {
 test("a request that the server says goodbye to without taking it is sent once more", async (t) => {
   const pair = await certificate()
   const api = await fakeApi(pair)
-  const cluster = await connectTo(api, trusting(pair.cert))
+  const cluster = await connectTo(api, { ...trusting(pair.cert), time: clock().time })
   const opened = await watch(cluster)
   const write = () =>
     cluster.request({ verb: "create", path: "/api/v1/events", resource: "events", body: { metadata: { name: "a" } } })
@@ -106,7 +113,7 @@ interface Gate {
 }
 
 /** A network between client and server that can fail. */
-async function gateBefore(api: FakeApi): Promise<Gate> {
+async function gateBefore(api: FakeApi, deadBackends = 0): Promise<Gate> {
   const sockets = new Set<Socket>()
   const clients = new Set<Socket>()
   let connections = 0
@@ -114,6 +121,7 @@ async function gateBefore(api: FakeApi): Promise<Gate> {
     connections++
     clients.add(client)
     client.on("close", () => clients.delete(client))
+    if (connections <= deadBackends) return void client.on("error", () => undefined).resume()
     const onward = net.connect(Number(new URL(api.url).port), "127.0.0.1")
     for (const [from, to] of [
       [client, onward],
@@ -151,7 +159,8 @@ test("after a connection broke or fell silent the next request has a new one", a
   const pair = await certificate()
   const api = await fakeApi(pair)
   const gate = await gateBefore(api)
-  const cluster = await connectTo(gate, { ...trusting(pair.cert), time: hurried(100) })
+  const { time, pass } = clock()
+  const cluster = await connectTo(gate, { ...trusting(pair.cert), time })
   const endOf = async (opened: Awaited<ReturnType<typeof watch>>) => {
     if (!opened.ok) return opened.error.message
     try {
@@ -168,9 +177,10 @@ test("after a connection broke or fell silent the next request has a new one", a
   t.true((await list(cluster)).ok)
   t.is(gate.connections, 2)
 
-  // Pings every 10 s, here 100 ms, find out.
+  // Pings every 10 s find out.
   const silent = endOf(await watch(cluster))
   gate.silence()
+  await pass(51_000)
   t.is(await silent, "ETIMEDOUT")
   t.true((await list(cluster)).ok)
   t.is(gate.connections, 3)
@@ -183,7 +193,7 @@ test("after a request without an answer the next one has a new connection", asyn
   const pair = await certificate()
   const api = await fakeApi(pair)
   const gate = await gateBefore(api)
-  const cluster = await connectTo(gate, trusting(pair.cert))
+  const cluster = await connectTo(gate, { ...trusting(pair.cert), time: withoutHedging })
   const renew = (timeoutMs: number) =>
     cluster.request({ verb: "get", path: "/apis/coordination.k8s.io/v1/leases", resource: "leases", timeoutMs })
   t.true((await renew(30_000)).ok)
@@ -231,4 +241,41 @@ test("a request that still waits for its connection fails at once when all are c
   t.false((await answer).ok)
   for (const socket of sockets) socket.destroy()
   server.close()
+})
+
+test("an API server that never answers the handshake does not hold up requests", async (t) => {
+  const pair = await certificate()
+  const api = await fakeApi(pair)
+  const gate = await gateBefore(api, 1)
+  const cluster = await connectTo(gate, trusting(pair.cert))
+  t.true((await list(cluster, AbortSignal.timeout(20_000))).ok)
+  await until(() => gate.open === 1, "the other attempts are closed")
+  await cluster.close()
+  gate.close()
+  await api.close()
+})
+
+test("a health check moves the watches off a dead connection, without a reported outage", async (t) => {
+  const pair = await certificate()
+  const fake = await fakeApi(pair)
+  const gate = await gateBefore(fake)
+  const cluster = await connectTo(gate, { ...trusting(pair.cert), time: withoutHedging })
+  const api = kubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog() })
+  const events: unknown[] = []
+  api.watch(
+    { nodes: true },
+    { synced() {}, node: (name) => events.push(name), connection: (isUp) => events.push(isUp) },
+  )
+  await until(() => fake.watches() === 1, "the watch")
+  fake.put("/api/v1/nodes", { metadata: { name: "before" } })
+  await until(() => events.includes("before"), "the first Node")
+  gate.silence()
+  fake.put("/api/v1/nodes", { metadata: { name: "after" } })
+  const checks = setInterval(() => api.checkConnection(), 500)
+  await until(() => events.includes("after"), "the second Node").finally(() => clearInterval(checks))
+  t.deepEqual(events, [true, "before", "after"])
+  await api.stop()
+  await cluster.close()
+  gate.close()
+  await fake.close()
 })

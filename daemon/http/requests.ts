@@ -1,0 +1,109 @@
+import type { IncomingMessage, ServerResponse } from "node:http"
+import type { Socket } from "node:net"
+
+/** Node can deliver a client's next request just before it reports the previous response as finished. */
+const maxPerConnection = 2
+/** Only HTTP/2 streams can exceed this, because a port has at most 500 connections. */
+const maxOpen = 1_000
+const maxUnsentBytes = 16 * 1024 * 1024
+
+export type RequestRefusal = "pipelining" | "requests"
+
+interface OpenRequest {
+  unsentBytes: number
+  readonly handle: () => void
+}
+
+/** Limits the memory and the CPU time that the open requests of one port take. */
+export class RequestQueue {
+  readonly #onRefused: (reason: RequestRefusal) => void
+  /** Oldest first. */
+  readonly #open = new Map<ServerResponse, OpenRequest>()
+  readonly #waiting = new Set<OpenRequest>()
+  readonly #byConnection = new WeakMap<Socket, Set<ServerResponse>>()
+  #unsentBytes = 0
+  #isScheduled = false
+
+  constructor(onRefused: (reason: RequestRefusal) => void) {
+    this.#onRefused = onRefused
+  }
+
+  /** Calls `handle` later, unless the request is dropped. One request runs per event loop iteration, so watches are never starved. */
+  add(request: IncomingMessage, response: ServerResponse, handle: () => void): void {
+    if (request.httpVersionMajor < 2 && !this.#admitHttp1(request.socket, response)) return
+    const open = { unsentBytes: 0, handle }
+    this.#open.set(response, open)
+    this.#waiting.add(open)
+    response.once("close", () => this.#remove(response))
+    const [oldest] = this.#open.keys()
+    if (this.#open.size > maxOpen && oldest !== undefined) this.#drop(oldest)
+    this.#schedule()
+  }
+
+  /** Accounts for a response body until the client has read it. Over budget, the oldest unread responses are dropped. */
+  reserve(response: ServerResponse, bytes: number): void {
+    const open = this.#open.get(response)
+    if (open === undefined) return
+    // The new response does not count yet, so that a single large one is always sent.
+    for (const [other, { unsentBytes }] of this.#open) {
+      if (this.#unsentBytes <= maxUnsentBytes) break
+      if (unsentBytes > 0 && unsentBytes < this.#unsentBytes) this.#drop(other)
+    }
+    open.unsentBytes = bytes
+    this.#unsentBytes += bytes
+  }
+
+  /** Closes a connection that pipelines requests. Prometheus, kubelet and the API server never do. */
+  #admitHttp1(socket: Socket, response: ServerResponse): boolean {
+    const responses = this.#byConnection.get(socket) ?? this.#track(socket)
+    if (responses.size < maxPerConnection && !socket.destroyed) {
+      responses.add(response)
+      response.once("close", () => responses.delete(response))
+      return true
+    }
+    this.#onRefused("pipelining")
+    // Node would parse the thousands of requests that it has already read. It has no public way to stop that.
+    const { parser } = socket as { parser?: { onIncoming: () => number } | null }
+    if (parser) parser.onIncoming = () => -1
+    socket.destroy()
+    for (const queued of responses) this.#remove(queued)
+    return false
+  }
+
+  #track(socket: Socket): Set<ServerResponse> {
+    const responses = new Set<ServerResponse>()
+    this.#byConnection.set(socket, responses)
+    // A response that waits behind another one gets no `close` event of its own.
+    socket.once("close", () => {
+      for (const response of responses) this.#remove(response)
+    })
+    return responses
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#waiting.size === 0) return
+    this.#isScheduled = true
+    setImmediate(() => {
+      this.#isScheduled = false
+      const [next] = this.#waiting
+      if (next === undefined) return
+      this.#waiting.delete(next)
+      this.#schedule()
+      next.handle()
+    })
+  }
+
+  #drop(response: ServerResponse): void {
+    this.#onRefused("requests")
+    this.#remove(response)
+    response.destroy()
+  }
+
+  #remove(response: ServerResponse): void {
+    const open = this.#open.get(response)
+    if (open === undefined) return
+    this.#open.delete(response)
+    this.#waiting.delete(open)
+    this.#unsentBytes -= open.unsentBytes
+  }
+}

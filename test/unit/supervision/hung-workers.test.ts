@@ -1,0 +1,35 @@
+import test from "ava"
+import type { Actor } from "../../../supervision/actor.ts"
+import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { startSystem } from "../../../supervision/system.ts"
+import { memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
+
+test("workers that hang while loading do not pile up, and the thread restarts when they exit", async (t) => {
+  const config = new Int32Array(new SharedArrayBuffer(8))
+  const workers = () => Atomics.load(config, 0)
+  const { timers } = realEnvironment()
+  const environment = realEnvironment({ timers: { ...timers, after: (ms, run) => timers.after(ms / 100, run) } })
+  const log = memoryLog()
+  const system = startSystem({ name: "test", environment, log })
+  t.teardown(() => system.stop())
+  const parent: Actor<undefined, undefined, never> = {
+    kind: "parent",
+    supervision: {
+      strategy: "one_for_one",
+      intensity: { restarts: 100, withinMs: 1 },
+      backoff: { minMs: 1, maxMs: 1, jitter: 0 },
+    },
+    start(_, context) {
+      const url = new URL("./threads/hung-load.ts", import.meta.url).href
+      context.spawnThread({ id: "worker", entry: { kind: "module", url, config } })
+    },
+    receive: (state) => state,
+  }
+  system.spawn({ id: "parent", actor: parent, config: undefined })
+  const isWaiting = () => log.lines.some((line) => line.includes("hung workers"))
+  await until(() => workers() >= (isWaiting() ? 2 : 3), "the restarts to pause")
+  t.is(workers(), 2)
+  Atomics.store(config, 1, 1)
+  Atomics.notify(config, 1)
+  await until(() => workers() > 2, "a new worker")
+})
