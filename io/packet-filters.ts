@@ -124,10 +124,20 @@ const connections6: readonly Instruction[] = [
 /** SKF_AD_OFF + SKF_AD_IFINDEX: a load from this offset gives the index of the interface that the frame belongs to. */
 const interfaceIndexOffset = 0xfffff008
 
-/** The kernel gives a socket on `eth0` also the frames of devices on top of it, such as `eth0.100`. This refuses them. */
+/** SKF_AD_OFF + SKF_AD_PKTTYPE. */
+const packetTypeOffset = 0xfffff004
+/** PACKET_OTHERHOST, see packet(7). */
+const otherHost = 3
+
+/**
+ * Drops frames that a socket on `eth0` receives although they belong to another segment or host: frames of upper devices such as
+ * `eth0.100`, and PACKET_OTHERHOST frames. The kernel gives that type to a frame of an unknown VLAN, and removes its tag.
+ */
 const onlyOf = (interfaceIndex: number): readonly Instruction[] => [
   [wordAt, 0, 0, interfaceIndexOffset],
-  [jumpIfEqual, 1, 0, interfaceIndex],
+  [jumpIfEqual, 0, 2, interfaceIndex],
+  [wordAt, 0, 0, packetTypeOffset],
+  [jumpIfEqual, 0, 1, otherHost],
   refuse,
 ]
 

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { NetworkInterface } from "../../../supervision/environment.ts"
+import type { NetworkInterface, PacketFilter } from "../../../supervision/environment.ts"
 import { type Program, until, Wire } from "../../support/io/namespaces.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -28,9 +28,9 @@ async function interfaces(program: Program): Promise<readonly NetworkInterface[]
   return line.outcome?.value as readonly NetworkInterface[]
 }
 
-async function open(program: Program, frames: "arp" | "neighbour-solicitation"): Promise<void> {
-  const eth0 = (await interfaces(program)).find(({ name }) => name === "eth0")
-  tell(program, { kind: "open", at: { interfaceIndex: eth0?.index ?? 0, frames } })
+async function open(program: Program, frames: PacketFilter["frames"], device = "eth0"): Promise<void> {
+  const link = (await interfaces(program)).find(({ name }) => name === device)
+  tell(program, { kind: "open", at: { interfaceIndex: link?.index ?? 0, frames } })
   await program.line<Line & { ok: boolean }>(({ kind, ok }) => kind === "opened" && ok)
 }
 
@@ -134,4 +134,29 @@ live("fifty terminated workers leave no descriptor open", async (t) => {
   // Netlink, ARP, NDP, and UDP for the membership: four sockets that each worker left.
   t.like(counted, { opened: true, leftByOne: 4, leftByLast: 4, reclaimed: 4 })
   t.is(counted["after"], counted["before"])
+})
+
+/** EtherType and payload in hex, as far as each filter reads them. */
+const payloads = [
+  ["arp", "08060001080006040001"],
+  ["arp-claim", "08060001080006040002"],
+  ["neighbour-solicitation", `86dd6000000000203aff${"00".repeat(32)}87`],
+  ["neighbour-advertisement", `86dd6000000000203aff${"00".repeat(32)}88`],
+] as const
+
+live("frames tagged for an unknown VLAN are dropped, and priority-tagged frames pass", async (t) => {
+  await wire.onHost("sh", "-ec", "ip link add trunk up type veth peer name card; ip link set card up")
+  const [sender, receiver] = [wire.start(portProgram), wire.start(portProgram)]
+  await open(sender, "arp", "trunk")
+  const tags = { "802.1Q": "81000064", "802.1ad": "88a80064", priority: "8100e000", untagged: "" }
+  const markerOf = (name: string) => Buffer.from(name).toString("hex")
+  for (const [frames, payload] of payloads) {
+    await open(receiver, frames, "card")
+    for (const [name, tag] of Object.entries(tags))
+      tell(sender, { kind: "send", hex: `ffffffffffff02000000000b${tag}${payload.padEnd(160, "0")}${markerOf(name)}` })
+    const hasArrived = (name: string) => (receiver.lines as Line[]).some(({ hex }) => hex?.endsWith(markerOf(name)))
+    await until(() => hasArrived("priority") && hasArrived("untagged"))
+    t.deepEqual(Object.keys(tags).filter(hasArrived), ["priority", "untagged"], frames)
+    tell(receiver, { kind: "close" })
+  }
 })
