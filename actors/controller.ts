@@ -7,8 +7,10 @@ import { writerActor } from "./allocator/writer.ts"
 import { apiActor } from "./api.ts"
 import type { HistoryCommand } from "./history/messages.ts"
 import { serviceConditionsActor } from "./service-conditions/service-conditions.ts"
+import type { AllocatorConfig } from "./allocator/allocator-state.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 
-export interface ControllerConfig {
+export interface ControllerConfig extends Pick<AllocatorConfig, "retention" | "probeStore"> {
   readonly api: ClusterApi
   /** `--lb-class`: only Services of this class are ours. Absent: those without a class. */
   readonly loadBalancerClass?: string
@@ -78,7 +80,7 @@ export const controllerActor: Actor<ControllerConfig, ControllerState, Message> 
 function lead(state: ControllerState, context: Self): ControllerState {
   if (state.children.length > 0) return state
   if (state.leaving.size > 0) return { ...state, leadAfter: true }
-  const { api, loadBalancerClass = "", namespace = "metallb-system", history } = state.config
+  const { api, loadBalancerClass = "", namespace = "metallb-system", history, retention, probeStore } = state.config
   const writer = context.spawn({
     id: "writer",
     actor: writerActor,
@@ -86,7 +88,14 @@ function lead(state: ControllerState, context: Self): ControllerState {
     mailbox: many,
     shutdownMs: 10_000,
   })
-  const config = { writer, loadBalancerClass, namespace, ...(history && { history }) }
+  const config = omitUndefined<AllocatorConfig>({
+    writer,
+    loadBalancerClass,
+    namespace,
+    history,
+    retention,
+    probeStore,
+  })
   const allocator = context.spawn({ id: "allocator", actor: allocatorActor, config, mailbox: many })
   const watched = { services: true, configuration: true }
   const watches = context.spawn({ id: "api", actor: apiActor, config: { api, watched, subscriber: allocator } })

@@ -1,6 +1,7 @@
 import pkg from "../package.json" with { type: "json" }
 import { TroupeCommand } from "./command.ts"
 import { addActorsCommand } from "./commands/actors-options.ts"
+import { addAddressesCommands } from "./commands/addresses-options.ts"
 import { addCaptureCommand } from "./commands/capture-options.ts"
 import { addCheckCommand } from "./commands/check-options.ts"
 import { addCleanupCommand } from "./commands/cleanup-options.ts"
@@ -35,6 +36,7 @@ export function troupeProgram(exit: (code: number) => void): TroupeCommand {
   addCheckCommand(program, exit)
   program.commandsGroup("Change a cluster:")
   addDrainCommands(program, exit)
+  addAddressesCommands(program, exit)
   addCleanupCommand(program, exit)
   program.commandsGroup("Run Troupe:")
   addLabCommand(program, exit)

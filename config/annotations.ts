@@ -7,6 +7,10 @@ import { quote } from "./go-text.ts"
  * begins with `troupe.dev/` is most likely a slip of the pen.
  */
 export const ownAnnotations: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
+  IPAddressPool: {
+    [`${apiGroup}/exclude`]: "addresses, ranges and CIDRs that are never newly assigned, separated by commas",
+    [`${apiGroup}/probe-before-assign`]: "true: probe each address with ARP or NDP, and skip it if a host answers",
+  },
   L2Advertisement: {
     [`${apiGroup}/election-policy`]: "who leads for an address: sticky, spread, subnet-aware",
   },

@@ -26,6 +26,8 @@ export interface ServiceFacts {
   readonly loadBalancerClass?: string
   readonly loadBalancerIP?: string
   readonly clusterIPs: readonly string[]
+  /** `spec.externalIPs`. Absent if empty. */
+  readonly externalIPs?: readonly string[]
   readonly ipFamilies: readonly string[]
   readonly ipFamilyPolicy: string
   readonly externalTrafficPolicy: string
@@ -66,6 +68,8 @@ export interface NodeFacts {
   /** Condition NetworkUnavailable is True. */
   readonly networkUnavailable: boolean
   readonly internalIPs: readonly Ip[]
+  /** Addresses of type ExternalIP. Absent if there are none. */
+  readonly externalIPs?: readonly Ip[]
   /** `spec.taints`, sorted by key and effect. Absent: none. */
   readonly taints?: readonly Taint[]
 }

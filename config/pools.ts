@@ -8,6 +8,7 @@ import { type Complain, complaints, type ConfigurationFault } from "./fault.ts"
 import { quote, selectorText } from "./go-text.ts"
 import { firstRepeat, matchesAny, repeatedSelector, selectorFault } from "./selector.ts"
 import type { Pool, PoolAllocation } from "./snapshot.ts"
+import { apiGroup } from "../common/api-group.ts"
 
 /** A pool before advertisements are attached. `entries` keeps which blocks came from which line of `addresses`. */
 export interface PoolDraft extends Omit<Pool, "l2Advertisements" | "bgpAdvertisements"> {
@@ -38,7 +39,7 @@ export function readPools(
 }
 
 function readPool(
-  { name, labels, spec }: PoolFacts,
+  { name, labels, annotations = {}, spec }: PoolFacts,
   namespaces: readonly NamespaceFacts[],
   complain: Complain,
 ): PoolDraft {
@@ -57,8 +58,42 @@ function readPool(
     blocks: entries.flatMap(({ blocks }) => blocks),
     autoAssign: spec.autoAssign ?? true,
     avoidBuggyIPs: spec.avoidBuggyIPs ?? false,
+    excluded: readExcluded(annotations[excludeAnnotation] ?? "", complain),
+    probeBeforeAssign: readProbeSetting(annotations[probeAnnotation], complain),
     allocation: readAllocation(name, spec.serviceAllocation, namespaces, complain),
   })
+}
+
+const excludeAnnotation = `${apiGroup}/exclude`
+const probeAnnotation = `${apiGroup}/probe-before-assign`
+const maxExcludedBlocks = 1_000
+
+function readExcluded(list: string, addError: Complain): readonly Prefix[] | undefined {
+  const excluded = list.split(/[,\n]/).flatMap((entry) => {
+    const text = entry.trim()
+    if (text === "") return []
+    const blocks = blocksOf(parseIp(text) === undefined ? text : `${text}-${text}`)
+    if (blocks.ok) return blocks.value
+    addError(
+      "metadata.annotations",
+      `invalid ${excludeAnnotation} entry ${quote(text)}: must be an address, a range or a CIDR`,
+    )
+    return []
+  })
+  if (excluded.length > maxExcludedBlocks)
+    addError("metadata.annotations", `invalid ${excludeAnnotation}: must amount to at most ${maxExcludedBlocks} CIDRs`)
+  return excluded.length > 0 ? excluded : undefined
+}
+
+/** Returns true if the pool enables `troupe.dev/probe-before-assign`. */
+export const hasProbeAnnotation = ({ annotations }: PoolFacts): boolean =>
+  readProbeSetting(annotations?.[probeAnnotation], () => undefined) ?? false
+
+function readProbeSetting(text: string | undefined, addError: Complain): true | undefined {
+  if (text === "true" || text === "") return true
+  if (text !== undefined && text !== "false")
+    addError("metadata.annotations", `invalid ${probeAnnotation} ${quote(text)}: must be true or false`)
+  return undefined
 }
 
 /** One line of `addresses`: a CIDR (strict), or `start-end` with blanks around the two ends allowed. */

@@ -18,6 +18,10 @@ export interface Pool {
   readonly blocks: readonly Prefix[]
   readonly autoAssign: boolean
   readonly avoidBuggyIPs: boolean
+  /** From `troupe.dev/exclude`: addresses that are never newly assigned. Absent if there are none. */
+  readonly excluded?: readonly Prefix[]
+  /** From `troupe.dev/probe-before-assign`: a speaker probes each address before it is assigned. */
+  readonly probeBeforeAssign?: true
   /** Absent: open to every Service. */
   readonly allocation?: PoolAllocation
   /** In name order. */

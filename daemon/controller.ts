@@ -26,6 +26,10 @@ import { runUntilStopped } from "./run.ts"
 import { json } from "./http/serve.ts"
 import { startWebhooks, webhookMode } from "./webhooks.ts"
 import { workMetrics, workOf } from "./metrics/work.ts"
+import { parseDurationMs } from "../common/duration.ts"
+import { probeConfigMap } from "../config/address-probes.ts"
+import { retentionConfigMap } from "../config/address-records.ts"
+import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 
 /** Reports of a dead node arrive through the API server, which may have run on that node. */
 const apiHealthCheckMs = 500
@@ -38,6 +42,7 @@ export async function controllerMain(begun: Begun): Promise<number> {
   const { flags, log, namespace } = begun
   const mode = webhookMode(flags)
   const deadNodes = deadNodeOptions(flags)
+  const retentionMs = parseRetentionMs(flags.text("address-retention"))
   const kubeconfig = flags.text("kubeconfig")
   const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
@@ -61,10 +66,15 @@ export async function controllerMain(begun: Begun): Promise<number> {
     const leading = () => lead.role() === "leader"
     system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, leading } })
     const config = { api: fenced(api, lead.leading), namespace, leading, ...(history.ref && { history: history.ref }) }
+    const retention = {
+      durationMs: retentionMs,
+      store: openConfigMapStore(cluster.value, namespace, retentionConfigMap, log),
+    }
+    const probeStore = openConfigMapStore(cluster.value, namespace, probeConfigMap, log)
     const controller = system.spawn({
       id: "controller",
       actor: controllerActor,
-      config: { ...config, ...(loadBalancerClass === "" ? {} : { loadBalancerClass }) },
+      config: { ...config, retention, probeStore, ...(loadBalancerClass === "" ? {} : { loadBalancerClass }) },
     })
     const beginWork = async () => {
       // The controller before may have given addresses of which this one has not heard yet.
@@ -165,4 +175,11 @@ export async function controllerMain(begun: Begun): Promise<number> {
     await api.stop()
     await cluster.value.close()
   }
+}
+
+/** Parses a Go duration or a number of days such as `7d`. */
+function parseRetentionMs(text: string): number {
+  const ms = parseDurationMs(text.replace(/^(\d+)d/, (_, days: string) => `${Number(days) * 24}h`))
+  if (ms !== undefined && ms >= 0) return ms
+  throw new UserError(`Invalid --address-retention ${JSON.stringify(text)}. Use a duration such as 7d or 12h, or 0.`)
 }

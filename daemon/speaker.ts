@@ -46,6 +46,11 @@ import { gossipSecret } from "./gossip-secret.ts"
 import { excludedInterfaces, memberlistFromFile } from "./speaker-files.ts"
 import { speakerMetrics, speakerWork } from "./metrics/speaker.ts"
 import { workMetrics, workOf } from "./metrics/work.ts"
+import { addressProbeActor } from "../actors/address-probe/address-probe.ts"
+import { probeConfigMap } from "../config/address-probes.ts"
+import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
+import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
+import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
 
 /** For an API server on a node that this speaker does not probe. A silent node triggers a check at once. */
 const apiHealthCheckMs = 2_000
@@ -122,6 +127,11 @@ export async function speakerMain(begun: Begun): Promise<number> {
   })
   const entries = begun.simulation?.inlineThreads(config.threads) ?? config.threads
   system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
+  const store = openConfigMapStore(cluster.value, namespace, probeConfigMap, log)
+  const detector = begun.simulation
+    ? ({ kind: "inline", actor: conflictDetectorActor, config: {} } as const)
+    : detectorThread(begun.logLevel)
+  system.spawn({ id: "address-probe", actor: addressProbeActor, config: { nodeName, api, store, detector } })
   const speaker = refTo<SpeakerMessage>("/speaker")
   secret?.follow((keyring) => system.send(speaker, { kind: "keyring", keyring }))
   let synced = false
@@ -248,6 +258,16 @@ function strangersOf(text: string): "defend" | "cease" {
 
 const thread = (name: Parameters<typeof threadModule>[0], config: unknown) =>
   ({ kind: "module", url: threadModule(name), config }) as const
+
+const detectorThread = (logLevel: LogLevel) =>
+  thread(
+    "address-probe",
+    omitUndefined<AddressProbeThreadConfig>({
+      logLevel,
+      descriptors: descriptorTable(),
+      excludeInterfaces: excludedInterfaces(),
+    }),
+  )
 
 /** FRR watches the paths of its sessions itself. */
 function bgpThreads(

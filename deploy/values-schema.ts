@@ -38,6 +38,12 @@ const narrower: Readonly<Record<string, Schema>> = {
   "crds.validationFailurePolicy": oneOf("Fail", "Ignore"),
   "controller.webhookMode": oneOf("enabled", "disabled", "onlywebhook", ""),
   "controller.deadNodes": oneOf("report", "fence", ""),
+  "controller.addressRetention": {
+    type: ["string", "integer", "null"],
+    pattern: "^0$|^([0-9]+d)?([0-9]+[hms])*$",
+    minimum: 0,
+    maximum: 0,
+  },
   "layer2.conflicts": oneOf("defend", "cease"),
   "witness.split": oneOf("report", "settle", "fence"),
   interval: { type: ["string", "integer", "null"], pattern: "^$|^([0-9]+(ms|[smhdwy]))+$|^[0-9]+$" },

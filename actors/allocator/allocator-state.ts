@@ -4,11 +4,22 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Environment } from "../../supervision/environment.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import { ingressOf } from "../../decisions/allocation/intent.ts"
-import type { PoolDirectory, PoolMessage, ServiceMessage, TurnOver, WriterMessage } from "./messages.ts"
+import type {
+  PoolDirectory,
+  PoolMessage,
+  ServiceMessage,
+  TurnOver,
+  WriterMessage,
+  AllocatorContext,
+} from "./messages.ts"
 import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
+import type { ConfigMapStore } from "../../config/config-map-store.ts"
+import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
+import { Reservations } from "../../decisions/allocation/reservations.ts"
+import { ProbeCoordinator } from "./probe-coordinator.ts"
+import type { RetentionSync } from "./retention-sync.ts"
 
 export interface AllocatorConfig {
   readonly writer: ActorRef<WriterMessage>
@@ -17,6 +28,10 @@ export interface AllocatorConfig {
   /** Only Services of this class are ours; empty: those without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
+  /** How long and where released addresses are retained. Absent: they are not. */
+  readonly retention?: { readonly durationMs: number; readonly store: ConfigMapStore }
+  /** The channel to the speakers for `troupe.dev/probe-before-assign`. Absent: addresses are not probed. */
+  readonly probeStore?: ConfigMapStore
 }
 
 export interface PoolEntry {
@@ -69,7 +84,13 @@ export interface AllocatorState {
   /** Still to claim, in this order. */
   adopting: Set<ServiceKey>
   /** Still to be decided on, in this order. */
-  converging: Set<ServiceKey>
+  readonly converging: ReconcileQueue
+  readonly reservations: Reservations
+  /** Undefined until the initial list is complete, and without a store. */
+  retentionSync: RetentionSync | undefined
+  readonly probes: ProbeCoordinator | undefined
+  /** Services that wait for the pool of their retained address. Defined only shortly after a pool was created. */
+  waitingForPool: Set<ServiceKey> | undefined
   /**
    * The actor of the Service died during its turn. The value says what the turn was for; the Service gets it again when
    * the actor is back.
@@ -93,34 +114,39 @@ export interface AllocatorState {
   ready: boolean
 }
 
-export const beginning = (
-  config: AllocatorConfig,
-  { environment: { clock } }: { readonly environment: Pick<Environment, "clock"> },
-): AllocatorState => ({
-  config,
-  pools: new Map(),
-  directory: { definitions: new Map(), refs: new Map(), exhausted: new Set() },
-  poolsUp: true,
-  poolStatusesDue: new Set(),
-  services: new Map(),
-  waitingForRelease: new Set(),
-  synced: false,
-  snapshot: undefined,
-  faults: [],
-  reported: undefined,
-  phase: "adopting",
-  adopting: new Set(),
-  converging: new Set(),
-  absent: new Map(),
-  stalled: new Set(),
-  turn: undefined,
-  turns: 0,
-  deciding: workMeter(() => clock.monotonicMs()),
-  configuring: workMeter(() => clock.monotonicMs()),
-  updates: 0,
-  updateErrors: 0,
-  ready: false,
-})
+export function beginning(config: AllocatorConfig, context: AllocatorContext): AllocatorState {
+  const { clock } = context.environment
+  const reservations = new Reservations(config.retention?.durationMs ?? 0)
+  return {
+    config,
+    reservations,
+    retentionSync: undefined,
+    probes: config.probeStore && new ProbeCoordinator(config.probeStore, reservations, context),
+    waitingForPool: undefined,
+    pools: new Map(),
+    directory: { definitions: new Map(), refs: new Map(), exhausted: new Set() },
+    poolsUp: true,
+    poolStatusesDue: new Set(),
+    services: new Map(),
+    waitingForRelease: new Set(),
+    synced: false,
+    snapshot: undefined,
+    faults: [],
+    reported: undefined,
+    phase: "adopting",
+    adopting: new Set(),
+    converging: new ReconcileQueue(reservations.retention),
+    absent: new Map(),
+    stalled: new Set(),
+    turn: undefined,
+    turns: 0,
+    deciding: workMeter(() => clock.monotonicMs()),
+    configuring: workMeter(() => clock.monotonicMs()),
+    updates: 0,
+    updateErrors: 0,
+    ready: false,
+  }
+}
 
 /**
  * Services with more addresses come first, then by name. So if two Services claim one address, always the same one gets
@@ -140,11 +166,8 @@ type Held = Pick<TurnOver, "holding">
 
 /** The Service has to be decided on. */
 export function becomesDue(state: AllocatorState, key: ServiceKey): void {
-  state.converging.add(key)
+  const entry = state.services.get(key)
+  if (entry === undefined) return
+  state.converging.add(entry.facts)
   state.deciding.add(key)
-}
-
-export function firstOf<T>(set: ReadonlySet<T>): T | undefined {
-  for (const item of set) return item
-  return undefined
 }

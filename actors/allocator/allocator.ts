@@ -7,7 +7,10 @@ import { inUse, metricsOf, statusOf } from "./metrics.ts"
 import { allUp, configure } from "./pool-set.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { serviceActor } from "./service.ts"
-import { beginPass, cameFree, goOn, nextTurn, turnOver } from "./turns.ts"
+import { beginPass, cameFree, goOn, nextTurn, turnOver, exemptFromProbe } from "./turns.ts"
+import { RetentionSync } from "./retention-sync.ts"
+import { findServiceUses } from "../../decisions/allocation/known-uses.ts"
+import type { ConfigMapData } from "../../config/config-map-store.ts"
 
 type Message = AllocatorMessage | AllocatorInternal
 
@@ -30,7 +33,12 @@ export const allocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
   receive(state, message, context) {
     hear(state, message, context)
     nextTurn(state, context)
+    state.retentionSync?.schedule(state.ready)
+    state.probes?.advance()
     return state
+  },
+  async stop({ retentionSync, probes }) {
+    await Promise.all([retentionSync?.stop(), probes?.stop()])
   },
 }
 
@@ -45,9 +53,20 @@ function hear(state: AllocatorState, message: Message, context: Self): void {
       configure(state, message.facts, context)
       return state.configuring.end(message.kind, "success")
     case "synced":
-      for (const key of state.services.keys()) if (!message.services.has(key)) leave(state, key, context)
-      if (!state.synced) beginPass(state, "everything")
-      state.synced = true
+      return onSynced(state, message.services, context)
+    case "retention-due":
+      return state.retentionSync?.sync()
+    case "pool-wait-over":
+      for (const key of state.waitingForPool ?? []) becomesDue(state, key)
+      state.waitingForPool = undefined
+      return
+    case "probe-results":
+      return onProbeResults(state, message.data, context)
+    case "probe-timeout":
+      return onProbeResults(state, "timeout", context)
+    case "probe-expiry":
+      return state.turn === undefined && state.probes?.expire() ? cameFree(state) : undefined
+    case "wake":
       return
     case "connection": {
       const { connected, reason } = message
@@ -104,6 +123,37 @@ function hear(state: AllocatorState, message: Message, context: Self): void {
   }
 }
 
+function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, context: Self): void {
+  const { services, reservations, config } = state
+  for (const key of services.keys()) if (!existing.has(key)) leave(state, key, context)
+  reservations.pruneKnownUses(existing)
+  if (state.synced) return
+  state.synced = true
+  const hasRunBefore = services.values().some(({ facts }) => facts.conditions?.[addressAssigned] !== undefined)
+  state.retentionSync =
+    config.retention && new RetentionSync(reservations.retention, config.retention.store, hasRunBefore, context)
+  beginPass(state, "everything")
+}
+
+function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", context: Self): void {
+  const { address, mac, services = [] } = state.probes?.evaluate(data) ?? {}
+  for (const key of services) becomesDue(state, key)
+  // The Event goes to the Service that would have been assigned the address.
+  const { key, uid } = state.services.get(services[0] ?? "")?.facts ?? {}
+  if (mac === undefined || key === undefined || uid === undefined) return
+  const message = `Skipped ${address}: the host with MAC ${mac} answered a probe for it`
+  context.log.warn(message, { op: "allocateIPs", service: key, ip: address, mac })
+  const event = {
+    key,
+    uid,
+    type: "Warning",
+    reason: "AddressSkipped",
+    message,
+    component: "metallb-controller",
+  } as const
+  context.send(state.config.writer, { kind: "event", event })
+}
+
 /** Not while Services still claim what they hold: the counters would be too low. */
 function writePoolStatuses(state: AllocatorState, context: Self): void {
   if (state.phase === "adopting" || !state.poolsUp) {
@@ -119,6 +169,7 @@ function writePoolStatuses(state: AllocatorState, context: Self): void {
 
 function serviceIs(state: AllocatorState, key: ServiceKey, service: ServiceFacts | undefined, context: Self): void {
   const entry = state.services.get(key)
+  state.reservations.setKnownUses(key, service && findServiceUses(service, state.config.loadBalancerClass))
   const ours = service !== undefined && (service.loadBalancerClass ?? "") === state.config.loadBalancerClass
   if (!ours) return entry && leave(state, key, context)
   if (entry !== undefined) {
@@ -168,14 +219,19 @@ function remove(state: AllocatorState, key: ServiceKey, context: Self): void {
   const { adopting, converging, absent, stalled, waitingForRelease } = state
   for (const keys of [adopting, converging, absent, stalled, waitingForRelease]) keys.delete(key)
   state.deciding.drop(key)
+  state.reservations.retention.release(key, context.environment.clock.wallMs())
+  state.probes?.setWaiting(key, undefined)
+  state.probes?.takeTimeout(key)
+  exemptFromProbe(state, entry)
   const { holding, certain = !entry.begun } = entry.last ?? {}
   for (const [name, { ref }] of state.pools)
-    if (!certain || name === holding?.pool) context.send(ref, { kind: "release", key })
+    if (!certain || holding?.byPool.has(name)) context.send(ref, { kind: "release", key })
   context.send(state.config.writer, { kind: "settled", key })
   context.log.info("service deleted", { event: "serviceDeleted", service: key })
   if (holding !== undefined && state.config.history !== undefined) {
     const atMs = context.environment.clock.wallMs()
     context.send(state.config.history, { kind: "service-gone", atMs, service: key, ips: holding.addresses })
   }
-  if (!certain || holding !== undefined) cameFree(state, certain ? holding?.pool : undefined)
+  if (certain) for (const pool of holding?.byPool.keys() ?? []) cameFree(state, pool)
+  else cameFree(state)
 }

@@ -1,5 +1,5 @@
 import type { Severity } from "../../supervision/actor.ts"
-import { type AllocationReason, describeRefusal } from "../../decisions/allocation/reasons.ts"
+import { type AllocationReason, describeRefusal, describe } from "../../decisions/allocation/reasons.ts"
 import type { EventDraft } from "../../decisions/allocation/outcome.ts"
 
 export interface LogLine {
@@ -68,9 +68,16 @@ function linesOf(reason: AllocationReason): readonly LogLine[] {
     case "family-not-added":
       return [growing]
     case "not-assigned": {
+      if (reason.refusal.kind === "probe-pending") return []
       const fields = { op: "allocateIPs", error: describeRefusal(reason.refusal) }
       return [{ level: "error", message: "IP allocation failed", fields }]
     }
+    case "not-restored":
+    case "retention-overridden":
+      return [{ level: "info", message: describe(reason), fields: { op: "addressRetention", ip: reason.address } }]
+    case "address-in-use":
+    case "not-probed":
+      return [{ level: "warn", message: describe(reason), fields: { op: "allocateIPs", ip: reason.address } }]
     case "family-changed":
     case "kept":
     case "pool-passed-over":

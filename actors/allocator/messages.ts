@@ -6,10 +6,13 @@ import type { WorkCounts } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
-import type { PoolAnswer, PoolRequest } from "../../decisions/allocation/allocation-table.ts"
+import type { PoolAnswer, PoolRequest, ServiceAssignment } from "../../decisions/allocation/allocation-table.ts"
 import type { Intent, Want } from "../../decisions/allocation/intent.ts"
 import type { AllocationVerdict, ServiceOutcome } from "../../decisions/allocation/outcome.ts"
 import type { Holding, PoolCounters, SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
+import type { AllocationHints, PoolReservations } from "../../decisions/allocation/reservations.ts"
+import type { ConfigMapData } from "../../config/config-map-store.ts"
+import type { Context } from "../../supervision/actor.ts"
 
 /*
  *   api ──service, configuration──► allocator ──serve, release──► pools/<name>
@@ -25,6 +28,8 @@ import type { Holding, PoolCounters, SharingTerms } from "../../decisions/alloca
 export type PoolMessage =
   /** All Services have claimed what they hold. From now on the pool may give out addresses that nobody holds. */
   | { readonly kind: "serve" }
+  /** Replaces the reservations of these addresses. */
+  | { readonly kind: "reserve"; readonly reservations: PoolReservations }
   /** A Service claims addresses that it already has. The pool accepts this at any time. */
   | {
       readonly kind: "adopt"
@@ -47,6 +52,7 @@ export interface ServiceMessage {
   readonly what: "adopt" | "converge"
   readonly service: ServiceFacts
   readonly pools: PoolDirectory
+  readonly hints: AllocationHints
   /** This is the Service's first turn, so no pool can hold an address for it. */
   readonly first: boolean
   readonly replyTo: ActorRef<TurnOver>
@@ -63,7 +69,7 @@ export interface PoolDirectory {
 export interface TurnOver {
   /** retry: a pool did not serve; nothing was decided. */
   readonly kind: "done" | "retry"
-  readonly holding: (Holding & { readonly pool: string }) | undefined
+  readonly holding: ServiceAssignment | undefined
   /** No pool holds an address for this Service, except those in `holding`. */
   readonly certain: boolean
   /** The Service released something that others may wait for: an address, a port on an address, or its sharing key. */
@@ -108,6 +114,12 @@ export type AllocatorInternal =
     }
   | { readonly kind: "retry" }
   | { readonly kind: "pool-statuses-due" }
+  | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
+  | { readonly kind: "probe-results"; readonly data: ConfigMapData }
+  /** A ConfigMap request has completed, or a watched ConfigMap has changed. */
+  | { readonly kind: "wake" }
+
+export type AllocatorContext = Context<AllocatorMessage | AllocatorInternal>
 
 export interface AllocatorMetrics {
   /** In name order. `metallb_allocator_addresses_total` is `total`, `…_in_use_total` is `inUse`. */
@@ -124,6 +136,10 @@ export interface AllocatorMetrics {
   readonly addresses: readonly { readonly service: ServiceKey; readonly ip: string }[]
   /** How often a Service was looked at, since the allocator started. */
   readonly turns: number
+  /** `addresses` counts released addresses that are still retained. */
+  readonly retention: { readonly addresses: number; readonly evictions: number; readonly errors: number }
+  /** Completed address probes by result. */
+  readonly probes: Readonly<Record<string, number>>
   readonly deciding: WorkCounts
   readonly configuring: WorkCounts
   /** What the cluster told: of a Service, or of the configuration as a whole. */

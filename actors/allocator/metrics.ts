@@ -29,9 +29,9 @@ export function metricsOf(state: AllocatorState): AllocatorMetrics {
   for (const [service, { last }] of state.services) {
     services[last?.verdict?.decision.state ?? "undecided"]++
     for (const ip of last?.verdict?.decision.ingress ?? []) addresses.push({ service, ip })
-    const pool = last?.holding?.pool
-    if (pool !== undefined) holders.set(pool, (holders.get(pool) ?? 0) + 1)
+    for (const pool of last?.holding?.byPool.keys() ?? []) holders.set(pool, (holders.get(pool) ?? 0) + 1)
   }
+  const { byAddress, evictions } = state.reservations.retention
   const pools = [...state.pools].sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     pools: pools.map(([pool, { counters = none }]) => {
@@ -42,6 +42,8 @@ export function metricsOf(state: AllocatorState): AllocatorMetrics {
     services,
     addresses,
     turns: state.turns,
+    retention: { addresses: byAddress.size, evictions, errors: state.retentionSync?.errors ?? 0 },
+    probes: { ...state.probes?.counts },
     deciding: state.deciding.read(),
     configuring: state.configuring.read(),
     updates: state.updates,

@@ -8,11 +8,21 @@ import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorInternal, AllocatorMessage } from "./messages.ts"
 import { poolActor } from "./pool.ts"
 import { beginPass } from "./turns.ts"
+import { findConfigurationUses } from "../../decisions/allocation/known-uses.ts"
+import { hasProbeAnnotation } from "../../config/pools.ts"
 
 type Self = Context<AllocatorMessage | AllocatorInternal>
 
+/**
+ * After a pool is created, Services wait this long for the pool of their retained address. A restore creates pools one
+ * by one, and without the wait all Services would take addresses from the first.
+ */
+const poolWaitMs = 5_000
+
 /** A valid configuration replaces the one in force; an invalid one is reported and changes nothing. */
 export function configure(state: AllocatorState, facts: ConfigurationFacts, context: Self): void {
+  state.reservations.setKnownUses("configuration", findConfigurationUses(facts))
+  if (facts.pools.some(hasProbeAnnotation)) state.probes?.configure(facts)
   // Faults in advertisements and peers are the speakers' concern: they do not keep anyone from getting an address.
   const compiled = compile(poolsAlone(facts), { namespace: state.config.namespace })
   if (!compiled.ok) {
@@ -31,6 +41,10 @@ export function configure(state: AllocatorState, facts: ConfigurationFacts, cont
   if (isSame) {
     const message = "configuration did not change, ignoring"
     return context.log.debug(message, { event: message })
+  }
+  if (pools.keys().some((name) => state.snapshot?.has(name) === false)) {
+    state.waitingForPool ??= new Set()
+    context.timers.set("pool-wait", poolWaitMs, { kind: "pool-wait-over" })
   }
   state.snapshot = pools
   context.log.info("config reloaded", { event: "config reloaded", op: "setConfig", pools: [...pools.keys()] })

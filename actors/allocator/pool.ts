@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -33,6 +34,9 @@ export const poolActor: Actor<PoolConfig, PoolState, PoolMessage> = {
     switch (message.kind) {
       case "serve":
         return { ...state, serving: true }
+      case "reserve":
+        state.book.reserve(message.reservations)
+        return state
       case "adopt": {
         const answer = state.book.assign(message.terms, message.addresses)
         reply(message.replyTo, { kind: "answer", answer }, context)
@@ -58,8 +62,7 @@ const reply = (to: ActorRef<PoolReply>, answer: PoolReply, context: Context<Pool
 
 function report(state: PoolState, context: Context<PoolMessage>): PoolState {
   const counters = state.book.counters()
-  const { assigned } = state.told
-  const same = counters.assigned.ipv4 === assigned.ipv4 && counters.assigned.ipv6 === assigned.ipv6
+  const same = isDeepStrictEqual(counters, state.told)
   return same ? state : tell({ ...state, told: counters }, context)
 }
 

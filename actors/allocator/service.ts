@@ -1,10 +1,14 @@
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { parseIp } from "../../protocols/ip.ts"
+import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocatedOn, Asked, HistoryCommand } from "../history/messages.ts"
-import type { BookRequest, PoolAnswer } from "../../decisions/allocation/allocation-table.ts"
-import { incompatibility } from "../../decisions/allocation/compatibility.ts"
+import {
+  type BookRequest,
+  type PoolAnswer,
+  applyGrant,
+  type ServiceAssignment,
+} from "../../decisions/allocation/allocation-table.ts"
 import { converge, wakesOthers } from "../../decisions/allocation/decide.ts"
 import { answerOf } from "./exhausted.ts"
 import { stackFamilyOf } from "../../decisions/allocation/families.ts"
@@ -28,8 +32,8 @@ import type {
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { Holding } from "../../decisions/allocation/pool-allocator.ts"
-import { poolOf } from "../../decisions/allocation/pool-index.ts"
 import { sharingTermsOf } from "../../decisions/allocation/request.ts"
+import { findPools } from "../../decisions/allocation/assign.ts"
 
 /** Pools answer from memory; this long means that something is broken. */
 const askMs = 10_000
@@ -44,7 +48,7 @@ export interface ServiceConfig {
 
 interface ServiceState extends ServiceConfig {
   /** What its pool has granted. */
-  readonly holding: (Holding & { readonly pool: string }) | undefined
+  readonly holding: ServiceAssignment | undefined
   /** False after a start or an unanswered request: some pool may hold something for us that we do not know of. */
   readonly certain: boolean
   /** The writer may have something of ours. */
@@ -65,7 +69,7 @@ export const serviceActor: Actor<ServiceConfig, ServiceState, ServiceMessage> = 
     const intent = state.outstanding ? await outstandingIntent(state, turn.service, context) : undefined
     const seen = { facts: turn.service, intent, effective: intent ? withIntent(turn.service, intent) : turn.service }
     const now = turn.what === "adopt" ? adopt : decideAnew
-    const [next, over] = await now(state, seen, turn.pools, context)
+    const [next, over] = await now(state, seen, turn, context)
     context.send(turn.replyTo, over)
     return next
   },
@@ -104,26 +108,31 @@ const over = (kind: TurnOver["kind"], state: ServiceState, verdict?: AllocationV
 })
 
 /** Claims what we hold, on the terms we hold it; after a start, what the status says. */
-async function adopt(state: ServiceState, seen: Seen, pools: PoolDirectory, context: Self): Promise<Turned> {
+async function adopt(state: ServiceState, seen: Seen, { pools }: ServiceMessage, context: Self): Promise<Turned> {
   const wanted = state.holding ?? heldBy(seen.effective)
-  const pool = wanted && poolOf(pools.definitions, wanted.addresses)
-  if (wanted === undefined || pool === undefined || incompatibility(pool, seen.effective) !== undefined) {
+  const byPool = wanted && findPools(seen.effective, pools.definitions, wanted.addresses)
+  if (wanted === undefined || !byPool?.ok) {
     // Nothing that could be kept: what becomes of it is decided when all others have claimed theirs.
     const certain = state.certain && state.holding === undefined
     const next = { ...state, holding: undefined, certain }
     return [next, over("done", next)]
   }
-  const { terms, addresses } = wanted
-  const asked = await context.ask<PoolMessage, PoolReply>(
-    refOf(pools, pool.name),
-    (replyTo) => ({ kind: "adopt", terms, addresses, replyTo }),
-    askMs,
-  )
-  const granted = asked.ok && asked.value.kind === "answer" && asked.value.answer.ok
-  const next: ServiceState = granted
-    ? { ...state, holding: { pool: pool.name, terms, addresses } }
-    : { ...state, holding: undefined, certain: false }
-  return [next, over(asked.ok ? "done" : "retry", next)]
+  const { terms } = wanted
+  const adopted = new Map<string, readonly Ip[]>()
+  for (const [{ name }, addresses] of byPool.value) {
+    const reply = await context.ask<PoolMessage, PoolReply>(
+      refOf(pools, name),
+      (replyTo) => ({ kind: "adopt", terms, addresses, replyTo }),
+      askMs,
+    )
+    if (!reply.ok || reply.value.kind !== "answer" || !reply.value.answer.ok) {
+      const next = { ...state, holding: undefined, certain: false }
+      return [next, over(reply.ok ? "done" : "retry", next)]
+    }
+    adopted.set(name, addresses)
+  }
+  const next = { ...state, holding: { ...wanted, byPool: adopted } }
+  return [next, over("done", next)]
 }
 
 /** What the status says it holds, as far as it can be read. */
@@ -134,8 +143,13 @@ export function heldBy(service: ServiceFacts): Holding | undefined {
 }
 
 /** Runs the decision, asking the pools as it goes, and acts on what it says. */
-async function decideAnew(state: ServiceState, seen: Seen, pools: PoolDirectory, context: Self): Promise<Turned> {
-  const deciding = converge(seen.effective, pools.definitions)
+async function decideAnew(
+  state: ServiceState,
+  seen: Seen,
+  { pools, hints }: ServiceMessage,
+  context: Self,
+): Promise<Turned> {
+  const deciding = converge(seen.effective, pools.definitions, hints)
   const asked: Asked[] = []
   let now = state
   let step = deciding.next()
@@ -150,13 +164,13 @@ async function decideAnew(state: ServiceState, seen: Seen, pools: PoolDirectory,
     asked.push({ request: step.value, answer: answered.answer })
     step = deciding.next(answered.answer)
   }
-  const outstanding = act(now, seen, step.value, { pools: pools.definitions, asked }, context)
+  const outstanding = act(now, seen, step.value, { pools: pools.definitions, hints, asked }, context)
   return [{ ...now, outstanding }, over("done", now, step.value, mayHaveFreed(state, now))]
 }
 
 /** What it held when its turn began may be free by now: of that pool the others' experience tells nothing. */
 const knownAnswer = ({ certain, holding }: ServiceState, request: BookRequest, { exhausted }: PoolDirectory) =>
-  request.kind !== "release" && certain && request.pool !== holding?.pool ? answerOf(exhausted, request) : undefined
+  request.kind !== "release" && certain && !holding?.byPool.has(request.pool) ? answerOf(exhausted, request) : undefined
 
 /** Who did not know what it held may have let go of anything. */
 const mayHaveFreed = (before: ServiceState, now: ServiceState): boolean =>
@@ -178,17 +192,23 @@ async function answer(
   )
   if (!asked.ok || asked.value.kind === "not-serving") return undefined
   const { answer } = asked.value
-  if (!answer.ok) return { state, answer }
-  const { pool, terms } = request
-  return { state: { ...letGo(state, pool, pools, context), holding: { pool, terms, addresses: answer.value } }, answer }
+  if (!answer.ok || request.dryRun) return { state, answer }
+  return { state: letGo(state, applyGrant(state.holding, request, answer.value), pools, context), answer }
 }
 
-/** Gives back whatever pools other than `except` hold for us. */
-function letGo(state: ServiceState, except: string | undefined, pools: PoolDirectory, context: Self): ServiceState {
+/** Replaces the Service's assignment, and releases its addresses in all other pools. */
+function letGo(
+  state: ServiceState,
+  next: ServiceAssignment | undefined,
+  pools: PoolDirectory,
+  context: Self,
+): ServiceState {
   const { key, holding, certain } = state
-  for (const [name, ref] of pools.refs)
-    if (name !== except && (!certain || name === holding?.pool)) context.send(ref, { kind: "release", key })
-  return { ...state, holding: undefined, certain: true }
+  for (const name of (certain ? holding?.byPool : pools.refs)?.keys() ?? []) {
+    const pool = pools.refs.get(name)
+    if (pool !== undefined && !next?.byPool.has(name)) context.send(pool, { kind: "release", key })
+  }
+  return { ...state, holding: next, certain: true }
 }
 
 /** True when a write is outstanding. */
@@ -214,7 +234,14 @@ function act(
   }
   if (decision.changed && history !== undefined) {
     const atMs = context.environment.clock.wallMs()
-    const decided = { atMs, service: key, before: ingressOf(effective), decision, on: { service: effective, ...on } }
+    const decided = {
+      atMs,
+      service: key,
+      before: ingressOf(effective),
+      decision,
+      because,
+      on: { service: effective, ...on },
+    }
     context.send(history, { kind: "addresses-decided", ...decided })
   }
   const want = wantFrom(facts, effective, decision, isStale(intent, facts))

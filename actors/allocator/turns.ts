@@ -1,10 +1,13 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { WorkResult } from "../../common/work-meter.ts"
 import type { Context } from "../../supervision/actor.ts"
-import { type AllocatorState, becomesDue, firstOf, inOrder } from "./allocator-state.ts"
+import { type AllocatorState, becomesDue, inOrder, type ServiceEntry } from "./allocator-state.ts"
 import { forgetExhausted, learnExhausted } from "./exhausted.ts"
 import type { AllocatorInternal, AllocatorMessage, ServiceMessage, TurnOver } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
+import { findPendingProbe } from "../../decisions/allocation/reasons.ts"
+import { parseIp } from "../../protocols/ip.ts"
 
 /*
  * One Service looks at itself at a time. That makes the outcome independent of chance, and it lets every Service claim
@@ -29,8 +32,9 @@ export function beginPass(state: AllocatorState, changed: ReadonlySet<string> | 
   forgetExhausted(state)
   state.phase = "adopting"
   state.adopting = new Set(keys)
-  state.converging = new Set([...keys, ...state.converging])
-  for (const key of keys) state.deciding.add(key)
+  const queued = [...state.converging]
+  state.converging.clear()
+  for (const key of [...keys, ...queued]) becomesDue(state, key)
   state.absent.clear()
   state.stalled.clear()
 }
@@ -43,25 +47,63 @@ function isSettled(last: TurnOver | undefined, changed: ReadonlySet<string>): bo
     decision.state === "assigned" &&
     !decision.waitingForRelease &&
     last.holding !== undefined &&
-    !changed.has(last.holding.pool)
+    changed.isDisjointFrom(last.holding.byPool)
   )
 }
 
 export function nextTurn(state: AllocatorState, context: Self): void {
   const { turn, synced, snapshot, pools, poolsUp } = state
-  if (turn !== undefined || !synced || snapshot === undefined || !poolsUp) return
+  if (turn !== undefined || !synced || snapshot === undefined || !poolsUp || state.retentionSync?.isLoaded === false)
+    return
   if (state.phase === "adopting") {
-    const key = firstOf(state.adopting)
+    const [key] = state.adopting
     if (key !== undefined) return give(state, key, "adopt", context)
     if ([...state.absent.values()].includes("adopt")) return // what they hold is not known yet
     state.phase = "serving"
+    state.reservations.markAllChanged()
+    // The retained addresses, which affect the order, may have been loaded after these Services were queued.
+    for (const key of Array.from(state.converging)) becomesDue(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
-  const key = firstOf(state.converging)
-  if (key !== undefined) return give(state, key, "converge", context)
+  for (const key of state.converging) if (!deferForPool(state, key)) return give(state, key, "converge", context)
+  sendReservations(state, context)
   if (state.absent.size + state.stalled.size > 0 || state.ready) return
   state.ready = true
   context.log.info("initial sync complete", { services: state.services.size })
+}
+
+/** Takes a Service off the queue if the pool of its retained address may be about to be created. */
+function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
+  const { waitingForPool, reservations, directory } = state
+  const facts = state.services.get(key)?.facts
+  if (!waitingForPool || !facts || !reservations.isRetainedPoolMissing(facts, directory.definitions)) return false
+  state.converging.delete(key)
+  waitingForPool.add(key)
+  return true
+}
+
+function sendReservations({ reservations: all, directory }: AllocatorState, context: Self): void {
+  for (const [name, reservations] of all.takeChanges(directory.definitions)) {
+    const pool = directory.refs.get(name)
+    if (pool !== undefined) context.send(pool, { kind: "reserve", reservations })
+  }
+}
+
+/** Lets the addresses that a Service may release now be assigned again without a probe. */
+export function exemptFromProbe({ probes, directory }: AllocatorState, { last }: ServiceEntry): void {
+  for (const [pool, addresses] of last?.holding?.byPool ?? [])
+    if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
+}
+
+/** Brings the pools' reservations up to date, and returns the hints for the Service's decision. */
+function prepareDecision(state: AllocatorState, entry: ServiceEntry, context: Self): AllocationHints {
+  const { reservations, probes } = state
+  const { facts } = entry
+  state.deciding.begin(facts.key)
+  exemptFromProbe(state, entry)
+  sendReservations(state, context)
+  const hints = reservations.hintsFor(facts)
+  return probes ? { ...hints, probing: probes.takeTimeout(facts.key) ? "timed-out" : "required" } : hints
 }
 
 function give(state: AllocatorState, key: ServiceKey, what: ServiceMessage["what"], context: Self): void {
@@ -72,7 +114,7 @@ function give(state: AllocatorState, key: ServiceKey, what: ServiceMessage["what
     state.deciding.drop(key)
     return nextTurn(state, context)
   }
-  if (what === "converge") state.deciding.begin(key)
+  const hints = what === "converge" ? prepareDecision(state, entry, context) : {}
   state.turn = { key, what, mayHaveChanged: false }
   state.turns++
   const { directory: pools } = state
@@ -80,7 +122,7 @@ function give(state: AllocatorState, key: ServiceKey, what: ServiceMessage["what
   entry.begun = true
   const asked = context.ask<ServiceMessage, TurnOver>(
     entry.ref,
-    (replyTo) => ({ kind: "turn", what, service: entry.facts, pools, first, replyTo }),
+    (replyTo) => ({ kind: "turn", what, service: entry.facts, pools, hints, first, replyTo }),
     turnMs,
   )
   void asked.then((answer) => {
@@ -110,10 +152,7 @@ export function turnOver(
     else becomesDue(state, key)
     return
   }
-  if (what === "converge" && outcome.kind === "done") {
-    if (entry.told && outcome.verdict?.decision.state === "waiting") state.updateErrors++
-    entry.told = false
-  }
+  if (outcome.verdict !== undefined) recordVerdict(state, entry, outcome.verdict, context)
   entry.last = { ...outcome, verdict: inShort(outcome.verdict) ?? entry.last?.verdict }
   if (entry.last.verdict?.decision.waitingForRelease) {
     state.waitingForRelease.add(key)
@@ -126,6 +165,26 @@ export function turnOver(
   }
   learnExhausted(state, outcome.verdict?.because ?? [], mayHaveChanged)
   if (outcome.freed) cameFree(state)
+}
+
+function recordVerdict(
+  state: AllocatorState,
+  entry: ServiceEntry,
+  { decision, because }: AllocationVerdict,
+  context: Self,
+): void {
+  const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
+  state.reservations.retention.update(
+    entry.facts,
+    addresses,
+    state.directory.definitions,
+    context.environment.clock.wallMs(),
+  )
+  const pendingProbe = findPendingProbe(because)
+  state.probes?.setWaiting(entry.facts.key, pendingProbe)
+  if (pendingProbe !== undefined) return
+  if (entry.told && decision.state === "waiting") state.updateErrors++
+  entry.told = false
 }
 
 /** Without what every pool said: a thousand pools and ten thousand Services would be a gigabyte of it. */

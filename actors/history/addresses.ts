@@ -1,5 +1,6 @@
 import type { Entry } from "./entry.ts"
 import type { AddressesDecided, HistoryCommand } from "./messages.ts"
+import { describeReservations } from "../../decisions/allocation/reasons.ts"
 
 /** The entry for a decision about the addresses of a Service. Its reason is that of the condition which the Service gets. */
 export function addressEntry({
@@ -7,9 +8,14 @@ export function addressEntry({
   service,
   before,
   decision,
+  because,
 }: Omit<AddressesDecided, "kind" | "on">): Entry | undefined {
   const { state, ingress, condition } = decision
-  const about = { atMs, service, ...(condition !== undefined && { because: condition.message }) }
+  const about = {
+    atMs,
+    service,
+    ...(condition !== undefined && { because: [condition.message, ...describeReservations(because)].join("; ") }),
+  }
   if (ingress.length > 0) {
     const what = ingress.join() === before.join() ? "address-kept" : "address-given"
     return { ...about, what, ips: ingress }

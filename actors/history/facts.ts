@@ -12,6 +12,7 @@ import { noSpread } from "../../decisions/announcement/spread.ts"
 import type { DecidedOn } from "../announcer/service.ts"
 import { toJson } from "./json-value.ts"
 import type { AllocatedOn, Asked } from "./messages.ts"
+import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
  * Something that decisions are made from, such as a node or a pool. A fact holds until the next fact about the same subject.
@@ -63,6 +64,7 @@ export interface ServiceFact {
   readonly order?: readonly string[]
   /** Only from a controller: its questions to the pools, and their answers. Absent: there were too many. */
   readonly asked?: readonly Asked[]
+  readonly hints?: AllocationHints
 }
 
 /** If a thousand pools are full, the controller asks each of them for an address. So many questions are not written down. */
@@ -98,13 +100,17 @@ export function* announcementFacts(
 export function* allocationFacts(
   atMs: number,
   key: ServiceKey,
-  { service, pools, asked }: AllocatedOn,
+  { service, pools, hints, asked }: AllocatedOn,
   before: ReadonlyMap<string, Pool> | undefined,
 ): Iterable<Fact> {
   if (before === undefined) yield nothingKnown(atMs)
   if (pools !== before) yield* changes(atMs, "pool", pools, before, (pool) => pool)
   const answers = asked.length > mostAsked ? undefined : asked
-  yield fact(atMs, `service ${key}`, omitUndefined<ServiceFact>({ service: serviceFact(service), asked: answers }))
+  yield fact(
+    atMs,
+    `service ${key}`,
+    omitUndefined<ServiceFact>({ service: serviceFact(service), hints, asked: answers }),
+  )
 }
 
 export const gone = (atMs: number, about: string): Fact => ({ atMs, what: "fact", about })

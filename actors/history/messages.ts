@@ -11,6 +11,8 @@ import type { BfdReport } from "../bfd/messages.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
 import type { BgpReport } from "../session/messages.ts"
 import type { Entry } from "./entry.ts"
+import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
+import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
  * What the history hears. Others tell it facts as they have them, after they have acted on them, and never wait for it. To
@@ -45,6 +47,7 @@ export interface AddressesDecided {
   /** What it had before. */
   readonly before: readonly string[]
   readonly decision: Pick<ServiceOutcome, "state" | "ingress" | "condition">
+  readonly because: readonly AllocationReason[]
   readonly on: AllocatedOn
 }
 
@@ -52,6 +55,7 @@ export interface AddressesDecided {
 export interface AllocatedOn {
   readonly service: ServiceFacts
   readonly pools: ReadonlyMap<string, Pool>
+  readonly hints: AllocationHints
   /** In the order in which the controller asked. */
   readonly asked: readonly Asked[]
 }

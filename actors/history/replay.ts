@@ -103,12 +103,12 @@ function addressesNow(
   if (on === undefined) return undefined
   // The Service was deleted: there is nothing to decide.
   if (on === "gone") return entry
-  const { service, asked } = on
+  const { service, hints = {}, asked } = on
   if (asked === undefined) return undefined
-  const verdict = decideAgain(converge(service, known.pools), asked)
+  const verdict = decideAgain(converge(service, known.pools, hints), asked)
   if ("kind" in verdict) return verdict
   return (
-    addressEntry({ atMs, service: key, before: ingressOf(service), decision: verdict.decision }) ?? {
+    addressEntry({ atMs, service: key, before: ingressOf(service), ...verdict }) ?? {
       what: "unchanged",
     }
   )

@@ -40,7 +40,7 @@ export interface Knowledge {
 export function knowledgeOf(gathered: Gathered): Knowledge {
   const { objects, home, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
   const facts = clusterFacts(objects, home)
-  const allocation = new Allocation({ loadBalancerClass, namespace: home })
+  const allocation = new Allocation({ loadBalancerClass, namespace: home, objects })
   const poolFaults = allocation.start(facts.services.values(), facts.configuration)
   const force = inForce(facts, home)
   const told = toldBy(statuses)

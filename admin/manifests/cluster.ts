@@ -12,6 +12,7 @@ import {
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
+import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
 
 export interface ClusterObjects {
   /** The one that kubectl would take for an object without a namespace. */
@@ -49,7 +50,7 @@ export function collectionsFor(home: string, parts: "everything" | "configuratio
   return parts === "everything"
     ? {
         essential: [services, endpointSlices, nodes, namespaces, ...resources],
-        useful: [pods(home, ""), serviceCidrs],
+        useful: [pods(home, ""), serviceCidrs, controllerConfigMaps(home)],
       }
     : { essential: [nodes, namespaces, ...resources], useful: [secrets(home)] }
 }

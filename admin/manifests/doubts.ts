@@ -2,6 +2,7 @@ import { ownAnnotations } from "../../config/annotations.ts"
 import type { ConfigurationFacts, LabelSelector, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/fault.ts"
 import { matchesAny } from "../../config/selector.ts"
+import { findPoolWarnings } from "./pool-warnings.ts"
 
 /** Valid, and probably not what was meant. */
 export interface Doubt {
@@ -53,6 +54,7 @@ export function* doubts(facts: ConfigurationFacts): Iterable<Doubt> {
   if (facts.bgpAdvertisements.length > 0 && facts.peers.length === 0)
     for (const { name } of facts.bgpAdvertisements)
       yield { object: { kind: "BGPAdvertisement", name }, field: "", text: "it has no effect: there is no BGPPeer" }
+  yield* findPoolWarnings(facts)
   yield* strangeAnnotations("IPAddressPool", facts.pools)
   yield* strangeAnnotations("L2Advertisement", facts.l2Advertisements)
   yield* strangeAnnotations("BGPAdvertisement", facts.bgpAdvertisements)

@@ -1,121 +1,141 @@
 import { isDeepStrictEqual } from "node:util"
-import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
+import { inOrder } from "../../actors/allocator/allocator-state.ts"
 import { concernsUs } from "../../actors/allocator/allocator.ts"
-import { firstOf, inOrder } from "../../actors/allocator/allocator-state.ts"
-import { poolOf } from "../../decisions/allocation/choose.ts"
-import { incompatibility } from "../../decisions/allocation/compatibility.ts"
-import { decide, wakesOthers } from "../../decisions/allocation/decide.ts"
-import { wantFrom, withIntent } from "../../decisions/allocation/intent.ts"
-import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import { heldBy } from "../../actors/allocator/service.ts"
+import { parseDurationMs } from "../../common/duration.ts"
+import { decodeProbeConflicts, probeConfigMap } from "../../config/address-probes.ts"
+import { parseRecords, retentionConfigMap } from "../../config/address-records.ts"
 import { compile, poolsAlone } from "../../config/compile.ts"
 import type { ConfigurationFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ConfigurationFault } from "../../config/fault.ts"
 import type { Pool } from "../../config/snapshot.ts"
+import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
+import { findPools } from "../../decisions/allocation/assign.ts"
+import { decide, wakesOthers } from "../../decisions/allocation/decide.ts"
+import { wantFrom, withIntent } from "../../decisions/allocation/intent.ts"
+import { findConfigurationUses, findServiceUses } from "../../decisions/allocation/known-uses.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
+import { currentAddresses } from "../../decisions/allocation/request.ts"
+import { Reservations } from "../../decisions/allocation/reservations.ts"
+import { textMap } from "../../kubernetes/client/json.ts"
+import { keyOfId, type ObjectSet } from "../manifests/objects.ts"
 
-/** Somebody's turn: what was decided, and why. */
+/** The verdict of one simulated reconcile. */
 export interface Turn {
   readonly key: ServiceKey
   readonly verdict: AllocationVerdict
 }
 
-interface Entry {
-  /** With the status, annotations and condition that were decided last. */
+interface SimulatedService {
+  /** Includes the status and annotations from the latest decision. */
   facts: ServiceFacts
   last: AllocationVerdict | undefined
 }
 
-// Services that wake each other come to rest soon; if not, it is better to stop than to plan for ever.
-const turnsPerService = 50
+interface SimulationOptions {
+  readonly loadBalancerClass: string
+  readonly namespace: string
+  /** The cluster's objects, for the controller's ConfigMaps. Without these, no address is retained. */
+  readonly objects?: ObjectSet
+}
 
-/**
- * The controller's allocator without actors: the same functions in the same order. Who holds addresses claims them before
- * anyone is given new ones; one Service decides at a time; what comes free wakes those who wait.
- */
+/** Stops a simulation in which Services keep requeuing each other. */
+const maxReconcilesPerService = 50
+/** The time of simulated releases: later than any stored one. The controller removes expired records itself. */
+const nowMs = Number.MAX_SAFE_INTEGER
+
+/** Simulates the controller's allocator without actors, with the same decision functions in the same order. */
 export class Allocation {
-  readonly #services = new Map<ServiceKey, Entry>()
-  readonly #converging = new Set<ServiceKey>()
-  readonly #loadBalancerClass: string
-  readonly #namespace: string
+  readonly #services = new Map<ServiceKey, SimulatedService>()
+  readonly #options: SimulationOptions
+  readonly #reservations: Reservations
+  readonly #queue: ReconcileQueue
   #pools: ReadonlyMap<string, Pool> | undefined
-  #book = new AllocationTable(new Map())
+  #table = new AllocationTable(new Map())
 
-  constructor({ loadBalancerClass, namespace }: { readonly loadBalancerClass: string; readonly namespace: string }) {
-    this.#loadBalancerClass = loadBalancerClass
-    this.#namespace = namespace
+  constructor(options: SimulationOptions) {
+    const { namespace, objects } = options
+    const dataOf = (name: string) => textMap(objects?.get(keyOfId({ kind: "ConfigMap", namespace, name }))?.["data"])
+    // After an import, the duration is missing until the controller has written the ConfigMap.
+    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = dataOf(retentionConfigMap)
+    this.#options = options
+    this.#reservations = new Reservations(parseDurationMs(retention) ?? 0)
+    this.#reservations.retention.merge(new Map(), parseRecords(assignments).records, nowMs)
+    for (const [address, mac] of decodeProbeConflicts(dataOf(probeConfigMap)))
+      this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
+    this.#queue = new ReconcileQueue(this.#reservations.retention)
   }
 
-  /** As it is when a controller starts on these facts. Without a valid configuration nobody gets a turn. */
+  /** Loads the cluster as a starting controller does. Returns the errors in the pools. */
   start(services: Iterable<ServiceFacts>, configuration: ConfigurationFacts): readonly ConfigurationFault[] {
-    for (const service of services) this.service(service)
-    this.#converging.clear()
+    for (const service of services) this.updateService(service)
     return this.configure(configuration)
   }
 
-  /** Pools that are not valid change nothing. */
+  /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
   configure(configuration: ConfigurationFacts): readonly ConfigurationFault[] {
-    const compiled = compile(poolsAlone(configuration), { namespace: this.#namespace })
+    this.#reservations.setKnownUses("configuration", findConfigurationUses(configuration))
+    const compiled = compile(poolsAlone(configuration), { namespace: this.#options.namespace })
     if (!compiled.ok) return compiled.error
-    const { pools } = compiled.value
-    if (this.#pools === undefined || !isDeepStrictEqual(this.#pools, pools)) this.#adopt(pools)
+    if (!isDeepStrictEqual(this.#pools, compiled.value.pools)) this.#replacePools(compiled.value.pools)
     return []
   }
 
-  service(facts: ServiceFacts): void {
+  /** Adds or changes a Service, and queues it for `settle`. */
+  updateService(facts: ServiceFacts): void {
     const { key } = facts
+    const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
-    const ours = (facts.loadBalancerClass ?? "") === this.#loadBalancerClass
-    if (!ours || (entry === undefined && !concernsUs(facts))) {
+    this.#reservations.setKnownUses(key, findServiceUses(facts, loadBalancerClass))
+    if ((facts.loadBalancerClass ?? "") !== loadBalancerClass || (entry === undefined && !concernsUs(facts))) {
       this.#services.delete(key)
-      if (this.#book.release(key)) this.#wake()
+      this.#reservations.retention.release(key, nowMs)
+      if (this.#table.release(key)) this.#requeueWaiting()
       return
     }
-    if (entry === undefined) this.#services.set(key, { facts, last: undefined })
-    else entry.facts = facts
-    this.#converging.add(key)
+    this.#services.set(key, { facts, last: entry?.last })
+    this.#queue.add(facts)
   }
 
-  /** Everybody who should look at itself does, until nobody has to. */
-  settle(): readonly Turn[] {
-    const turns: Turn[] = []
-    if (this.#pools === undefined) return turns
-    let left = turnsPerService * (this.#services.size + 1)
-    for (let key = firstOf(this.#converging); key !== undefined && left > 0; key = firstOf(this.#converging), left--) {
-      this.#converging.delete(key)
+  /** Reconciles until the queue is empty. With `expectsPools`, Services wait for the pool of their retained address. */
+  settle({ expectsPools = false } = {}): readonly Turn[] {
+    const results: Turn[] = []
+    const deferred: ServiceFacts[] = []
+    const pools = this.#pools
+    if (pools === undefined) return results
+    for (let remaining = maxReconcilesPerService * (this.#services.size + 1); remaining > 0; remaining--) {
+      const [key] = this.#queue
+      if (key === undefined) break
+      this.#queue.delete(key)
       const entry = this.#services.get(key)
       if (entry === undefined) continue
-      const before = this.#book.holding(key)
-      const verdict = decide(entry.facts, this.#book)
+      if (expectsPools && this.#reservations.isRetainedPoolMissing(entry.facts, pools)) {
+        deferred.push(entry.facts)
+        continue
+      }
+      const before = this.#table.holding(key)
+      const verdict = this.#decide(entry.facts)
       entry.last = verdict
-      entry.facts = withOutcome(entry.facts, verdict)
-      turns.push({ key, verdict })
-      if (wakesOthers(before, this.#book.holding(key))) this.#wake()
+      entry.facts = applyVerdict(entry.facts, verdict)
+      this.#reservations.retention.update(entry.facts, currentAddresses(entry.facts), pools, nowMs)
+      results.push({ key, verdict })
+      if (wakesOthers(before, this.#table.holding(key))) this.#requeueWaiting()
     }
-    return turns
+    for (const facts of deferred) this.#queue.add(facts)
+    return results
   }
 
-  /** What the controller would decide on it now. Nothing changes by the question. */
+  /** Returns the controller's decision for a Service without changing the simulation. */
   judge(service: ServiceFacts): AllocationVerdict {
-    return this.#undone(service.key, () => decide(service, this.#book))
+    const assignment = this.#table.holding(service.key)
+    const verdict = this.#decide(service)
+    this.#table.release(service.key)
+    if (assignment !== undefined) this.#table.adopt(assignment)
+    return verdict
   }
 
-  /** The same if it held nothing and asked anew. */
-  judgeAnew(service: ServiceFacts): AllocationVerdict {
-    return this.#undone(service.key, () => {
-      this.#book.release(service.key)
-      return decide({ ...service, ingress: [] }, this.#book)
-    })
-  }
-
-  #undone<T>(key: ServiceKey, ask: () => T): T {
-    const held = this.#book.holding(key)
-    const answer = ask()
-    this.#book.release(key)
-    if (held !== undefined) this.#book.ask({ kind: "assign", ...held })
-    return answer
-  }
-
-  /** Undefined: no configuration was valid. */
+  /** Undefined until a configuration is valid. */
   get pools(): ReadonlyMap<string, Pool> | undefined {
     return this.#pools
   }
@@ -124,39 +144,41 @@ export class Allocation {
     return this.#services.keys()
   }
 
+  /** Returns the Service with its simulated status, or undefined if the controller does not manage it. */
   facts(key: ServiceKey): ServiceFacts | undefined {
     return this.#services.get(key)?.facts
   }
 
-  /** Those who could not be given what they should have. */
-  #wake(): void {
-    for (const key of [...this.#services.keys()].sort())
-      if (this.#services.get(key)?.last?.decision.waitingForRelease) this.#converging.add(key)
+  #decide(service: ServiceFacts): AllocationVerdict {
+    this.#table.reserve(this.#reservations.takeChanges(this.#table.pools))
+    return decide(service, this.#table, this.#reservations.hintsFor(service))
   }
 
-  /** Everybody claims what they hold, then everybody is decided on. */
-  #adopt(pools: ReadonlyMap<string, Pool>): void {
-    const before = this.#book
-    const order = inOrder(
-      [...this.#services].map(([key, { facts }]) => [key, { facts, last: { holding: before.holding(key) } }]),
-    )
-    this.#book = new AllocationTable(pools)
+  #requeueWaiting(): void {
+    const waiting = [...this.#services.values()].filter(({ last }) => last?.decision.waitingForRelease)
+    for (const { facts } of waiting.sort((a, b) => (a.facts.key < b.facts.key ? -1 : 1))) this.#queue.add(facts)
+  }
+
+  /** Adopts all existing assignments into the new pools, and queues every Service. */
+  #replacePools(pools: ReadonlyMap<string, Pool>): void {
+    const before = this.#table
+    this.#table = new AllocationTable(pools)
     this.#pools = pools
-    this.#converging.clear()
-    for (const key of order) {
-      this.#converging.add(key)
-      const facts = this.#services.get(key)?.facts
-      const wanted = before.holding(key) ?? (facts && heldBy(facts))
-      const pool = wanted && poolOf(pools, wanted.addresses)
-      if (facts === undefined || wanted === undefined || pool === undefined) continue
-      if (incompatibility(pool, facts) !== undefined) continue
-      this.#book.ask({ kind: "assign", pool: pool.name, terms: wanted.terms, addresses: wanted.addresses })
+    this.#reservations.markAllChanged()
+    this.#queue.clear()
+    for (const key of inOrder(
+      [...this.#services].map(([key, { facts }]) => [key, { facts, last: { holding: before.holding(key) } }]),
+    )) {
+      const facts = this.facts(key)
+      if (facts === undefined) continue
+      this.#queue.add(facts)
+      const assignment = before.holding(key) ?? heldBy(facts)
+      if (assignment !== undefined && findPools(facts, pools, assignment.addresses).ok) this.#table.adopt(assignment)
     }
   }
 }
 
-/** The facts as they are once the decision is written. */
-function withOutcome(facts: ServiceFacts, { decision }: AllocationVerdict): ServiceFacts {
+function applyVerdict(facts: ServiceFacts, { decision }: AllocationVerdict): ServiceFacts {
   const want = decision.changed ? wantFrom(facts, facts, decision, false) : undefined
   return want === undefined ? facts : withIntent(facts, { want })
 }

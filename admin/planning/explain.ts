@@ -5,6 +5,7 @@ import {
   requestedAddresses,
   requestedPool,
   sharingTermsOf,
+  requestedPools,
 } from "../../decisions/allocation/request.ts"
 import { describeBgp } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2 } from "../../decisions/announcement/layer2-reasons.ts"
@@ -76,7 +77,7 @@ export const explainService = (objects: ObjectSet, key: ServiceKey, options: Exp
 /** The same for many Services of one cluster: what they have in common is worked out once. */
 export function explainer(objects: ObjectSet, options: ExplainOptions): (key: ServiceKey) => Explanation | undefined {
   const facts = clusterFacts(objects, options.home)
-  const allocation = new Allocation({ ...options, namespace: options.home })
+  const allocation = new Allocation({ ...options, namespace: options.home, objects })
   const faults = allocation.start(facts.services.values(), facts.configuration)
   const force = inForce(facts, options.home)
   const said = saidIn(objects.values())
@@ -163,7 +164,7 @@ function explainAllocation(
     state,
     because: verdict.because.map(describe),
     rule,
-    pools: explainPools(service, pools, allocation.judgeAnew(service).because),
+    pools: explainPools(service, pools, allocation.judge({ ...service, ingress: [] }).because),
     ...(changed &&
       ingress.join() !== service.ingress.map(({ ip }) => ip).join() && {
         due: [`it should have ${ingress.join(", ") || "no address"}: the controller has not written that yet`],
@@ -183,15 +184,18 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, b
     const refusals = because.filter((reason) => reason.kind === "pool-passed-over" && reason.pool === pool.name)
     const refused = incompatibility(pool, service)
     const says = (): string => {
-      if (given?.pool === pool.name) return `would give ${given.addresses.join(", ")} today (${howText[given.how]})`
+      if (given?.pool.split(",").includes(pool.name))
+        return `would give ${given.addresses.join(", ")} today (${howText[given.how]})`
       if (refusals.length > 0) return [...new Set(refusals.map(describe))].join("; ")
       if (refused !== undefined) return describeRefusal(refused)
       if (requested.ok && requested.value.length > 0) return "not asked: the addresses that the Service names decide"
-      if (asked !== "" && asked !== pool.name) return `not asked: the Service wants pool ${asked}`
+      if (asked !== "" && !requestedPools(service).includes(pool.name))
+        return `not asked: the Service wants pool ${asked}`
       const refusal = because.findLast((reason) => reason.kind === "not-assigned")
       if (asked !== "") return refusal === undefined ? "not asked" : describe(refusal)
       if (!pool.autoAssign) return describe({ kind: "pool-passed-over", pool: pool.name, because: "auto-assign-off" })
       if (!tried.includes(pool)) return "never chosen by itself: its serviceAllocation matches no namespace"
+      if (given?.how === "retained") return "skipped: the Service has a retained address"
       if (given !== undefined) return `not asked: pool ${given.pool} comes first`
       return refusal === undefined ? "not asked" : describe(refusal)
     }
@@ -202,6 +206,7 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, b
 const howText = {
   "requested-addresses": "the Service asks for it by address",
   "requested-pool": "the Service asks for this pool",
+  retained: "retained for this Service",
   pinned: "the pool's serviceAllocation names this Service",
   automatic: "chosen among the pools for everybody",
   "added-family": "a second family from the same pool",

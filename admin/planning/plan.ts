@@ -60,18 +60,24 @@ export interface ServiceChange {
 export function plan(present: ObjectSet, manifests: readonly Manifest[], options: PlanOptions): Plan {
   const { home } = options
   const now = clusterFacts(present, home)
-  const allocation = new Allocation({ ...options, namespace: home })
+  const allocation = new Allocation({ ...options, namespace: home, objects: present })
   const standing = allocation.start(now.services.values(), now.configuration)
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.changed ? [key] : [])))
 
   const applying = applyAll(present, manifests, home)
   const turns: Turn[] = []
+  const existingPools = allocation.pools
   let refused: readonly ConfigurationFault[] = standing
   for (const { key, object } of applying.steps) {
     if (object["kind"] === "Service") follow(allocation, key, object, home)
     else refused = allocation.configure(applying.configurationAfter(key))
-    turns.push(...allocation.settle())
+    turns.push(
+      ...allocation.settle({
+        expectsPools: allocation.pools?.keys().some((name) => !existingPools?.has(name)) ?? false,
+      }),
+    )
   }
+  turns.push(...allocation.settle())
   const then = clusterFacts(applying.objects, home)
   const before = inForce(now, home)
   const after = inForce(then, home, before)
@@ -111,7 +117,7 @@ export function plan(present: ObjectSet, manifests: readonly Manifest[], options
       ...then.unreadable.map(({ id, text }) => `${idText(id)} is left out, its schema refuses it: ${text}`),
       ...(now.speakers === "off" ? ["no speaker Pod is known: every node is taken for one that can announce"] : []),
       ...applying.notes,
-      ...atOnce(now, applying, allocation, options),
+      ...atOnce(present, now, applying, allocation, options),
     ],
   }
 }
@@ -172,7 +178,7 @@ function follow(allocation: Allocation, key: string, object: JsonObject, home: s
     const current = allocation.facts(facts.key)
     const pool = current?.annotations[poolAnnotation]
     const keeps = current !== undefined && facts.type === "LoadBalancer"
-    allocation.service(
+    allocation.updateService(
       keeps
         ? {
             ...facts,
@@ -254,10 +260,16 @@ const withDue = (change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceCh
     : change
 
 /** kubectl writes one object after the other; a controller that was away in between sees the end only. */
-function atOnce(now: ClusterFacts, applying: Applying, stepwise: Allocation, options: PlanOptions): readonly string[] {
+function atOnce(
+  objects: ObjectSet,
+  now: ClusterFacts,
+  applying: Applying,
+  stepwise: Allocation,
+  options: PlanOptions,
+): readonly string[] {
   const last = applying.steps.findLast(({ object }) => object["kind"] !== "Service")
   if (applying.steps.length < 2) return []
-  const other = new Allocation({ ...options, namespace: options.home })
+  const other = new Allocation({ ...options, namespace: options.home, objects })
   other.start(now.services.values(), now.configuration)
   other.settle()
   if (last !== undefined) other.configure(applying.configurationAfter(last.key))

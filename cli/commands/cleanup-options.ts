@@ -9,7 +9,7 @@ export function addCleanupCommand(program: TroupeCommand, exit: (code: number) =
     .option("--yes", "Remove it")
     .notes(`
 Use this after going back to MetalLB. Removes Service conditions and node taints with the prefix ${apiGroup}/, the controllers'
-Lease, and the CRDs of the group ${apiGroup} with their objects. Keeps addresses, MetalLB's resources, Secrets, roles and your
+Lease and ConfigMaps, and the CRDs of the group ${apiGroup} with their objects. Keeps addresses, MetalLB's resources, Secrets, roles and your
 annotations.
 
 Exit code: 0 nothing is left; 2 something is left; 1 the cluster could not be read, or Troupe is still running.`)

@@ -8,6 +8,7 @@ import { list } from "../../admin/manifests/cluster.ts"
 import { installedIn } from "../migrate/installed.ts"
 import { complain, print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
 
 export interface CleanupOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -85,6 +86,7 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     ...(await all(services)).flatMap(conditionsOf),
     ...(await all(nodes)).flatMap(taintsOf),
     ...held.map((lease) => deletion(leases, lease)),
+    ...(await all(controllerConfigMaps(namespace))).map((one) => deletion(controllerConfigMaps(namespace), one)),
     ...(await all(definitions))
       .filter((one) => objectAt(one, "spec")["group"] === apiGroup)
       .map((one) => deletion(definitions, one)),

@@ -122,6 +122,12 @@ export const controllerFlags: readonly Flag[] = [
     help: "how long a leader that is not heard of is waited for",
   },
   {
+    name: "address-retention",
+    kind: "text",
+    default: "7d",
+    help: "how long a released address is kept for a Service of the same namespace and name; 0 always assigns the lowest free address, as MetalLB does",
+  },
+  {
     name: "dead-node-endpoints",
     kind: "text",
     default: "report",

@@ -30,7 +30,10 @@ export function controllerClientMetrics(to: Exporter, atWork: AtWork | undefined
 }
 
 /** MetalLB's names and labels. Numbers past 2⁵³ come out as the nearest double, as MetalLB's do. */
-export function controllerMetrics(to: Exporter, { pools, services, addresses, turns }: AllocatorMetrics): void {
+export function controllerMetrics(
+  to: Exporter,
+  { pools, services, addresses, turns, retention, probes }: AllocatorMetrics,
+): void {
   type Pool = AllocatorMetrics["pools"][number]
   const perPool = (value: (pool: Pool) => bigint): Samples => pools.map((pool) => [[pool.pool], Number(value(pool))])
   const gauges: readonly (readonly [string, string, (pool: Pool) => bigint])[] = [
@@ -63,6 +66,30 @@ export function controllerMetrics(to: Exporter, { pools, services, addresses, tu
     ],
   ]
   for (const [name, help, value] of gauges) to.gauge(`metallb_allocator_${name}`, help, ["pool"], perPool(value))
+  to.gauge(
+    "troupe_retained_addresses",
+    "Released addresses that are retained for their last Service",
+    [],
+    [[[], retention.addresses]],
+  )
+  to.counter(
+    "troupe_address_retention_evictions_total",
+    "Address records dropped because of the size limit",
+    [],
+    [[[], retention.evictions]],
+  )
+  to.counter(
+    "troupe_address_retention_errors_total",
+    "Times that the address records were missing or damaged, or could not be read or written",
+    [],
+    [[[], retention.errors]],
+  )
+  to.counter(
+    "troupe_address_probes_total",
+    "Probes before assignment, by result: free, conflict or timeout",
+    ["result"],
+    Object.entries(probes).map(([result, count]) => [[result], count]),
+  )
   to.gauge(
     "troupe_services",
     "Services by what the controller decided about them",

@@ -7,7 +7,7 @@ export interface ThreadCommon {
   readonly logLevel: LogLevel
 }
 
-type Thread = "layer2" | "bgp" | "bfd" | "gossip" | "probe" | "capture"
+type Thread = "layer2" | "bgp" | "bfd" | "address-probe" | "gossip" | "probe" | "capture"
 
 /** The module of a thread. It lies beside this one and has the same extension: `.ts` in the sources, `.mjs` in the image. */
 export const threadModule = (name: Thread): string =>

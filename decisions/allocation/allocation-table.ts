@@ -1,51 +1,66 @@
+import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
-import { err, ok, type Result } from "../../common/result.ts"
-import { type Holding, PoolAllocator, type PoolCounters, type SharingTerms } from "./pool-allocator.ts"
-import { poolOf } from "./pool-index.ts"
+import {
+  type AssignOptions,
+  type Holding,
+  PoolAllocator,
+  type PoolCounters,
+  type SharingTerms,
+} from "./pool-allocator.ts"
+import { groupByPool } from "./pool-index.ts"
 import type { Refusal } from "./reasons.ts"
+import type { PoolReservations } from "./reservations.ts"
 import { StickyMap } from "./sticky-map.ts"
 
-/**
- * A question of the allocator to a pool. In the controller the pool's actor answers it. For `plan` and `explain` an
- * `AllocationTable` answers.
- */
+/** A request from an allocation decision. Pool actors handle it in the controller, an `AllocationTable` elsewhere. */
 export type BookRequest = PoolRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
-export type PoolRequest =
-  /** Exactly these addresses. */
-  | { readonly kind: "assign"; readonly pool: string; readonly terms: SharingTerms; readonly addresses: readonly Ip[] }
-  /** The lowest free address of each family, in addition to `keep`. All of them or none. */
-  | {
-      readonly kind: "take"
-      readonly pool: string
-      readonly terms: SharingTerms
-      readonly families: readonly Family[]
-      readonly keep: readonly Ip[]
-    }
+/** A request to one pool. If it succeeds, the Service releases its other addresses, except those in `otherPool`. */
+export type PoolRequest = AssignOptions & {
+  readonly pool: string
+  readonly terms: SharingTerms
+  readonly otherPool?: string
+} & (
+    | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
+    /** Assigns the lowest free address of each family in addition to `keep`: all of them, or none. */
+    | { readonly kind: "take"; readonly families: readonly Family[]; readonly keep: readonly Ip[] }
+  )
 
-/** The addresses that the Service holds now. It no longer holds any others. */
+/** The addresses that the Service now holds in the pool, or the reason for the refusal. */
 export type PoolAnswer = Result<readonly Ip[], Refusal>
 
-export function answerFrom(book: PoolAllocator, request: PoolRequest): PoolAnswer {
-  return request.kind === "assign"
-    ? book.assign(request.terms, request.addresses)
-    : book.take(request.terms, request.families, request.keep)
+/** The addresses of a Service across pools. A dual-stack Service can hold addresses in two. */
+export interface ServiceAssignment extends Holding {
+  readonly byPool: ReadonlyMap<string, readonly Ip[]>
 }
 
-/** Who holds what, over all pools. A Service holds addresses of one pool at most. */
+/** Runs a request against one pool. */
+export function answerFrom(allocator: PoolAllocator, request: PoolRequest): PoolAnswer {
+  return request.kind === "assign"
+    ? allocator.assign(request.terms, request.addresses, request)
+    : allocator.take(request.terms, request.families, request.keep, request)
+}
+
+/** Returns the Service's assignment after a pool has granted `addresses`. */
+export function applyGrant(
+  before: ServiceAssignment | undefined,
+  { pool, terms, otherPool }: PoolRequest,
+  addresses: readonly Ip[],
+): ServiceAssignment {
+  const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => name === otherPool)).set(pool, addresses)
+  return { terms, byPool, addresses: [...byPool.values()].flat() }
+}
+
+/** The assignments of all pools, without actors. */
 export class AllocationTable {
-  #books: ReadonlyMap<string, PoolAllocator>
-  #pools: ReadonlyMap<string, Pool>
-  /**
-   * The pool in which a Service holds addresses, so that not all pools have to be searched: there may be a thousand.
-   */
-  #poolOf = new StickyMap<ServiceKey, string>()
+  #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
+  #pools: ReadonlyMap<string, Pool> = new Map()
+  #assignments = new StickyMap<ServiceKey, ServiceAssignment>()
 
   constructor(pools: ReadonlyMap<string, Pool>) {
-    this.#books = booksOf(pools)
-    this.#pools = new Map(pools)
+    this.reconfigure(pools)
   }
 
   get pools(): ReadonlyMap<string, Pool> {
@@ -57,51 +72,54 @@ export class AllocationTable {
       this.release(request.key)
       return ok([])
     }
-    const book = this.#books.get(request.pool)
-    if (book === undefined) return err({ kind: "pool-unknown", pool: request.pool })
-    const answer = answerFrom(book, request)
-    if (answer.ok) this.#holds(request.terms.key, request.pool)
-    return answer
+    const allocator = this.#allocators.get(request.pool)
+    if (allocator === undefined) return err({ kind: "pool-unknown", pool: request.pool })
+    const response = answerFrom(allocator, request)
+    if (!response.ok || request.dryRun) return response
+    const { key } = request.terms
+    const before = this.#assignments.get(key)
+    const after = applyGrant(before, request, response.value)
+    for (const pool of before?.byPool.keys() ?? [])
+      if (!after.byPool.has(pool)) this.#allocators.get(pool)?.release(key)
+    this.#assignments.set(key, after)
+    return response
   }
 
-  /** False when it held nothing. */
-  release(key: ServiceKey): boolean {
-    const pool = this.#poolOf.get(key)
-    this.#poolOf.delete(key)
-    return pool !== undefined && (this.#books.get(pool)?.release(key) ?? false)
-  }
-
-  holding(key: ServiceKey): (Holding & { readonly pool: string }) | undefined {
-    const pool = this.#poolOf.get(key)
-    const holding = pool === undefined ? undefined : this.#books.get(pool)?.holdings.get(key)
-    return pool === undefined || holding === undefined ? undefined : { pool, ...holding }
-  }
-
-  /**
-   * A Service keeps its addresses if they all lie in one of the new pools, whatever the name of that pool. Otherwise it
-   * loses them.
-   */
-  reconfigure(pools: ReadonlyMap<string, Pool>): void {
-    const before = [...this.#books.values()].flatMap((book) => [...book.holdings.values()])
-    this.#books = booksOf(pools)
-    this.#pools = new Map(pools)
-    this.#poolOf = new StickyMap()
-    for (const { terms, addresses } of before) {
-      const pool = poolOf(this.#pools, addresses)
-      if (pool !== undefined) this.ask({ kind: "assign", pool: pool.name, terms, addresses })
+  /** Registers addresses that a Service already has. Ignores those that it cannot have. */
+  adopt({ terms, addresses: all }: Holding): void {
+    let otherPool = ""
+    for (const [{ name: pool }, addresses] of groupByPool(this.#pools, all) ?? []) {
+      this.ask({ kind: "assign", pool, terms, addresses, otherPool })
+      otherPool = pool
     }
   }
 
-  counters(): ReadonlyMap<string, PoolCounters> {
-    return new Map([...this.#books].map(([name, book]) => [name, book.counters()]))
+  /** Releases the addresses of a Service. Returns false if it had none. */
+  release(key: ServiceKey): boolean {
+    for (const pool of this.#assignments.get(key)?.byPool.keys() ?? []) this.#allocators.get(pool)?.release(key)
+    return this.#assignments.delete(key)
   }
 
-  #holds(key: ServiceKey, pool: string): void {
-    const before = this.#poolOf.get(key)
-    if (before !== undefined && before !== pool) this.#books.get(before)?.release(key)
-    this.#poolOf.set(key, pool)
+  holding(key: ServiceKey): ServiceAssignment | undefined {
+    return this.#assignments.get(key)
+  }
+
+  /** Applies the result of `Reservations.takeChanges`. */
+  reserve(changes: ReadonlyMap<string, PoolReservations>): void {
+    for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
+  }
+
+  /** Replaces the pools and drops all reservations. A Service keeps addresses that the new pools contain, under any name. */
+  reconfigure(pools: ReadonlyMap<string, Pool>): void {
+    const before = [...this.#assignments.values()]
+    this.#allocators = new Map([...pools].map(([name, pool]) => [name, new PoolAllocator(pool)]))
+    this.#pools = new Map(pools)
+    this.#assignments = new StickyMap()
+    for (const assignment of before)
+      if ((groupByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size) this.adopt(assignment)
+  }
+
+  counters(): ReadonlyMap<string, PoolCounters> {
+    return new Map([...this.#allocators].map(([name, allocator]) => [name, allocator.counters()]))
   }
 }
-
-const booksOf = (pools: ReadonlyMap<string, Pool>) =>
-  new Map([...pools].map(([name, pool]) => [name, new PoolAllocator(pool)]))

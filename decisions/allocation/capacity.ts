@@ -4,26 +4,47 @@ import type { Family } from "../../protocols/ip.ts"
 
 const int64Max = (1n << 63n) - 1n
 
-/** Some hosts and routers treat a last octet of 0 or 255 as a network or broadcast address, whatever the mask says. */
+/** Consecutive addresses as numbers. Both ends are included. */
+export interface AddressRange {
+  readonly family: Family
+  readonly first: bigint
+  readonly last: bigint
+}
+
+/** Returns true for an IPv4 address that ends in .0 or .255, which `avoidBuggyIPs` skips. */
 export const isBuggy = (number: bigint, family: Family): boolean => {
   const octet = number & 0xffn
   return family === "ipv4" && (octet === 0n || octet === 255n)
 }
 
-/** Addresses that the pool can give, by family. IPAddressPool's status holds an int64: larger pools stay at its maximum. */
-export function capacityOf(pool: Pick<Pool, "blocks" | "avoidBuggyIPs">): Record<Family, bigint> {
+/** Returns the pool's blocks without its excluded addresses, in declaration order. */
+export function assignableRanges({
+  blocks,
+  excluded = [],
+}: Pick<Pool, "blocks" | "excluded">): readonly AddressRange[] {
+  let ranges: AddressRange[] = blocks.map((block) => ({ family: block.family, ...boundsOf(block) }))
+  for (const prefix of excluded) {
+    const gap = boundsOf(prefix)
+    ranges = ranges.flatMap((range) => {
+      if (range.family !== prefix.family || gap.last < range.first || gap.first > range.last) return range
+      const [below, above] = [
+        { ...range, last: gap.first - 1n },
+        { ...range, first: gap.last + 1n },
+      ]
+      return [below, above].filter(({ first, last }) => first <= last)
+    })
+  }
+  return ranges
+}
+
+/** Counts the assignable addresses by family. The count is capped at the int64 maximum, as in IPAddressPool's status. */
+export function capacityOf(pool: Pick<Pool, "blocks" | "excluded" | "avoidBuggyIPs">): Record<Family, bigint> {
   const sum = { ipv4: 0n, ipv6: 0n }
-  for (const block of pool.blocks) {
-    const { first, last } = boundsOf(block)
-    let size = last - first + 1n
-    if (pool.avoidBuggyIPs && block.family === "ipv4") size -= buggyWithin(first, last)
-    sum[block.family] += size
+  for (const { family, first, last } of assignableRanges(pool)) {
+    sum[family] += last - first + 1n
+    if (pool.avoidBuggyIPs && family === "ipv4") sum.ipv4 -= countBuggyBelow(last + 1n) - countBuggyBelow(first)
   }
   return { ipv4: sum.ipv4, ipv6: sum.ipv6 > int64Max ? int64Max : sum.ipv6 }
 }
 
-function buggyWithin(first: bigint, last: bigint): bigint {
-  if (last - first >= 255n) return 2n * ((last - first + 1n) >> 8n)
-  const ends = new Set([first, last])
-  return BigInt([...ends].filter((end) => isBuggy(end, "ipv4")).length)
-}
+const countBuggyBelow = (number: bigint): bigint => (number + 255n) / 256n + number / 256n

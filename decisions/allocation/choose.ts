@@ -1,136 +1,146 @@
+import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { Family, Ip } from "../../protocols/ip.ts"
-import { err, ok, type Result } from "../../common/result.ts"
-import type { BookRequest, PoolAnswer } from "./allocation-table.ts"
-import { incompatibility, tiersFor } from "./compatibility.ts"
-import { stackFamilyOf } from "./families.ts"
-import type { SharingTerms } from "./pool-allocator.ts"
+import { type Family, familyOf, type Ip } from "../../protocols/ip.ts"
+import {
+  type Asking,
+  assign,
+  assignFallback,
+  fallbacksOf,
+  findPools,
+  type Grant,
+  type GrantResult,
+  takeFrom,
+} from "./assign.ts"
+import { incompatibility, isAutoAssignable, priorityRank, tiersFor } from "./compatibility.ts"
+import { firstOfEachFamily, otherFamily, stackFamilyOf } from "./families.ts"
+import type { Course } from "./outcome.ts"
 import { poolOf } from "./pool-index.ts"
-import type { AllocationReason, How, Refusal, StackFamily } from "./reasons.ts"
-import { requestedAddresses, requestedPool } from "./request.ts"
+import type { How, Refusal, StackFamily } from "./reasons.ts"
+import { requestedAddresses, requestedPool, requestedPools, currentAddresses } from "./request.ts"
+import type { Candidate } from "./reservations.ts"
 
-export { poolOf } from "./pool-index.ts"
+type Choice = Result<Grant & { readonly how: How }, Refusal>
+/** The combinations of families that a Service accepts, best first. */
+type FamilyOptions = readonly (readonly Family[])[]
 
-type Pools = ReadonlyMap<string, Pool>
-/** A decision in steps. It yields a question to a pool, and goes on with the answer. */
-export type Asking<T> = Generator<BookRequest, T, PoolAnswer>
-
-export interface Assigned {
-  readonly addresses: readonly Ip[]
-  readonly pool: string
-  readonly how: How
-}
+const chosenBy = (how: How, result: GrantResult): Choice => (result.ok ? ok({ ...result.value, how }) : result)
 
 /**
- * Chooses addresses for a Service that has none: those that it asks for, or else some of the pool that it asks for, or
- * else of any pool.
+ * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, its retained
+ * addresses, addresses from the requested pool, addresses from any pool.
  */
-export function* choose(
-  service: ServiceFacts,
-  terms: SharingTerms,
-  pools: Pools,
-  because: AllocationReason[],
-): Asking<Result<Assigned, Refusal>> {
+export function* choose(course: Course): Asking<Choice> {
+  const { service, pools } = course
   const family = stackFamilyOf(service.clusterIPs)
   if (!family.ok) return family
   const requested = requestedAddresses(service)
   if (!requested.ok) return requested
-  const pool = requestedPool(service)
-  if (requested.value.length > 0) return yield* byAddress(service, terms, pools, family.value, requested.value, pool)
-  const wanted = alternatives(family.value, service)
-  return pool === ""
-    ? yield* automatic(service, terms, pools, wanted, because)
-    : yield* byPool(service, terms, pools, wanted, pool)
+  if (requested.value.length > 0)
+    return chosenBy("requested-addresses", yield* assignRequested(course, family.value, requested.value))
+  const names = requestedPools(service)
+  for (const name of names) {
+    const pool = pools.get(name)
+    const refusal: Refusal | undefined = pool ? incompatibility(pool, service) : { kind: "pool-unknown", pool: name }
+    if (refusal !== undefined) return err(refusal)
+  }
+  const options = familyOptions(family.value, service)
+  const restored = yield* restore(course, names, options)
+  if (restored !== undefined) return ok({ ...restored, how: "retained" })
+  if (names.length === 0) return yield* chooseFromAnyPool(course, options)
+  return chosenBy("requested-pool", yield* chooseFromPools(course, names, options))
 }
 
-function* byAddress(
-  service: ServiceFacts,
-  terms: SharingTerms,
-  pools: Pools,
-  family: StackFamily,
-  addresses: readonly Ip[],
-  requested: string,
-): Asking<Result<Assigned, Refusal>> {
-  const theirs = stackFamilyOf(addresses)
-  if (!theirs.ok || theirs.value !== family) return err({ kind: "request-family", addresses })
-  const pool = poolOf(pools, addresses)
-  const allowed = yield* assign(service, terms, pools, addresses, (owner) =>
-    requested !== "" && requested !== owner ? { kind: "request-pool", addresses, pool: requested } : undefined,
-  )
-  return allowed.ok ? ok({ addresses, pool: pool?.name ?? "", how: "requested-addresses" }) : allowed
+function* assignRequested(course: Course, family: StackFamily, addresses: readonly Ip[]): Asking<GrantResult> {
+  const { service, pools } = course
+  const requestedFamily = stackFamilyOf(addresses)
+  if (!requestedFamily.ok || requestedFamily.value !== family) return err({ kind: "request-family", addresses })
+  const byPool = findPools(service, pools, addresses)
+  const names = requestedPools(service)
+  if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
+    return err({ kind: "request-pool", addresses, pool: requestedPool(service) })
+  return yield* assign(course, addresses)
 }
 
-/** Asks the one pool that contains all these addresses for them. */
-export function* assign(
-  service: ServiceFacts,
-  terms: SharingTerms,
-  pools: Pools,
-  addresses: readonly Ip[],
-  objection: (owner: string) => Refusal | undefined = () => undefined,
-): Asking<PoolAnswer> {
-  const owner = poolOf(pools, addresses)
-  if (owner === undefined) return err({ kind: "not-in-a-pool", addresses })
-  const refusal = incompatibility(owner, service) ?? objection(owner.name)
-  if (refusal !== undefined) return err(refusal)
-  return yield { kind: "assign", pool: owner.name, terms, addresses }
-}
-
-/** The families to ask for, best first. IPv4 comes first in a dual answer, whatever `ipFamilies` says. */
-function alternatives(
-  family: StackFamily,
-  { ipFamilyPolicy, ipFamilies }: ServiceFacts,
-): readonly (readonly Family[])[] {
+/** As in MetalLB, IPv4 comes first in a dual-stack assignment, regardless of `ipFamilies`. */
+function familyOptions(family: StackFamily, { ipFamilyPolicy, ipFamilies }: ServiceFacts): FamilyOptions {
   if (family !== "dual") return [[family]]
   if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]
-  if (ipFamilyPolicy !== "PreferDualStack") return [] // Kubernetes lets no such Service pass
+  if (ipFamilyPolicy !== "PreferDualStack") return [] // The API server rejects such a Service.
   const primary: Family = ipFamilies[0] === "IPv6" ? "ipv6" : "ipv4"
   return [["ipv4", "ipv6"], [primary], [primary === "ipv4" ? "ipv6" : "ipv4"]]
 }
 
-function* byPool(
-  service: ServiceFacts,
-  terms: SharingTerms,
-  pools: Pools,
-  wanted: readonly (readonly Family[])[],
-  name: string,
-): Asking<Result<Assigned, Refusal>> {
-  const pool = pools.get(name)
-  if (pool === undefined) return err({ kind: "pool-unknown", pool: name })
-  const refusal = incompatibility(pool, service)
-  if (refusal !== undefined) return err(refusal)
-  let first: Refusal | undefined
-  // Here the order among single families is IPv4 first: there is one pool, and any family of it will do.
-  for (const families of wanted.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
-    const answer = yield { kind: "take", pool: name, terms, families, keep: [] }
-    if (answer.ok) return ok({ addresses: answer.value, pool: name, how: "requested-pool" })
-    first ??= answer.error
+/** Assigns the retained addresses, or at least one of them. Only pools that could serve a new Service like this one count. */
+function* restore(course: Course, names: readonly string[], options: FamilyOptions): Asking<Grant | undefined> {
+  const { service, pools, hints, because } = course
+  const isEligible = (pool: Pool) => (names.length > 0 ? names.includes(pool.name) : isAutoAssignable(pool, service))
+  const usable = firstOfEachFamily(
+    (hints.retained ?? []).filter((address) => {
+      if (!options[0]?.includes(familyOf(address))) return false
+      const pool = poolOf(pools, [address])
+      const use = hints.knownUses?.get(address)
+      if (pool !== undefined && isEligible(pool) && use === undefined) return true
+      // For a current address, an earlier reason already explains the loss.
+      if (!currentAddresses(service).includes(address))
+        because.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
+      return false
+    }),
+  )
+  const both = usable.length === 2 ? yield* assign(course, usable) : undefined
+  if (both?.ok) return both.value
+  for (const address of usable) {
+    const from = names.length > 0 ? names : [poolOf(pools, [address])?.name ?? ""]
+    const granted = options.some((families) => families.length === 1)
+      ? yield* assign(course, [address])
+      : yield* takeFrom(course, from, [otherFamily(address)], [address])
+    if (granted.ok) return granted.value
+    because.push({ kind: "not-restored", address, cause: granted.error })
   }
-  return err(first ?? { kind: "pool-exhausted", pool: name, wanted: ["ipv4", "ipv6"], free: ["ipv4"] })
+  return undefined
+}
+
+function* chooseFromPools(course: Course, names: readonly string[], options: FamilyOptions): Asking<GrantResult> {
+  let firstRefusal: Refusal | undefined
+  // In a requested pool, MetalLB tries IPv4 before IPv6 regardless of the primary family.
+  for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
+    const granted = yield* takeFrom(course, names, families)
+    if (granted.ok) return granted
+    firstRefusal ??= granted.error
+  }
+  return err(
+    firstRefusal ?? { kind: "pool-exhausted", pool: names.join(","), wanted: ["ipv4", "ipv6"], free: ["ipv4"] },
+  )
 }
 
 /**
- * Pinned pools first, then those open to all. Within a tier a pool that offers all families goes before one that offers
- * some of them, whatever its priority. Two pools are never combined.
+ * Tries pinned pools, then unrestricted ones. Within a tier, a pool that offers all families wins regardless of its
+ * priority. Retention never overrides this order: it only decides among pools of equal priority. An address with a
+ * known use is the last resort across all pools.
  */
-function* automatic(
-  service: ServiceFacts,
-  terms: SharingTerms,
-  pools: Pools,
-  wanted: readonly (readonly Family[])[],
-  because: AllocationReason[],
-): Asking<Result<Assigned, Refusal>> {
-  const tiers = tiersFor(service, pools)
-  because.push(...tiers.passedOver)
+function* chooseFromAnyPool(course: Course, options: FamilyOptions): Asking<Choice> {
+  const { service, terms, pools, because } = course
+  const { pinned, open, passedOver } = tiersFor(service, pools)
+  because.push(...passedOver)
+  let lastResort: { readonly how: How; readonly offers: readonly (readonly Candidate[])[] } | undefined
   for (const [tier, how] of [
-    [tiers.pinned, "pinned"],
-    [tiers.open, "automatic"],
+    [pinned, "pinned"],
+    [open, "automatic"],
   ] as const)
-    for (const families of wanted)
-      for (const { name } of tier) {
-        const answer = yield { kind: "take", pool: name, terms, families, keep: [] }
-        if (answer.ok) return ok({ addresses: answer.value, pool: name, how })
-        because.push({ kind: "pool-passed-over", pool: name, because: answer.error })
+    for (const families of options)
+      for (const group of Map.groupBy(tier, priorityRank).values()) {
+        const offers: (readonly Candidate[])[] = []
+        for (const { name: pool } of group) {
+          const response = yield { kind: "take", pool, terms, families, keep: [] }
+          if (response.ok) return ok({ addresses: response.value, pool, how })
+          because.push({ kind: "pool-passed-over", pool, because: response.error })
+          offers.push(...fallbacksOf(response.error))
+        }
+        const unused = offers.filter((offer) => offer.every(({ knownUse }) => knownUse === undefined))
+        const granted = yield* assignFallback(course, unused)
+        if (granted !== undefined) return chosenBy(how, granted)
+        if (offers.length > 0) lastResort ??= { how, offers }
       }
-  return err({ kind: "none-available" })
+  const granted = yield* assignFallback(course, lastResort?.offers ?? [])
+  return lastResort && granted ? chosenBy(lastResort.how, granted) : err({ kind: "none-available" })
 }

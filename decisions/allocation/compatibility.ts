@@ -39,7 +39,7 @@ export function tiersFor(service: Asking, pools: Pools): Tiers {
   return {
     pinned: usable
       .filter((pool) => namesService(pool, service))
-      .sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1)),
+      .sort((a, b) => priorityRank(a) - priorityRank(b) || (a.name < b.name ? -1 : 1)),
     open: usable.filter(({ allocation }) => allocation === undefined),
     passedOver,
   }
@@ -49,8 +49,14 @@ export function tiersFor(service: Asking, pools: Pools): Tiers {
 export const namesService = ({ allocation }: Pool, { namespace }: Pick<Asking, "namespace">): boolean =>
   allocation !== undefined && (allocation.namespaces.has(namespace) || allocation.serviceSelectors.length > 0)
 
-/** Lower positive numbers first; 0, unset and negative ones last. */
-function rank({ allocation }: Pool): number {
+/** Returns true if the pool can serve this Service without being requested. */
+export const isAutoAssignable = (pool: Pool, service: Asking): boolean =>
+  pool.autoAssign &&
+  incompatibility(pool, service) === undefined &&
+  (pool.allocation === undefined || namesService(pool, service))
+
+/** Returns the sort key of a pool: lower positive priorities first; zero, unset and negative ones last. */
+export function priorityRank({ allocation }: Pool): number {
   const priority = allocation?.priority ?? 0
   return priority > 0 ? priority : Number.MAX_SAFE_INTEGER
 }

@@ -6,7 +6,7 @@ import { type Family, parseIp } from "../../protocols/ip.ts"
 import { incompatibility, namesService } from "./compatibility.ts"
 import { otherFamily } from "./families.ts"
 import { type AllocationReason, describe, describeRefusal, familyName, type Refusal } from "./reasons.ts"
-import { couldGrow, requestedAddresses, requestedPool } from "./request.ts"
+import { couldGrow, requestedAddresses, requestedPools } from "./request.ts"
 
 /** Type of the condition on a Service that says by which rule it has its address, or why it has none. */
 export const addressAssigned = `${apiGroup}/AddressAssigned`
@@ -30,7 +30,7 @@ const ruleText: Readonly<Record<Rule, string>> = {
 export function ruleOf(service: ServiceFacts, pool: Pool): Rule {
   const requested = requestedAddresses(service)
   if (requested.ok && requested.value.length > 0) return "RequestedAddresses"
-  if (requestedPool(service) === pool.name) return "RequestedPool"
+  if (requestedPools(service).includes(pool.name)) return "RequestedPool"
   if (!pool.autoAssign || incompatibility(pool, service) !== undefined) return "KeptAddress"
   if (namesService(pool, service)) return "PinnedPool"
   return pool.allocation === undefined ? "AutomaticPool" : "KeptAddress"
@@ -50,10 +50,10 @@ export function conditionFor(
   { state, ingress, pool: name }: Concluded,
 ): ServiceCondition | undefined {
   if (state === "not-wanted") return undefined
-  const pool = pools.get(name ?? "")
+  const pool = pools.get(name?.split(",")[0] ?? "")
   const told =
     state === "assigned" && pool !== undefined
-      ? assigned(service, pool, ingress)
+      ? assigned(service, pool, name ?? "", ingress)
       : unassigned(service, pools, because, ingress)
   return { ...told, message: shown(told.message) }
 }
@@ -67,20 +67,22 @@ export function conditionDiffers(
   wanted: ServiceCondition | undefined,
   waitingForRelease: boolean,
 ): boolean {
+  // A probe ends within seconds, and its result is written anyway.
+  if (wanted?.reason === refusalReason["probe-pending"]) return false
   const present = conditions?.[addressAssigned]
   if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || waitingForRelease)
   if (wanted === undefined) return true
   return (["status", "reason", "message"] as const).some((field) => present[field] !== wanted[field])
 }
 
-function assigned(service: ServiceFacts, pool: Pool, ingress: readonly string[]): ServiceCondition {
+function assigned(service: ServiceFacts, pool: Pool, names: string, ingress: readonly string[]): ServiceCondition {
   const rule = ruleOf(service, pool)
   const [one] = ingress.flatMap((ip) => parseIp(ip) ?? [])
   const missing = couldGrow(service, ingress) && one !== undefined ? `; ${lackOf(pool, otherFamily(one))}` : ""
   return {
     status: "True",
     reason: rule,
-    message: `${ingress.join(", ")} from pool ${pool.name}: ${ruleText[rule]}${missing}`,
+    message: `${ingress.join(", ")} from pool ${names}: ${ruleText[rule]}${missing}`,
   }
 }
 
@@ -122,6 +124,9 @@ const refusalReason: Readonly<Record<Refusal["kind"], string>> = {
   "sharing-conflict": "SharingConflict",
   "port-taken": "PortTaken",
   "pool-exhausted": "PoolExhausted",
+  "address-excluded": "AddressExcluded",
+  "address-conflict": "AddressConflict",
+  "probe-pending": "ProbePending",
   "pool-unknown": "UnknownPool",
   "none-available": "NoAddressAvailable",
   "request-family": "InvalidRequest",

@@ -2,17 +2,34 @@ import type { ServiceFacts } from "../../config/facts.ts"
 import { quote, quoteList } from "../../config/go-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
-import { type Asking, choose } from "./choose.ts"
+import { choose } from "./choose.ts"
 import { otherFamily } from "./families.ts"
-import { type Kept, keep } from "./keep.ts"
-import { type AllocationVerdict, begin, type Conclusion, conclude, type Course, note, warn } from "./outcome.ts"
+import { keep } from "./keep.ts"
+import {
+  type AllocationVerdict,
+  begin,
+  type Conclusion,
+  conclude,
+  type Course,
+  note,
+  warn,
+  addKnownUses,
+} from "./outcome.ts"
 import type { Holding } from "./pool-allocator.ts"
 import { type AllocationReason, describeRefusal, type Refusal } from "./reasons.ts"
-import { couldGrow } from "./request.ts"
+import { couldGrow, requestedPools } from "./request.ts"
+import { type Asking, type Grant, takeFrom, withNewAddressChecks } from "./assign.ts"
+import type { AllocationHints } from "./reservations.ts"
+import { poolOf } from "./pool-index.ts"
+import type { Ip } from "../../protocols/ip.ts"
 
 /** Takes a decision with an address book at hand. The book is changed by it. */
-export function decide(service: ServiceFacts, book: Pick<AllocationTable, "pools" | "ask">): AllocationVerdict {
-  const deciding = converge(service, book.pools)
+export function decide(
+  service: ServiceFacts,
+  book: Pick<AllocationTable, "pools" | "ask">,
+  hints: AllocationHints = {},
+): AllocationVerdict {
+  const deciding = converge(service, book.pools, hints)
   let step = deciding.next()
   while (step.done !== true) step = deciding.next(book.ask(step.value))
   return step.value
@@ -22,8 +39,12 @@ export function decide(service: ServiceFacts, book: Pick<AllocationTable, "pools
  * Decides on one Service, by the rules of MetalLB's controller and in their order. The Service keeps the addresses that
  * it may keep, and asks the pools for those that are missing. No I/O: the caller answers the questions.
  */
-export function* converge(service: ServiceFacts, pools: ReadonlyMap<string, Pool>): Asking<AllocationVerdict> {
-  const course = begin(service, pools)
+export function* converge(
+  service: ServiceFacts,
+  pools: ReadonlyMap<string, Pool>,
+  hints: AllocationHints,
+): Asking<AllocationVerdict> {
+  const course = begin(service, pools, hints)
   const unservable = unservableBecause(service, pools)
   if (unservable !== undefined) {
     course.because.push(unservable)
@@ -59,16 +80,18 @@ function unservableBecause(service: ServiceFacts, pools: ReadonlyMap<string, Poo
 }
 
 function* allocate(course: Course): Asking<Conclusion> {
-  const { service, terms, pools, because } = course
-  const chosen = yield* choose(service, terms, pools, because)
+  const { service, because } = course
+  const chosen = yield* withNewAddressChecks(course, choose(course))
   if (!chosen.ok) {
     because.push({ kind: "not-assigned", refusal: chosen.error })
     const text = `Failed to allocate IP for ${quote(service.key)}: ${describeRefusal(chosen.error)}`
-    warn(course, "AllocationFailed", text)
+    if (chosen.error.kind !== "probe-pending") warn(course, "AllocationFailed", text)
     return { state: "waiting", ingress: [], waitingForRelease: mayPass(chosen.error) }
   }
   const { addresses, pool } = chosen.value
   because.push({ kind: "assigned", ...chosen.value })
+  if (chosen.value.how === "requested-addresses") addKnownUses(course, addresses)
+  addSkippedProbes(course, addresses)
   note(course, "IPAllocated", `Assigned IP ${quoteList(addresses)}`)
   // MetalLB adds the second address at its next look at the Service. Here the next look finds nothing to write and does
   // nothing, so it is added now.
@@ -77,27 +100,33 @@ function* allocate(course: Course): Asking<Conclusion> {
 }
 
 /** A second address from the same pool, behind the one it has. */
-function* grow(
-  course: Course,
-  { addresses, pool }: Pick<Extract<Kept, { kind: "holds" }>, "addresses" | "pool">,
-): Asking<Conclusion> {
-  const { terms, because } = course
-  const families = addresses.map(otherFamily)
-  const grown = yield { kind: "take", pool, terms, families, keep: addresses }
+function* grow(course: Course, { addresses, pool }: Grant): Asking<Conclusion> {
+  const { service, pools, because } = course
+  const names = [...new Set([pool, ...requestedPools(service)])].filter((name) => pools.has(name))
+  const grown = yield* withNewAddressChecks(course, takeFrom(course, names, addresses.map(otherFamily), addresses))
   if (!grown.ok) {
     because.push({ kind: "family-not-added", refusal: grown.error })
     const text = `cannot assign additional IP in PreferDualStack: ${describeRefusal(grown.error)}`
-    note(course, "AdditionalAssignFailed", text)
+    if (grown.error.kind !== "probe-pending") note(course, "AdditionalAssignFailed", text)
     return { state: "assigned", ingress: addresses, pool, waitingForRelease: true }
   }
-  because.push({ kind: "assigned", addresses: grown.value, pool, how: "added-family" })
-  note(course, "IPAllocated", `Assigned additional IP ${quote(grown.value.at(-1) ?? "")}`)
-  return { state: "assigned", ingress: grown.value, pool, waitingForRelease: false }
+  const ingress = grown.value.addresses
+  because.push({ kind: "assigned", ...grown.value, how: "added-family" })
+  addSkippedProbes(course, ingress.slice(1))
+  note(course, "IPAllocated", `Assigned additional IP ${quote(ingress.at(-1) ?? "")}`)
+  return { state: "assigned", ingress, pool: grown.value.pool, waitingForRelease: false }
+}
+
+function addSkippedProbes({ pools, hints: { probing }, because }: Course, addresses: readonly Ip[]): void {
+  if (probing === "required") return
+  for (const address of addresses)
+    if (poolOf(pools, [address])?.probeBeforeAssign)
+      because.push({ kind: "not-probed", address, cause: probing ?? "simulated" })
 }
 
 /** Whether the refusal may end when another Service releases something. */
 const mayPass = ({ kind }: Refusal): boolean =>
-  kind === "sharing-conflict" || kind === "port-taken" || kind === "pool-exhausted" || kind === "none-available"
+  ["sharing-conflict", "port-taken", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
 
 /**
  * Whether the Service released something that others may wait for: an address, a port on an address, or its sharing

@@ -20,3 +20,7 @@ export const sameAddresses = (a: readonly string[], b: readonly string[]): boole
   a.length === b.length && a.every((text) => b.includes(text))
 
 export const prefersBoth = (service: ServiceFacts): boolean => service.ipFamilyPolicy === "PreferDualStack"
+
+/** Returns the first IPv4 and the first IPv6 address, in their original order. */
+export const firstOfEachFamily = (addresses: readonly Ip[]): readonly Ip[] =>
+  addresses.filter((ip, index) => addresses.findIndex((other) => familyOf(other) === familyOf(ip)) === index)

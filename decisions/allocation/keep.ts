@@ -1,11 +1,10 @@
 import { quote, quoteList } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { type Asking, assign } from "./choose.ts"
+import { type Asking, assign } from "./assign.ts"
 import { prefersBoth, sameAddresses, stackFamilyOf } from "./families.ts"
-import { type Conclusion, type Course, note, presentAddresses, warn } from "./outcome.ts"
-import { poolOf } from "./pool-index.ts"
+import { type Conclusion, type Course, note, presentAddresses, warn, addKnownUses } from "./outcome.ts"
 import { describeRefusal, type FamilyFault, type StackFamily } from "./reasons.ts"
-import { asksForOneOf, couldGrow, requestedAddresses, requestedPool } from "./request.ts"
+import { asksForOneOf, couldGrow, requestedAddresses, requestedPool, requestedPools } from "./request.ts"
 
 export type Kept =
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
@@ -15,7 +14,7 @@ export type Kept =
 
 /** What the Service has already, and whether it may and wants to keep it. */
 export function* keep(course: Course): Asking<Kept> {
-  const { service, terms, pools, because } = course
+  const { service, because } = course
   const present = presentAddresses(service)
   if (present.length === 0) return { kind: "needs" }
   const wanted = stackFamilyOf(service.clusterIPs)
@@ -29,7 +28,8 @@ export function* keep(course: Course): Asking<Kept> {
   const pool = yield* readopt(course, current)
   const requested = requestedAddresses(service)
   const wantedPool = requestedPool(service)
-  const movesPool = pool !== undefined && wantedPool !== "" && wantedPool !== pool
+  const movesPool =
+    pool !== undefined && wantedPool !== "" && pool.split(",").some((name) => !requestedPools(service).includes(name))
   if (movesPool) because.push({ kind: "other-pool-requested", pool: wantedPool, current: pool })
   const stays = pool !== undefined && !movesPool
   if (!requested.ok) {
@@ -43,13 +43,14 @@ export function* keep(course: Course): Asking<Kept> {
   if (requested.value.length > 0 && !sameAddresses(requested.value, current)) {
     because.push({ kind: "other-addresses-requested", addresses: requested.value, current })
     if (!asksForOneOf(service, requested.value, current)) return { kind: "needs" }
-    const kept = yield* assign(service, terms, pools, requested.value)
+    const kept = yield* assign(course, requested.value)
     if (!kept.ok) return { kind: "needs" }
-    because.push({ kind: "assigned", addresses: requested.value, pool, how: "requested-addresses" })
+    because.push({ kind: "assigned", ...kept.value, how: "requested-addresses" })
     note(course, "IPAllocated", `Assigned IP ${quoteList(requested.value)}`)
-    return settled({ state: "assigned", ingress: requested.value, pool, waitingForRelease: false })
+    return settled({ state: "assigned", ingress: requested.value, pool: kept.value.pool, waitingForRelease: false })
   }
   because.push({ kind: "kept", addresses: current, pool })
+  addKnownUses(course, current)
   if (couldGrow(service, current)) return { kind: "holds", addresses: current, pool }
   return settled({ state: "assigned", ingress: current, pool, waitingForRelease: false })
 }
@@ -59,9 +60,9 @@ export function* keep(course: Course): Asking<Kept> {
  * Returns the pool if the Service may keep them.
  */
 function* readopt(course: Course, addresses: readonly Ip[]): Asking<string | undefined> {
-  const { service, terms, pools, because } = course
-  const kept = yield* assign(service, terms, pools, addresses)
-  if (kept.ok) return poolOf(pools, addresses)?.name
+  const { service, because } = course
+  const kept = yield* assign(course, addresses)
+  if (kept.ok) return kept.value.pool
   because.push({ kind: "not-kept", addresses, refusal: kept.error })
   const text = `current IP for ${quote(service.key)} not allowed by config, will attempt for new IP assignment`
   note(course, "ClearAssignment", `${text}: ${describeRefusal(kept.error)}`)

@@ -1,11 +1,12 @@
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { parseIp } from "../../protocols/ip.ts"
+import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import { conditionDiffers, conditionFor } from "./condition.ts"
 import type { SharingTerms } from "./pool-allocator.ts"
-import type { AllocationReason } from "./reasons.ts"
+import { type AllocationReason, describe } from "./reasons.ts"
 import { deprecatedPrefix, poolAnnotation, sharingTermsOf } from "./request.ts"
+import type { AllocationHints } from "./reservations.ts"
 
 /** What should become of one Service. */
 export interface ServiceOutcome extends Conclusion {
@@ -47,11 +48,13 @@ export interface Course {
   readonly service: ServiceFacts
   readonly terms: SharingTerms
   readonly pools: ReadonlyMap<string, Pool>
+  readonly hints: AllocationHints
   readonly because: AllocationReason[]
   readonly events: EventDraft[]
 }
 
-export const begin = (service: ServiceFacts, pools: ReadonlyMap<string, Pool>): Course => ({
+export const begin = (service: ServiceFacts, pools: ReadonlyMap<string, Pool>, hints: AllocationHints): Course => ({
+  hints,
   service,
   terms: sharingTermsOf(service),
   pools,
@@ -65,6 +68,14 @@ export function warn(course: Course, reason: string, message: string): void {
 
 export function note(course: Course, reason: string, message: string): void {
   course.events.push({ type: "Normal", reason, message })
+}
+
+/** Adds a reason for each of these addresses that is also in use elsewhere. */
+export function addKnownUses({ hints, because }: Course, addresses: readonly Ip[]): void {
+  for (const address of addresses) {
+    const use = hints.knownUses?.get(address)
+    if (use !== undefined) because.push({ kind: "address-in-use", address, use })
+  }
 }
 
 /** The addresses in the status, canonical; what is no address prints as Go prints a missing one. */
@@ -88,10 +99,16 @@ export function conclude({ service, pools, because, events }: Course, conclusion
       annotations,
       condition,
       changed,
-      events: [...events, ...deprecations(service, changed)],
+      events: [...events, ...because.flatMap(warningFor), ...deprecations(service, changed)],
     },
     because,
   }
+}
+
+function warningFor(reason: AllocationReason): readonly EventDraft[] {
+  if (reason.kind === "address-in-use") return [{ type: "Warning", reason: "AddressInUse", message: describe(reason) }]
+  if (reason.kind !== "not-probed" || reason.cause !== "timed-out") return []
+  return [{ type: "Warning", reason: "AddressNotProbed", message: describe(reason) }]
 }
 
 /**

@@ -1,12 +1,13 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { boundsOf } from "../../protocols/ip-range.ts"
 import { type Family, familyOf, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { capacityOf, isBuggy } from "./capacity.ts"
+import { capacityOf, isBuggy, type AddressRange, assignableRanges } from "./capacity.ts"
 import { FreeSpace } from "./free-space.ts"
 import type { Refusal } from "./reasons.ts"
 import { StickyMap } from "./sticky-map.ts"
+import { prefixContains } from "../../protocols/prefix.ts"
+import { type Candidate, compareCandidates, type PoolReservations } from "./reservations.ts"
 
 /** Decides which Services may share one address: their sharing keys, ports and Pods are compared. */
 export interface SharingTerms {
@@ -40,17 +41,23 @@ interface Used {
   sharers: readonly SharingTerms[]
 }
 
-interface Block {
-  readonly family: Family
-  readonly first: bigint
-  readonly last: bigint
+/** Modifies a request to a pool. */
+export interface AssignOptions {
+  /** Returns the result without changing anything. */
+  readonly dryRun?: boolean
+  /** Refuses excluded and conflicting addresses, and with `requireProbe` unprobed ones. `except` lists exempt addresses. */
+  readonly checkNew?: { readonly except: readonly Ip[]; readonly requireProbe: boolean }
+}
+
+interface Block extends AddressRange {
   readonly space: FreeSpace
 }
 
 /** One pool's part of the book: who holds which of its addresses. Plain data inside, no I/O. */
 export class PoolAllocator {
   readonly pool: Pool
-  readonly #capacity: Readonly<Record<Family, bigint>>
+  readonly #available: Record<Family, bigint>
+  readonly #reservations = new StickyMap<Ip, Candidate>()
   readonly #blocks: readonly Block[]
   readonly #used = new StickyMap<Ip, Used>()
   readonly #holdings = new StickyMap<ServiceKey, Holding>()
@@ -60,9 +67,9 @@ export class PoolAllocator {
 
   constructor(pool: Pool) {
     this.pool = pool
-    this.#capacity = capacityOf(pool)
-    this.#blocks = pool.blocks.map((block) => {
-      const { first, last } = boundsOf(block)
+    this.#available = capacityOf(pool)
+    this.#blocks = assignableRanges(pool).map((block) => {
+      const { first, last } = block
       const usable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggy(number, block.family))
       return { family: block.family, first, last, space: new FreeSpace(first, last, usable) }
     })
@@ -73,41 +80,98 @@ export class PoolAllocator {
   }
 
   counters(): PoolCounters {
-    const { ipv4, ipv6 } = this.#assigned
-    return {
-      assigned: { ipv4, ipv6 },
-      available: { ipv4: this.#capacity.ipv4 - ipv4, ipv6: this.#capacity.ipv6 - ipv6 },
+    return { assigned: { ...this.#assigned }, available: { ...this.#available } }
+  }
+
+  /** Replaces the reservations of these addresses. Existing assignments are not affected. */
+  reserve(changes: PoolReservations): void {
+    for (const [address, reservation] of changes) {
+      if (Object.keys(reservation).length === 0) this.#reservations.delete(address)
+      else this.#reservations.set(address, { address, ...reservation })
+      this.#updateFreeSpace(address)
     }
   }
 
-  /** Exactly these addresses, in place of whatever the Service held here. A refusal changes nothing. */
-  assign(terms: SharingTerms, addresses: readonly Ip[]): Result<readonly Ip[], Refusal> {
+  /** Replaces the Service's addresses in this pool with exactly these. A refusal changes nothing. */
+  assign(
+    terms: SharingTerms,
+    addresses: readonly Ip[],
+    { dryRun, checkNew }: AssignOptions = {},
+  ): Result<readonly Ip[], Refusal> {
     if (!addresses.every((address) => this.#has(address))) return err({ kind: "not-in-a-pool", addresses })
     for (const address of addresses) {
-      const refusal = this.#objection(terms, address)
+      const refusal = this.#objection(terms, address) ?? (checkNew && this.#checkNew(address, checkNew))
       if (refusal !== undefined) return err(refusal)
     }
+    if (dryRun) return ok(addresses)
     this.release(terms.key)
     this.#record(terms, addresses)
     return ok(addresses)
   }
 
   /**
-   * The lowest address of each family that the Service may use, first block first; all of them or none. `keep` stays.
+   * Assigns the lowest unreserved address of each family in addition to `keep`, searching the blocks in order. If only
+   * reserved addresses are left, the refusal offers the best ones as `fallback`.
    */
-  take(terms: SharingTerms, families: readonly Family[], keep: readonly Ip[] = []): Result<readonly Ip[], Refusal> {
+  take(
+    terms: SharingTerms,
+    families: readonly Family[],
+    keep: readonly Ip[] = [],
+    options: AssignOptions = {},
+  ): Result<readonly Ip[], Refusal> {
     const before = this.#holdings.get(terms.key)
-    if (before !== undefined) this.release(terms.key) // what it holds itself is free to it
+    this.release(terms.key) // The search treats the Service's own addresses as free.
     const found = families.flatMap((family) => this.#lowest(terms, family) ?? [])
-    if (found.length === families.length) {
-      const granted = this.assign(terms, [...keep, ...found])
-      if (granted.ok || before === undefined) return granted
-      this.#record(before.terms, before.addresses)
-      return granted
-    }
-    const free = (["ipv4", "ipv6"] as const).filter((family) => this.#lowest(terms, family) !== undefined)
+    const refusal = found.length < families.length ? this.#exhausted(terms, families) : undefined
     if (before !== undefined) this.#record(before.terms, before.addresses)
-    return err({ kind: "pool-exhausted", pool: this.pool.name, wanted: families, free })
+    return refusal === undefined ? this.assign(terms, [...keep, ...found], options) : err(refusal)
+  }
+
+  #exhausted(terms: SharingTerms, wanted: readonly Family[]): Refusal {
+    const best = { ipv4: this.#bestCandidate(terms, "ipv4"), ipv6: this.#bestCandidate(terms, "ipv6") }
+    const free = (["ipv4", "ipv6"] as const).filter((family) => best[family] !== undefined)
+    const fallback = wanted.flatMap((family) => best[family] ?? [])
+    const refusal = { kind: "pool-exhausted", pool: this.pool.name, wanted, free } as const
+    return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
+  }
+
+  #bestCandidate(terms: SharingTerms, family: Family): Candidate | undefined {
+    const lowest = this.#lowest(terms, family)
+    if (lowest !== undefined) return { address: lowest }
+    let best: Candidate | undefined
+    for (const candidate of this.#reservations.values()) {
+      const { address, probe } = candidate
+      if (familyOf(address) !== family || probe?.kind === "conflict") continue
+      const order =
+        best && (compareCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
+      if ((order ?? -1) < 0 && !this.#objection(terms, address) && this.#blockOf(address, ipToNumber(address)))
+        best = candidate
+    }
+    return best
+  }
+
+  #checkNew(address: Ip, { except, requireProbe }: NonNullable<AssignOptions["checkNew"]>): Refusal | undefined {
+    if (except.includes(address)) return undefined
+    if (this.#isExcluded(address)) return { kind: "address-excluded", address, pool: this.pool.name }
+    // A probe for an assigned address would be answered by our own speaker.
+    if (this.#used.has(address)) return undefined
+    const probe = this.#reservations.get(address)?.probe
+    if (probe?.kind === "conflict") return { kind: "address-conflict", address, mac: probe.mac }
+    return requireProbe && probe === undefined ? { kind: "probe-pending", address } : undefined
+  }
+
+  #isExcluded(address: Ip): boolean {
+    return this.pool.excluded?.some((prefix) => prefixContains(prefix, address)) ?? false
+  }
+
+  /** Marks an address as taken while it is assigned or reserved. Returns false if it is excluded. */
+  #updateFreeSpace(address: Ip): boolean {
+    const number = ipToNumber(address)
+    const space = this.#blockOf(address, number)?.space
+    const { retention, knownUse, probe } = this.#reservations.get(address) ?? {}
+    if (this.#used.has(address) || retention || knownUse || probe?.kind === "conflict") space?.take(number)
+    else space?.free(number)
+    return space !== undefined
   }
 
   /** False when it held nothing. */
@@ -132,8 +196,7 @@ export class PoolAllocator {
     const used: Used = { sharing: "", backend: "", sharers: [] }
     this.#used.set(address, used)
     this.#assigned[familyOf(address)]++
-    const number = ipToNumber(address)
-    this.#blockOf(address, number)?.space.take(number)
+    if (this.#updateFreeSpace(address)) this.#available[familyOf(address)]--
     return used
   }
 
@@ -145,8 +208,7 @@ export class PoolAllocator {
     this.#reindex(address, used, { sharing: "", backend: "" })
     this.#used.delete(address)
     this.#assigned[familyOf(address)]--
-    const number = ipToNumber(address)
-    this.#blockOf(address, number)?.space.free(number)
+    if (this.#updateFreeSpace(address)) this.#available[familyOf(address)]++
   }
 
   /** A shared address has the key and the Pods of the Service that joined it last. */
@@ -200,7 +262,9 @@ export class PoolAllocator {
   #has(address: Ip): boolean {
     const number = ipToNumber(address)
     if (this.pool.avoidBuggyIPs && isBuggy(number, familyOf(address))) return false
-    return this.#blockOf(address, number) !== undefined
+    return (
+      this.#blockOf(address, number) !== undefined || this.pool.blocks.some((block) => prefixContains(block, address))
+    )
   }
 
   #blockOf(address: Ip, number: bigint): Block | undefined {

@@ -21,6 +21,17 @@ export function poolOf(pools: Pools, addresses: readonly Ip[]): Pool | undefined
   return owner && others.every((address) => ownerOf(pools, address) === owner) ? owner : undefined
 }
 
+/** Groups addresses by the pool that contains them. Returns undefined if one of them is in no pool. */
+export function groupByPool(pools: Pools, addresses: readonly Ip[]): ReadonlyMap<Pool, readonly Ip[]> | undefined {
+  const byPool = new Map<Pool, readonly Ip[]>()
+  for (const address of addresses) {
+    const pool = ownerOf(pools, address)
+    if (pool === undefined) return undefined
+    byPool.set(pool, [...(byPool.get(pool) ?? []), address])
+  }
+  return byPool
+}
+
 function ownerOf(pools: Pools, address: Ip): Pool | undefined {
   const family = familyOf(address)
   const ranges = indexOf(pools)[family]

@@ -3,6 +3,8 @@ import { quote, quoteList } from "../../config/go-text.ts"
 import { selectorForKubectl } from "../../config/selector.ts"
 import type { PoolAllocation } from "../../config/snapshot.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
+import type { Candidate } from "./reservations.ts"
+import { apiGroup } from "../../common/api-group.ts"
 
 /** Why an address was not given: one case per rule. `describeRefusal` has MetalLB's text for each. */
 export type Refusal =
@@ -28,7 +30,12 @@ export type Refusal =
       readonly pool: string
       readonly wanted: readonly Family[]
       readonly free: readonly Family[]
+      /** One address for each wanted family, if the pool could serve the request with reserved addresses. */
+      readonly fallback?: readonly Candidate[]
     }
+  | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
+  | { readonly kind: "address-conflict"; readonly address: Ip; readonly mac: string }
+  | { readonly kind: "probe-pending"; readonly address: Ip }
   | { readonly kind: "pool-unknown"; readonly pool: string }
   | { readonly kind: "none-available" }
   | { readonly kind: "request-family"; readonly addresses: readonly Ip[] }
@@ -65,12 +72,17 @@ export type AllocationReason =
   | { readonly kind: "request-invalid"; readonly fault: RequestFault }
   | { readonly kind: "pool-passed-over"; readonly pool: string; readonly because: "auto-assign-off" | Refusal }
   | { readonly kind: "assigned"; readonly addresses: readonly Ip[]; readonly pool: string; readonly how: How }
+  /** A text in `cause` or `use` completes the sentence "192.0.2.1 is …". */
+  | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | Refusal }
+  | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: string }
+  | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
+  | { readonly kind: "not-probed"; readonly address: Ip; readonly cause: "timed-out" | "simulated" }
   | { readonly kind: "family-not-added"; readonly refusal: Refusal }
   | { readonly kind: "not-assigned"; readonly refusal: Refusal }
 
 export type StackFamily = Family | "dual"
 /** In order of precedence; `pinned`: the pool's serviceAllocation names this Service. */
-export type How = "requested-addresses" | "requested-pool" | "pinned" | "automatic" | "added-family"
+export type How = "requested-addresses" | "retained" | "requested-pool" | "pinned" | "automatic" | "added-family"
 
 export const familyName: Readonly<Record<StackFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
@@ -87,7 +99,15 @@ export function describeRefusal(refusal: Refusal): string {
     case "port-taken":
       return `port ${refusal.port} is already in use on ${quote(refusal.address)}`
     case "pool-exhausted":
+      if (refusal.fallback !== undefined)
+        return `the remaining addresses of pool ${refusal.pool} are retained or in use elsewhere`
       return describeExhausted(refusal.pool, refusal.wanted, refusal.free)
+    case "address-excluded":
+      return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`
+    case "address-conflict":
+      return `${refusal.address} is in use by the host with MAC ${refusal.mac}`
+    case "probe-pending":
+      return `waiting for a speaker to probe ${refusal.address}`
     case "pool-unknown":
       return `unknown pool ${quote(refusal.pool)}`
     case "none-available":
@@ -162,6 +182,16 @@ export function describe(reason: AllocationReason): string {
         : describeRefusal(reason.because)
     case "assigned":
       return `Assigned IP ${quoteList(reason.addresses)} from pool ${reason.pool} (${reason.how})`
+    case "not-restored":
+      return `cannot restore the previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
+    case "address-in-use":
+      return `${reason.address} is also ${reason.use}`
+    case "retention-overridden":
+      return `${reason.address} was retained for ${reason.service}, but no other address is free`
+    case "not-probed":
+      return reason.cause === "timed-out"
+        ? `${reason.address} was assigned without a probe because no speaker returned a result in time`
+        : `${reason.address} would be probed first, and skipped if a host answers`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeRefusal(reason.refusal)}`
     case "not-assigned":
@@ -169,6 +199,27 @@ export function describe(reason: AllocationReason): string {
     default:
       return unreachable(reason)
   }
+}
+
+function describeRestoreFailure(cause: string | Refusal): string {
+  if (typeof cause === "string") return `it is ${cause}`
+  return cause.kind === "sharing-conflict" ? `it is assigned to ${cause.others.join(", ")}` : describeRefusal(cause)
+}
+
+/** Describes the reasons that the Service's condition does not show: retention, known uses and skipped probes. */
+export const describeReservations = (reasons: readonly AllocationReason[]): readonly string[] =>
+  reasons.flatMap((reason) => {
+    if (reason.kind === "assigned" && reason.how === "retained") return "restored from an earlier assignment"
+    return ["not-restored", "address-in-use", "retention-overridden", "not-probed"].includes(reason.kind)
+      ? describe(reason)
+      : []
+  })
+
+/** Returns the address that must be probed before the decision can be completed, if any. */
+export function findPendingProbe(reasons: readonly AllocationReason[]): Ip | undefined {
+  for (const reason of reasons)
+    if ("refusal" in reason && reason.refusal.kind === "probe-pending") return reason.refusal.address
+  return undefined
 }
 
 function unreachable(value: never): never {

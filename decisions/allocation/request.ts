@@ -16,6 +16,30 @@ const annotation = ({ annotations }: ServiceFacts, name: string): string =>
 /** The pool that the Service asks for; empty for none. */
 export const requestedPool = (service: ServiceFacts): string => annotation(service, "address-pool")
 
+/** Returns the names of the requested pools: none, one, or two if the annotation has the form `a,b`. */
+export function requestedPools(service: ServiceFacts): readonly string[] {
+  const text = requestedPool(service)
+  const names = text.split(",").map((name) => name.trim())
+  if (names.length === 2) return [...new Set(names)]
+  return text === "" ? [] : [text]
+}
+
+/** Returns true if the Service requests two addresses or two pools, or was assigned addresses from two pools before. */
+export const canUseTwoPools = (service: ServiceFacts): boolean =>
+  validRequestedAddresses(service).length === 2 ||
+  requestedPools(service).length === 2 ||
+  (service.annotations[poolAnnotation]?.includes(",") ?? false)
+
+/** Returns the valid addresses in `status.loadBalancer.ingress`. */
+export const currentAddresses = ({ ingress }: ServiceFacts): readonly Ip[] =>
+  ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
+
+/** Like `requestedAddresses`, but returns an empty list for an invalid request. */
+export function validRequestedAddresses(service: ServiceFacts): readonly Ip[] {
+  const requested = requestedAddresses(service)
+  return requested.ok ? requested.value : []
+}
+
 /** The addresses that the Service asks for, in its order; empty for none. */
 export function requestedAddresses(service: ServiceFacts): Result<readonly Ip[], RequestFault> {
   const text = annotation(service, "loadBalancerIPs")

@@ -48,6 +48,8 @@ controller:
   webhookMode: enabled
   # When the speakers find a node dead: report says so in an Event; fence also takes its Pods out of all Services at once.
   deadNodes: report
+  # How long a released address is kept for a Service of the same namespace and name, such as 12h. 0 turns this off. Empty: 7d.
+  addressRetention: ""
   image:
     repository: troupe.invalid/troupe
     # Empty: the version of this chart.

@@ -36,6 +36,7 @@ const entries = [
   "cli/main.ts",
   "daemon/programs/controller.ts",
   "daemon/programs/speaker.ts",
+  "daemon/threads/address-probe.ts",
   "daemon/threads/layer2.ts",
   "daemon/threads/bgp.ts",
   "daemon/threads/bfd.ts",

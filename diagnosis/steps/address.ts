@@ -112,6 +112,10 @@ function toldBy(known: Known, last: AllocationReason, reasons: readonly Allocati
     case "other-addresses-requested":
     case "pool-passed-over":
     case "assigned":
+    case "not-restored":
+    case "address-in-use":
+    case "retention-overridden":
+    case "not-probed":
     case "family-not-added":
       return undefined
   }
@@ -182,6 +186,13 @@ function refused(known: Known, refusal: Refusal): Told {
         because: `${refusal.holder} has port ${refusal.port} of the address already`,
         fix: [{ text: "use another port, or another address", run: edit }],
       }
+    case "address-excluded":
+    case "address-conflict":
+      return {
+        cause: refusal.kind === "address-conflict" ? "address-taken" : "address-in-no-pool",
+        because: describe({ kind: "not-assigned", refusal }),
+        fix: [{ text: "Request another address", run: edit }],
+      }
     case "request-family":
       return {
         cause: "request-invalid",
@@ -195,6 +206,7 @@ function refused(known: Known, refusal: Refusal): Told {
         fix: [{ text: "remove one of the two", run: edit }],
       }
     case "none-available":
+    case "probe-pending":
     case "requested-twice":
     case "annotation-unreadable":
     case "spec-ip-unreadable":

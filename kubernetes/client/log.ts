@@ -5,3 +5,6 @@ export interface Log {
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void
   error(message: string, fields?: Readonly<Record<string, unknown>>): void
 }
+
+/** Discards all messages. */
+export const noLog: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }

@@ -45,7 +45,8 @@ export function decodeAdvertisementClaim(bytes: Uint8Array): Result<Claim, NdpCl
 
 /**
  * RFC 4861 §4.3: asks who has the address, in its solicited-node group, or one MAC alone as neighbour unreachability
- * detection does (§7.3.3). `senderIp` is an IPv6 address of the interface.
+ * detection does (§7.3.3). `senderIp` is an IPv6 address of the interface, or `::` for duplicate address detection
+ * (RFC 4862 §5.4.2).
  */
 export function solicitationFrame(ask: {
   readonly mac: Uint8Array
@@ -56,7 +57,9 @@ export function solicitationFrame(ask: {
   readonly nonce?: Uint8Array
 }): Uint8Array {
   const group = solicitedNodeGroup(ask.target)
-  const messageLength = fixedLength + 8 + (ask.nonce === undefined ? 0 : 8)
+  // RFC 4861 §4.3 forbids the source link-layer address option with an unspecified source.
+  const nonceOffset = fixedLength + (ask.senderIp === "::" ? 0 : 8)
+  const messageLength = nonceOffset + (ask.nonce === undefined ? 0 : 8)
   const packet = new Uint8Array(headerLengthIpv6 + messageLength)
   const view = new DataView(packet.buffer)
   view.setUint8(0, 6 << 4)
@@ -69,13 +72,15 @@ export function solicitationFrame(ask: {
   const message = packet.subarray(headerLengthIpv6)
   message[0] = messageTypes.neighbourSolicitation
   message.set(ipToBytes(ask.target), 8)
-  message[fixedLength] = options.sourceLinkLayerAddress
-  message[fixedLength + 1] = 1
-  message.set(ask.mac, fixedLength + 2)
+  if (nonceOffset > fixedLength) {
+    message[fixedLength] = options.sourceLinkLayerAddress
+    message[fixedLength + 1] = 1
+    message.set(ask.mac, fixedLength + 2)
+  }
   if (ask.nonce !== undefined) {
-    message[fixedLength + 8] = options.nonce
-    message[fixedLength + 9] = 1
-    message.set(ask.nonce, fixedLength + 10)
+    message[nonceOffset] = options.nonce
+    message[nonceOffset + 1] = 1
+    message.set(ask.nonce, nonceOffset + 2)
   }
   view.setUint16(headerLengthIpv6 + 2, icmpv6Checksum(from, to, message))
   return encodeFrame({

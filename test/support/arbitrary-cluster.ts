@@ -48,7 +48,7 @@ export const arbitraryService: fc.Arbitrary<ServiceFacts> = fc
     port: fc.constantFrom(80, 81),
     sharing: fc.constantFrom("", "", "k"),
     local: fc.boolean(),
-    pool: fc.constantFrom("", "", "", "a", "nope"),
+    pool: fc.constantFrom("", "", "", "", "a", "a,b", "nope"),
     addresses: fc.constantFrom("", "", "", "10.0.0.1", "10.0.0.3", "fc00::1", "10.0.0.1,fc00::1", "bad"),
     type: fc.constantFrom("LoadBalancer", "LoadBalancer", "LoadBalancer", "ClusterIP"),
   })

@@ -33,16 +33,20 @@ export class NaiveBook implements Pick<AllocationTable, "pools" | "ask"> {
         : [...request.keep, ...request.families.flatMap((family) => this.#first(pool, terms, family))]
     const enough = request.kind === "assign" || addresses.length === request.keep.length + request.families.length
     if (!enough || !addresses.every((ip) => this.usable(pool, ip) && this.may(terms, ip))) return refused
-    this.#forget(terms.key)
+    if (request.dryRun) return { ok: true, value: addresses }
+    this.entries = this.entries.filter((entry) => entry.terms.key !== terms.key || entry.pool === request.otherPool)
     this.entries = [...this.entries, { pool: name, terms, addresses }]
     return { ok: true, value: addresses }
   }
 
   reconfigure(pools: ReadonlyMap<string, Pool>): void {
     this.pools = pools
-    this.entries = this.entries.flatMap((entry) => {
-      const pool = [...pools.values()].find((p) => entry.addresses.every((ip) => this.usable(p, ip)))
-      return pool ? [{ ...entry, pool: pool.name }] : []
+    this.entries = [...Map.groupBy(this.entries, ({ terms }) => terms.key).values()].flatMap((entries) => {
+      const moved = entries.flatMap((entry) => {
+        const pool = [...pools.values()].find((p) => entry.addresses.every((ip) => this.usable(p, ip)))
+        return pool ? [{ ...entry, pool: pool.name }] : []
+      })
+      return moved.length === entries.length ? moved : []
     })
   }
 

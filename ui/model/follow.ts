@@ -5,7 +5,7 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { type Collection, silentNodeCollection } from "../../kubernetes/client/collections.ts"
 import { type Feed, startFeed } from "../../kubernetes/client/feed.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import type { Log } from "../../kubernetes/client/log.ts"
+import { noLog } from "../../kubernetes/client/log.ts"
 import { realTime } from "../../kubernetes/client/time.ts"
 
 /** The objects of a cluster, kept up to date by watches. */
@@ -19,8 +19,6 @@ export interface Followed {
 }
 
 /** The page says what could not be read; nobody reads a log. */
-const noLog: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
-
 /**
  * Follows everything that decisions are made on, and what speakers write down. `changed` is called after each change, with the
  * object as it is and as it was before.

@@ -58,6 +58,9 @@ spec:
             {{- with .Values.controller.webhookMode }}
             - --webhook-mode={{ . }}
             {{- end }}
+            {{- if not (has (toString .Values.controller.addressRetention) (list "" "<nil>")) }}
+            - --address-retention={{ .Values.controller.addressRetention }}
+            {{- end }}
             {{- if eq .Values.controller.deadNodes "fence" }}
             - --dead-node-endpoints=fence
             {{- end }}

@@ -107,6 +107,11 @@ rules:
   - apiGroups: [troupe.dev]
     resources: [servicereports, silentnodereports]
     verbs: [list, watch]
+  # Retained addresses, and requests for troupe.dev/probe-before-assign.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [troupe-address-retention, troupe-address-probes]
+    verbs: [list, watch, create, patch]
   # The memberlist Secret and the webhook certificates are made here.
   - apiGroups: [""]
     resources: [secrets]
@@ -146,6 +151,11 @@ rules:
   - apiGroups: [troupe.dev]
     resources: [servicereports, silentnodereports]
     verbs: [create, patch]
+  # Results for troupe.dev/probe-before-assign.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [troupe-address-probes]
+    verbs: [patch]
   # The other speakers.
   - apiGroups: [""]
     resources: [pods]

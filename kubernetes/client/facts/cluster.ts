@@ -7,6 +7,11 @@ import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "..
 export function nodeFacts(node: JsonObject): NodeFacts {
   const metadata = objectAt(node, "metadata")
   const status = objectAt(node, "status")
+  const addressesOfType = (wanted: string) =>
+    listOf(status["addresses"])
+      .filter(isObject)
+      .flatMap(({ type, address }) => (type === wanted ? (parseIp(textOf(address)) ?? []) : []))
+  const externalIPs = addressesOfType("ExternalIP")
   const taints = taintsOf(objectAt(node, "spec"))
   return {
     name: textOf(metadata["name"]),
@@ -14,11 +19,8 @@ export function nodeFacts(node: JsonObject): NodeFacts {
     networkUnavailable: listOf(status["conditions"])
       .filter(isObject)
       .some(({ type, status }) => type === "NetworkUnavailable" && status === "True"),
-    internalIPs: listOf(status["addresses"])
-      .filter(isObject)
-      .filter(({ type }) => type === "InternalIP")
-      .map(({ address }) => parseIp(textOf(address)))
-      .filter((ip) => ip !== undefined),
+    internalIPs: addressesOfType("InternalIP"),
+    ...(externalIPs.length > 0 && { externalIPs }),
     ...(taints.length === 0 ? {} : { taints }),
   }
 }

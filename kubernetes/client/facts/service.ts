@@ -19,6 +19,7 @@ export function serviceFacts(service: JsonObject): ServiceFacts {
   const name = textOf(metadata["name"])
   const clusterIPs = textsOf(spec["clusterIPs"])
   const clusterIP = textOf(spec["clusterIP"])
+  const externalIPs = textsOf(spec["externalIPs"])
   const conditions = serviceConditions(service)
   return {
     key: `${namespace}/${name}`,
@@ -32,6 +33,7 @@ export function serviceFacts(service: JsonObject): ServiceFacts {
     ...optionalText("loadBalancerClass", spec["loadBalancerClass"]),
     ...optionalText("loadBalancerIP", spec["loadBalancerIP"]),
     clusterIPs: clusterIPs.length > 0 || clusterIP === "" ? clusterIPs : [clusterIP],
+    ...(externalIPs.length > 0 && { externalIPs }),
     ipFamilies: textsOf(spec["ipFamilies"]),
     ipFamilyPolicy: textOf(spec["ipFamilyPolicy"]),
     externalTrafficPolicy: textOf(spec["externalTrafficPolicy"]),

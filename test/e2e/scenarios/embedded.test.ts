@@ -5,5 +5,7 @@ import { embeddedServer } from "./servers.ts"
 
 // The scenarios against our own API server.
 if (unmet(linux, kubectlProgram) === undefined)
-  runScenarios(({ needs }) => needs === undefined || needs === "wire", embeddedServer, { recordsCalls: false })
+  runScenarios(({ needs }) => needs === undefined || needs === "wire" || needs === "disposable", embeddedServer, {
+    recordsCalls: false,
+  })
 else requires(linux, kubectlProgram)("the scenarios against the embedded API server", () => undefined)

@@ -16,6 +16,7 @@ import type { Server } from "./servers.ts"
 import { speakerScenarios } from "./speaker.ts"
 import { webhookScenarios } from "./webhooks.ts"
 import { World } from "./world.ts"
+import { retentionScenarios } from "./retention.ts"
 
 const scenarios: readonly Scenario[] = [
   ...resourceScenarios,
@@ -26,6 +27,7 @@ const scenarios: readonly Scenario[] = [
   ...conditionScenarios,
   ...operatorScenarios,
   ...commandScenarios,
+  ...retentionScenarios,
   ...webhookScenarios,
   ...speakerScenarios,
 ]

@@ -6,7 +6,7 @@ import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/c
 import { until } from "../../../lab/wait.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
 import { Wire } from "../../support/io/namespaces.ts"
-import { apps, bgpAdvertisement, bgpPeer, home, layer2Advertisement, pool, service } from "./objects.ts"
+import { apps, bgpAdvertisement, bgpPeer, home, layer2Advertisement, pool, service, dualStack } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
 import { patienceMs } from "./daemons.ts"
 import type { World } from "./world.ts"
@@ -139,6 +139,41 @@ export const speakerScenarios: readonly Scenario[] = [
       t.deepEqual(world.daemons.forbidden(), [])
       await ok(["delete", "secret", "key", "-n", home])
       await world.daemons.end(speaker)
+    },
+  },
+  {
+    name: "a speaker probes addresses before they are assigned, and those that answer ARP or NDP are skipped",
+    needs: "wire",
+    async run(t, world) {
+      const { apply, gets, event, events, troupe } = world
+      const { wire, start } = await speakerHost(t, world, "speaker-1")
+      await wire.onClient("ip", "address", "add", "192.0.2.100/24", "dev", "eth0")
+      await wire.onClient("ip", "address", "add", "2001:db8::100/64", "dev", "eth0", "nodad")
+      const metadata = { name: "p", namespace: home, annotations: { "troupe.dev/probe-before-assign": "true" } }
+      await apply({ ...pool("p", ["192.0.2.100/30", "2001:db8::100/126"]), metadata })
+      await apply(service("early", { asks: { loadBalancerIPs: "192.0.2.103" } }))
+      await start("speaker-1")
+      await gets("early", ["192.0.2.103"])
+      await until("the speaker's first result", patienceMs, async () => {
+        return (
+          "result-0" in
+          objectAt(await world.read(`/api/v1/namespaces/${home}/configmaps/troupe-address-probes`), "data")
+        )
+      })
+      await apply(service("web", dualStack("RequireDualStack")))
+      await gets("web", ["192.0.2.101", "2001:db8::101"])
+      for (const ip of ["192.0.2.100", "2001:db8::100"])
+        await event(
+          "web",
+          `Warning AddressSkipped: Skipped ${ip}: the host with MAC ${Wire.clientMac} answered a probe for it`,
+        )
+      t.notRegex((await events("web")).join(), /AddressNotProbed/)
+      const planned = await troupe(
+        "plan",
+        "-f",
+        world.file("named.json", service("named", { asks: { loadBalancerIPs: "192.0.2.100" } })),
+      )
+      t.true(planned.out.includes(Wire.clientMac), planned.out)
     },
   },
   {

@@ -1,5 +1,5 @@
 import type { AllocatorMetrics, Explanation } from "../../../actors/allocator/messages.ts"
-import { controllerActor, type ControllerMessage } from "../../../actors/controller.ts"
+import { controllerActor, type ControllerMessage, type ControllerConfig } from "../../../actors/controller.ts"
 import { type HistoryFiles, historyActor, historyRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { realEnvironment } from "../../../supervision/real-environment.ts"
@@ -24,7 +24,7 @@ export interface Running {
   readonly doubles: string[]
 }
 
-export interface RunOptions {
+export interface RunOptions extends Pick<ControllerConfig, "retention" | "probeStore"> {
   readonly loadBalancerClass?: string
   /** What the cluster holds before the controller starts. */
   readonly before?: (api: MemoryClusterApi) => void
@@ -41,12 +41,12 @@ export function run(pools: PoolSpecs, options: RunOptions = {}): Running {
   options.before?.(api)
   const log = recordingLog()
   const system = startSystem({ name: "test", environment: options.environment ?? realEnvironment(), log })
-  const { loadBalancerClass, history: files } = options
+  const { loadBalancerClass, history: files, retention, probeStore } = options
   if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { mostEntries: 10_000, files } })
   system.spawn({
     id: "controller",
     actor: controllerActor,
-    config: omitUndefined({ api, loadBalancerClass, history: files && historyRef }),
+    config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && historyRef }),
   })
   const allocator = refTo<ControllerMessage>("/controller/allocator")
   const ask = async <R>(make: (replyTo: ActorRef<R>) => ControllerMessage): Promise<R> => {

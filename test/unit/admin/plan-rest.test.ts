@@ -37,7 +37,7 @@ test("what is planned is at rest: nobody who looks again, and no controller that
       if (isService(one)) {
         const { ingress = [], annotations = {}, conditions } = allocation.facts(one.key) ?? {}
         const from = annotations[poolAnnotation]
-        allocation.service({
+        allocation.updateService({
           ...one,
           ingress,
           annotations: { ...one.annotations, ...(from !== undefined && { [poolAnnotation]: from }) },

@@ -7,6 +7,7 @@ import { simulate, type Simulator } from "../../../../supervision/simulator/envi
 import { until } from "../../../support/supervision/help.ts"
 import { disk } from "../../../support/history/disk.ts"
 import { run, type Running, troubleWrites } from "../../../support/allocator/running.ts"
+import { MemoryConfigMap } from "../../../support/memory-config-map.ts"
 
 const SEEDS = 100
 const pathsOf = (node: TreeNode): string[] => [node.path, ...node.children.flatMap(pathsOf)]
@@ -110,7 +111,8 @@ for (let seed = 1; seed <= SEEDS; seed++)
     const simulator = simulate(seed)
     const environment = simulator.environment("controller")
     const { files: history, recorded } = disk()
-    const running = run(pools, { environment, history })
+    const retention = { durationMs: seed % 2 === 0 ? 0 : 3_600_000, store: new MemoryConfigMap() }
+    const running = run(pools, { environment, history, retention })
     const { api, addresses, system, doubles, metrics } = running
     const chaos: Chaos = { simulator, random: environment.random, running }
     const hands = watchHands(running)

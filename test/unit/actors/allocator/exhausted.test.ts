@@ -61,11 +61,11 @@ test("a pool counts as exhausted when it has nothing of any family, until someth
 })
 
 test("what was told in a turn in whose course something came free is not learnt, and who waits looks again", (t) => {
-  const { environment } = { environment: { clock: { monotonicMs: () => 0 } } } as unknown as Parameters<
+  const context = { environment: { clock: { wallMs: () => 0, monotonicMs: () => 0 } } } as unknown as Parameters<
     typeof beginning
   >[1]
   for (const meanwhile of [true, false]) {
-    const now = beginning({ writer: undefined as never, loadBalancerClass: "", namespace: "" }, { environment })
+    const now = beginning({ writer: undefined as never, loadBalancerClass: "", namespace: "" }, context)
     const facts = service("ns/web")
     const entry = { facts, ref: undefined as never, last: undefined, begun: true, told: false, leaving: false }
     now.services.set("ns/web", entry)
@@ -74,7 +74,7 @@ test("what was told in a turn in whose course something came free is not learnt,
     const decision = { state: "waiting", waitingForRelease: true, ingress: [] }
     const verdict = { decision, because: [refusal("a"), { kind: "not-assigned", refusal: { kind: "none-available" } }] }
     const outcome = { kind: "done", holding: undefined, certain: true, freed: false, verdict } as unknown as TurnOver
-    turnOver(now, { kind: "turn-over", key: "ns/web", outcome, timedOut: false }, undefined as never)
+    turnOver(now, { kind: "turn-over", key: "ns/web", outcome, timedOut: false }, context)
     t.deepEqual([...now.directory.exhausted], meanwhile ? [] : ["a"])
     t.deepEqual([...now.converging], meanwhile ? ["ns/web"] : [])
     t.deepEqual(
@@ -131,12 +131,12 @@ test("nearly all pools full: the same addresses as when every pool is asked ever
       const before = api.services.get(name)
       if (what.kind === "delete") {
         api.deleteService(name)
-        if (before !== undefined) asksAll.service({ ...before, loadBalancerClass: "gone" })
+        if (before !== undefined) asksAll.updateService({ ...before, ingress: [], loadBalancerClass: "gone" })
         expected.delete(name)
       } else {
         api.putService(service(name, what.wish))
         const facts = api.services.get(name)
-        if (facts !== undefined) asksAll.service(facts)
+        if (facts !== undefined) asksAll.updateService(facts)
       }
       for (const { key, verdict } of asksAll.settle()) expected.set(key, verdict.decision.ingress.join(" "))
       await until(

@@ -318,11 +318,7 @@ for (const [annotations, want] of [
 const mismatch = (list: string) => `requested loadBalancer IP(s) [${list}] does not match the ipFamily of the service`
 for (const [what, facts, want] of [
   ["an address of no pool", newIPs("192.0.2.1"), '["192.0.2.1"] is not allowed in config'],
-  [
-    "two addresses of two pools",
-    { ...dualStack, ...newIPs("10.0.0.1,fc01::1") },
-    '["10.0.0.1" "fc01::1"] is not allowed in config',
-  ],
+  ["two addresses of two pools", { ...dualStack, ...newIPs("10.0.0.1,fc01::1") }, "10.0.0.1 fc01::1"],
   ["one address, both families", { ...dualStack, ...newIPs("10.0.0.1") }, mismatch('"10.0.0.1"')],
   ["two addresses, one family", newIPs("10.0.0.1,fc00::1"), mismatch('"10.0.0.1" "fc00::1"')],
   ["the other family", { ...six, ...newIPs("10.0.0.1") }, mismatch('"10.0.0.1"')],

@@ -116,7 +116,8 @@ test("files stay small with many Services, and the newest says which addresses t
       service: facts.key,
       before: [],
       decision: { state: "assigned", ingress: [address], condition },
-      on: { service: facts, pools, asked: [] },
+      on: { service: facts, pools, hints: {}, asked: [] },
+      because: [],
     })
   }
   for (let round = 1; round <= 4; round++) for (let i = 0; i < 600; i++) decide(i, round)

@@ -101,7 +101,7 @@ test("whatever the status says: one look is enough, and a restart changes nothin
     const next = new AllocationTable(book.pools)
     for (const key of serviceKeys) {
       const held = key === except ? undefined : book.holding(key)
-      if (held !== undefined) next.ask({ kind: "assign", ...held })
+      if (held !== undefined) next.adopt(held)
     }
     return next
   }

@@ -129,7 +129,7 @@ for (const [name, { pools = both, before = [], facts, told }] of Object.entries(
   })
 
 test("the rule in the condition is the rule that chose", (t) => {
-  const rules: Readonly<Record<How, string>> = {
+  const rules: Partial<Record<How, string>> = {
     "requested-addresses": "RequestedAddresses",
     "requested-pool": "RequestedPool",
     pinned: "PinnedPool",

@@ -1,0 +1,118 @@
+import {
+  type AddressProbeResult,
+  decodeProbeRequest,
+  decodeProbeResult,
+  encodeProbeResult,
+  probeConfigMap,
+} from "../../config/address-probes.ts"
+import type { ClusterApi } from "../../config/cluster-api.ts"
+import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
+import { hasProbeAnnotation } from "../../config/pools.ts"
+import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
+import type { ActorRef } from "../../supervision/reference.ts"
+import type { DetectConflict } from "./conflict-detector.ts"
+
+export interface AddressProbeConfig {
+  readonly nodeName: string
+  readonly api: Pick<ClusterApi, "watch">
+  readonly store: ConfigMapStore
+  readonly detector: ThreadEntry<DetectConflict>
+}
+
+type Message =
+  | { readonly kind: "configuration"; readonly isEnabled: boolean }
+  | { readonly kind: "config-map"; readonly data: ConfigMapData }
+  | { readonly kind: "detector-started" | "probe-finished" }
+
+interface AddressProbeState {
+  readonly config: AddressProbeConfig
+  readonly configurationWatch: { stop(): void }
+  active?:
+    | { readonly detector: ActorRef<DetectConflict>; readonly watch: { stop(): Promise<void> }; isReady: boolean }
+    | undefined
+  data: ConfigMapData
+  lastRequestId?: string
+  isBusy: boolean
+}
+
+const detectTimeoutMs = 2_000
+
+/**
+ * The speaker's side of `troupe.dev/probe-before-assign`: answers the controller's probe requests. Its thread and its
+ * watch exist only while a pool has the annotation.
+ */
+export const addressProbeActor: Actor<AddressProbeConfig, AddressProbeState, Message> = {
+  kind: "address-probe",
+  supervision: {
+    strategy: "one_for_one",
+    intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 60_000 },
+    backoff: { minMs: 100, maxMs: 30_000, jitter: 0.2 },
+  },
+  start(config, context) {
+    const configurationWatch = config.api.watch(
+      { configuration: true },
+      {
+        configuration: ({ pools }) =>
+          context.send(context.self, { kind: "configuration", isEnabled: pools.some(hasProbeAnnotation) }),
+        synced: () => undefined,
+      },
+    )
+    return { config, configurationWatch, data: {}, isBusy: false }
+  },
+  receive(state, message, context) {
+    if (message.kind === "configuration") setEnabled(state, message.isEnabled, context)
+    else if (message.kind === "config-map") state.data = message.data
+    else if (message.kind === "probe-finished") state.isBusy = false
+    else if (state.active !== undefined) state.active.isReady = true
+    void handleRequest(state, context)
+    return state
+  },
+  async stop({ configurationWatch, active }) {
+    configurationWatch.stop()
+    await active?.watch.stop()
+  },
+}
+
+function setEnabled(state: AddressProbeState, isEnabled: boolean, context: Context<Message>): void {
+  const { config, active } = state
+  if (isEnabled) {
+    state.active ??= {
+      detector: context.spawnThread({
+        id: "detector",
+        entry: config.detector,
+        started: () => ({ kind: "detector-started" }),
+      }),
+      watch: config.store.watch((stored) =>
+        context.send(context.self, { kind: "config-map", data: stored?.data ?? {} }),
+      ),
+      isReady: false,
+    }
+  } else if (active !== undefined) {
+    context.stop(active.detector)
+    void active.watch.stop()
+    state.active = undefined
+  }
+}
+
+/** Handles the latest request if it is new and names this node. Requests that were replaced meanwhile are skipped. */
+async function handleRequest(state: AddressProbeState, context: Context<Message>): Promise<void> {
+  const { config, active, data } = state
+  const { nodeName, store } = config
+  const request = decodeProbeRequest(data)
+  if (state.isBusy || !active?.isReady || !request?.nodes.includes(nodeName)) return
+  if (request.id === state.lastRequestId || decodeProbeResult(data, request, nodeName) !== undefined) return
+  state.lastRequestId = request.id
+  state.isBusy = true
+  const result = await context.ask<DetectConflict, AddressProbeResult>(
+    active.detector,
+    (replyTo) => ({ kind: "detect", address: request.address, replyTo }),
+    detectTimeoutMs,
+  )
+  const written = await store.patch(encodeProbeResult(request, nodeName, result.ok ? result.value : { kind: "failed" }))
+  if (!written.ok)
+    context.log.warn("cannot report the result of an address probe", {
+      configMap: probeConfigMap,
+      error: written.error,
+    })
+  context.send(context.self, { kind: "probe-finished" })
+}

@@ -1,0 +1,100 @@
+import type { AddressProbeResult } from "../../config/address-probes.ts"
+import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { formatMac } from "../../protocols/ethernet/mac.ts"
+import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
+import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
+import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
+import type { Actor } from "../../supervision/actor.ts"
+import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
+import type { ActorRef } from "../../supervision/reference.ts"
+import { compilePattern, judgeInterface } from "../layer2/selection.ts"
+
+export interface ConflictDetectorConfig {
+  /** Regular expression in Go's syntax. No probe is sent on an interface whose name matches. */
+  readonly excludeInterfaces?: string
+}
+
+/** Asks whether a host on this node's segments uses `address`. The reply takes at most about a second. */
+export interface DetectConflict {
+  readonly kind: "detect"
+  readonly address: Ip
+  readonly replyTo: ActorRef<AddressProbeResult>
+}
+
+/** Wait after each probe. It limits a node to three probes per second, because switches rate-limit ARP. */
+const intervalMs = 340
+const maxInterfaces = 3
+
+/** Detects address conflicts as in RFC 5227 §2.1.1 and RFC 4862 §5.4, with fewer probes and shorter waits. */
+export const conflictDetectorActor: Actor<ConflictDetectorConfig, ConflictDetectorConfig, DetectConflict> = {
+  kind: "conflict-detector",
+  start: (config) => config,
+  async receive(config, { address, replyTo }, context) {
+    context.send(replyTo, await detect(address, config, context.environment))
+    return config
+  },
+}
+
+async function detect(
+  address: Ip,
+  config: ConflictDetectorConfig,
+  environment: Environment,
+): Promise<AddressProbeResult> {
+  const exclude = compilePattern("excludeInterfaces", config.excludeInterfaces)
+  const interfaces = environment.packets.interfaces()
+  if (!exclude.ok || !interfaces.ok) return { kind: "failed" }
+  const protocol = familyOf(address) === "ipv4" ? "arp" : "ndp"
+  const usable = interfaces.value.filter(
+    (link) => !link.loopback && judgeInterface(link, exclude.value).decision[protocol],
+  )
+  // A host does not receive its own probes.
+  const owner = usable.find(({ addresses }) => addresses.some((own) => parseIp(own.address) === address))
+  if (owner !== undefined) return { kind: "conflict", mac: formatMac(owner.mac) }
+  const onLink = usable.filter((link) => isOnLink(link, address))
+  const links = (onLink.length > 0 ? onLink : usable).slice(0, maxInterfaces)
+  let result: AddressProbeResult = { kind: "failed" }
+  for (const [index, link] of (links.length === 1 ? [...links, ...links] : links).entries()) {
+    const probed = await probe(link, address, index >= links.length, environment)
+    if (probed.kind === "conflict") return probed
+    if (probed.kind === "free") result = { kind: onLink.length > 0 ? "free" : "off-link" }
+  }
+  return result
+}
+
+const isOnLink = ({ addresses }: NetworkInterface, target: Ip): boolean =>
+  addresses.some(({ address, prefixLength }) => {
+    const subnet = parsePrefix(`${address}/${prefixLength}`)
+    return subnet !== undefined && prefixContains(subnet, target)
+  })
+
+async function probe(
+  link: NetworkInterface,
+  address: Ip,
+  isRetry: boolean,
+  { packets, timers }: Environment,
+): Promise<AddressProbeResult> {
+  const isIpv4 = familyOf(address) === "ipv4"
+  let result: AddressProbeResult = { kind: "free" }
+  const socket = packets.open(
+    { interfaceIndex: link.index, frames: isIpv4 ? "arp-claim" : "neighbour-advertisement" },
+    {
+      frame(bytes) {
+        const claim = isIpv4 ? decodeArpClaim(bytes) : decodeAdvertisementClaim(bytes)
+        if (claim.ok && claim.value.ip === address) result = { kind: "conflict", mac: formatMac(claim.value.mac) }
+      },
+      error: () => undefined,
+    },
+  )
+  if (!socket.ok) return { kind: "failed" }
+  const sent = socket.value.send(probeFrame(link, address, isRetry))
+  await new Promise<void>((resolve) => void timers.after(intervalMs, resolve))
+  socket.value.close()
+  return sent.ok ? result : { kind: "failed" }
+}
+
+/** An IPv6 retry is an ordinary solicitation, for responders that ignore duplicate address detection. */
+function probeFrame({ mac, addresses }: NetworkInterface, target: Ip, isRetry: boolean): Uint8Array {
+  if (familyOf(target) === "ipv4") return arpRequestFrame({ mac, senderIp: undefined, target, to: undefined })
+  const linkLocal = isRetry ? addresses.find(({ address }) => address.startsWith("fe80:")) : undefined
+  return solicitationFrame({ mac, senderIp: parseIp(linkLocal?.address ?? "") ?? ("::" as Ip), target, to: undefined })
+}

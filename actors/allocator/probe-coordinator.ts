@@ -1,0 +1,177 @@
+import {
+  type AddressProbeRequest,
+  decodeProbeResult,
+  encodeProbeRequest,
+  probeConfigMap,
+} from "../../config/address-probes.ts"
+import { compile, poolsAlone } from "../../config/compile.ts"
+import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
+import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
+import { poolOf } from "../../decisions/allocation/pool-index.ts"
+import type { ProbeStatus, Reservations } from "../../decisions/allocation/reservations.ts"
+import { familyOf, type Ip, ipToNumber } from "../../protocols/ip.ts"
+import type { AllocatorContext } from "./messages.ts"
+
+const timeoutMs = 2_000
+const maxNodes = 3
+/** A probe result is reused for at least this long. */
+const validForMs = { free: 10_000, conflict: 60_000 } as const
+/** Limits memory and the ConfigMap if a host answers for a whole pool, as with proxy ARP. */
+const maxResults = 4_096
+
+/** A probe that has ended, with the Services to reconcile again. `mac` is that of the host that answered. */
+export interface FinishedProbe {
+  readonly address: Ip
+  readonly services: readonly ServiceKey[]
+  readonly mac?: string
+}
+
+/** The allocator's side of `troupe.dev/probe-before-assign`. Has speakers probe one address at a time. */
+export class ProbeCoordinator {
+  readonly counts = { free: 0, conflict: 0, timeout: 0 }
+  readonly #store: ConfigMapStore
+  readonly #reservations: Reservations
+  readonly #context: AllocatorContext
+  readonly #waiting = new Map<ServiceKey, Ip>()
+  readonly #timedOut = new Set<ServiceKey>()
+  readonly #results = new Map<Ip, { readonly status: ProbeStatus; readonly untilMs: number }>()
+  /** When each node last returned no conclusive result, on the monotonic clock. Other nodes are tried first. */
+  readonly #inconclusiveAtMs = new Map<string, number>()
+  #configuration: ConfigurationFacts | undefined
+  #watch: { stop(): Promise<void> } | undefined
+  #request: AddressProbeRequest | undefined
+  #data: ConfigMapData = {}
+  #hasChanges = false
+  #writing: Promise<void> | undefined
+
+  constructor(store: ConfigMapStore, reservations: Reservations, context: AllocatorContext) {
+    this.#store = store
+    this.#reservations = reservations
+    this.#context = context
+  }
+
+  /** Takes a configuration in which at least one pool asks for probes. Until then this class makes no API request. */
+  configure(configuration: ConfigurationFacts): void {
+    this.#configuration = configuration
+    for (const node of this.#inconclusiveAtMs.keys())
+      if (!configuration.nodes.some(({ name }) => name === node)) this.#inconclusiveAtMs.delete(node)
+    if (this.#watch !== undefined) return
+    const context = this.#context
+    this.#watch = this.#store.watch((stored) =>
+      context.send(context.self, { kind: "probe-results", data: stored?.data ?? {} }),
+    )
+    context.timers.every("probe-expiry", 1_000, { kind: "probe-expiry" })
+    this.#hasChanges = true // Clears the entries of the previous controller.
+  }
+
+  /** Sets the address that a Service waits for, or with undefined ends its wait. */
+  setWaiting(key: ServiceKey, address: Ip | undefined): void {
+    if (address === undefined) this.#waiting.delete(key)
+    else this.#waiting.set(key, address)
+  }
+
+  /** Returns true, once, if the Service's next decision need not wait for a probe. */
+  takeTimeout(key: ServiceKey): boolean {
+    return this.#timedOut.delete(key)
+  }
+
+  /** Exempts an address that may be released now. Our own speaker could still answer a probe for it. */
+  exempt(address: Ip): void {
+    this.#setResult(address, { kind: "free" })
+  }
+
+  /** Starts the next probe and writes pending changes. Does not block the actor. */
+  advance(): void {
+    const context = this.#context
+    const [address] = this.#waiting.values()
+    if (this.#request === undefined && address !== undefined) {
+      this.#request = { id: context.environment.random.u32().toString(16), address, nodes: this.#selectNodes(address) }
+      this.#hasChanges = true
+      context.timers.set("probe", timeoutMs, { kind: "probe-timeout" })
+    }
+    if (!this.#hasChanges || this.#writing !== undefined) return
+    this.#hasChanges = false
+    const conflicts = new Map<Ip, string>()
+    for (const [ip, { status }] of this.#results) if (status.kind === "conflict") conflicts.set(ip, status.mac)
+    this.#writing = this.#store.apply(encodeProbeRequest(this.#request, conflicts)).then((result) => {
+      if (!result.ok)
+        context.log.warn("cannot request an address probe", { configMap: probeConfigMap, error: result.error })
+      this.#writing = undefined
+      context.send(context.self, { kind: "wake" })
+    })
+  }
+
+  /** Evaluates the ConfigMap's new content, or with `timeout` its last one. Returns undefined if no probe has ended. */
+  evaluate(data: ConfigMapData | "timeout"): FinishedProbe | undefined {
+    if (data !== "timeout") this.#data = data
+    const request = this.#request
+    if (request === undefined) return undefined
+    const results = request.nodes.flatMap((node) => decodeProbeResult(this.#data, request, node) ?? [])
+    const conflict = results.find((result) => result.kind === "conflict")
+    if (conflict !== undefined) return { ...this.#finish(request, conflict), mac: conflict.mac }
+    if (results.some(({ kind }) => kind === "free")) return this.#finish(request, { kind: "free" })
+    if (data !== "timeout" && results.length < request.nodes.length) return undefined
+    for (const node of request.nodes) this.#inconclusiveAtMs.set(node, this.#context.environment.clock.monotonicMs())
+    return this.#finish(request, results.some(({ kind }) => kind === "off-link") ? { kind: "free" } : undefined)
+  }
+
+  /** Drops old results, but not during a series of probes, which might then never end. Returns true if a conflict expired. */
+  expire(): boolean {
+    if (this.#request !== undefined || this.#waiting.size > 0) return false
+    const nowMs = this.#context.environment.clock.monotonicMs()
+    const expired = [...this.#results].filter(([, { untilMs }]) => untilMs <= nowMs)
+    for (const [address] of expired) this.#setResult(address, undefined)
+    return expired.some(([, { status }]) => status.kind === "conflict")
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#watch?.stop(), this.#writing])
+  }
+
+  /** Without a status no speaker could probe. All waiting Services then proceed, so that timeouts do not add up. */
+  #finish({ address }: AddressProbeRequest, status: ProbeStatus | undefined): FinishedProbe {
+    this.#request = undefined
+    this.#context.timers.cancel("probe")
+    this.counts[status?.kind ?? "timeout"]++
+    this.#setResult(address, status)
+    const services = [...this.#waiting].flatMap(([key, ip]) => (status === undefined || ip === address ? key : []))
+    for (const key of services) {
+      this.#waiting.delete(key)
+      if (status === undefined) this.#timedOut.add(key)
+    }
+    return { address, services }
+  }
+
+  #setResult(address: Ip, status: ProbeStatus | undefined): void {
+    this.#hasChanges ||= status?.kind === "conflict" || this.#results.get(address)?.status.kind === "conflict"
+    this.#results.delete(address)
+    this.#reservations.setProbeStatus(address, status)
+    if (status === undefined) return
+    this.#results.set(address, {
+      status,
+      untilMs: this.#context.environment.clock.monotonicMs() + validForMs[status.kind],
+    })
+    const [oldest] = this.#results.keys()
+    if (this.#results.size > maxResults && oldest !== undefined) this.#setResult(oldest, undefined)
+  }
+
+  /** Selects among the nodes of the pool's L2Advertisements, or among all nodes if there are none. */
+  #selectNodes(address: Ip): readonly string[] {
+    const facts = this.#configuration
+    if (facts === undefined) return []
+    const compiled = compile({ ...poolsAlone(facts), l2Advertisements: facts.l2Advertisements })
+    const pool = compiled.ok ? poolOf(compiled.value.pools, [address]) : undefined
+    const covered = facts.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
+    const lastFailureMs = ({ name }: NodeFacts) => this.#inconclusiveAtMs.get(name) ?? -1
+    return (covered.length > 0 ? covered : facts.nodes)
+      .toSorted((a, b) => lastFailureMs(a) - lastFailureMs(b) || distanceBits(a, address) - distanceBits(b, address))
+      .slice(0, maxNodes)
+      .map(({ name }) => name)
+  }
+}
+
+/** Returns the number of bits after the common prefix. A node with a small distance is probably in the same subnet. */
+function distanceBits({ internalIPs }: NodeFacts, address: Ip): number {
+  const own = internalIPs.filter((ip) => familyOf(ip) === familyOf(address))
+  return Math.min(128, ...own.map((ip) => (ipToNumber(ip) ^ ipToNumber(address)).toString(2).length))
+}

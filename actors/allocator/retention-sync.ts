@@ -1,0 +1,145 @@
+import { durationText } from "../../common/duration.ts"
+import { formatRecords, parseRecords, retentionConfigMap } from "../../config/address-records.ts"
+import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
+import type { RetentionTable } from "../../decisions/allocation/retention-table.ts"
+import type { AllocatorContext } from "./messages.ts"
+
+/** Changes are collected for this long, plus 1 ms for every `bytesPerMs` stored, which limits the load on etcd. */
+const batchMs = 1_000
+const bytesPerMs = 30
+/** Interval of the expiry check, and the upper limit of the retry delay. */
+const idleMs = 30_000
+/** Allocation starts without the stored records after this many failed reads. */
+const maxInitialReads = 3
+const fields = { op: "addressRetention", configMap: retentionConfigMap }
+
+/**
+ * Keeps a `RetentionTable` and its ConfigMap in sync for the allocator. Writes are batched and conditional on the
+ * resource version, and changes by other writers are merged. No failure stops allocation.
+ */
+export class RetentionSync {
+  /** True once the stored records were read, or reading them has failed repeatedly. */
+  isLoaded = false
+  /** Number of failed requests, and of times that the ConfigMap was found missing or damaged. */
+  errors = 0
+  readonly #table: RetentionTable
+  readonly #store: ConfigMapStore
+  readonly #context: AllocatorContext
+  readonly #watch: { stop(): Promise<void> }
+  #stored: StoredConfigMap | undefined
+  #isExpected: boolean
+  #isStale = true
+  #canWrite = false
+  /** The latest resource version that the watch delivered and `sync` has not checked; empty after a deletion. */
+  #watchedVersion: string | undefined
+  #savedRevision = -1
+  #failures = 0
+  #dueMs = Number.POSITIVE_INFINITY
+  #running: Promise<void> | undefined
+
+  /** Starts reading at once. `isExpected`: Troupe has run in this cluster before, so a missing ConfigMap is a loss. */
+  constructor(table: RetentionTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
+    this.#table = table
+    this.#store = store
+    this.#isExpected = isExpected
+    this.#context = context
+    this.#watch = store.watch((stored) => {
+      this.#watchedVersion = stored?.resourceVersion ?? ""
+      context.send(context.self, { kind: "wake" })
+    })
+    this.sync()
+  }
+
+  /** Schedules the next `sync`. Call it after every message. `canWrite`: the table covers all existing Services. */
+  schedule(canWrite: boolean): void {
+    this.#canWrite = canWrite
+    if (this.#running !== undefined) return
+    this.#isStale ||=
+      this.#watchedVersion !== undefined && this.#watchedVersion !== (this.#stored?.resourceVersion ?? "")
+    this.#watchedVersion = undefined
+    const delayMs = this.#delayMs()
+    const dueMs = this.#context.environment.clock.monotonicMs() + delayMs
+    if (dueMs >= this.#dueMs) return
+    this.#dueMs = dueMs
+    this.#context.timers.set("retention", delayMs, { kind: "retention-due" })
+  }
+
+  /** Reads the ConfigMap if another writer changed it, otherwise writes pending changes. Does not block the actor. */
+  sync(): void {
+    this.#dueMs = Number.POSITIVE_INFINITY
+    this.#running ??= (this.#isStale ? this.#read() : this.#write()).finally(() => {
+      this.#running = undefined
+      this.#context.send(this.#context.self, { kind: "wake" })
+    })
+  }
+
+  /** Writes the last batch. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#watch.stop(), this.#running])
+    if (!this.#isStale) await this.#write()
+  }
+
+  #delayMs(): number {
+    if (this.#failures > 0) return Math.min(idleMs, 100 * 2 ** this.#failures)
+    if (this.#isStale) return 0
+    if (!this.#canWrite || this.#savedRevision === this.#table.revision) return idleMs
+    return batchMs + this.#storedText.length / bytesPerMs
+  }
+
+  get #storedText(): string {
+    return this.#stored?.data["assignments"] ?? ""
+  }
+
+  async #read(): Promise<void> {
+    const result = await this.#store.read()
+    const nowMs = this.#context.environment.clock.wallMs()
+    if (result.ok) this.#merge(result.value, nowMs)
+    else this.#fail("cannot read retained addresses; allocation continues without them", result.error)
+    this.#table.prune(nowMs)
+    this.isLoaded ||= result.ok || this.#failures >= maxInitialReads
+  }
+
+  #merge(stored: StoredConfigMap | undefined, nowMs: number): void {
+    const text = stored?.data["assignments"]
+    const { records, invalidLines } = parseRecords(text ?? "")
+    const isIntact = text !== undefined && invalidLines.length === 0
+    // A line that is missing from damaged data was not deleted on purpose.
+    const base = [...parseRecords(this.#storedText).records].filter(([key]) => isIntact || records.has(key))
+    this.#table.merge(new Map(base), records, nowMs)
+    if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
+      this.errors++
+      const problem = stored === undefined ? "missing" : "damaged"
+      const message = `the ConfigMap of retained addresses is ${problem}; rebuilding it from the known assignments`
+      this.#context.log.warn(message, { ...fields, invalidLines: invalidLines.length })
+    }
+    this.#stored = stored
+    this.#isExpected = stored !== undefined
+    this.#isStale = false
+    this.#savedRevision = -1
+    this.#failures = 0
+  }
+
+  async #write(): Promise<void> {
+    const table = this.#table
+    table.prune(this.#context.environment.clock.wallMs())
+    const { revision, retentionMs } = table
+    if (!this.#canWrite || revision === this.#savedRevision) return
+    const data = { retention: durationText(retentionMs), assignments: formatRecords(table.records) }
+    const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
+    if (retention !== data.retention || assignments !== data.assignments) {
+      const result = await this.#store.apply(data, this.#stored?.resourceVersion)
+      this.#isStale = !result.ok && result.error === "conflict"
+      if (this.#isStale) return
+      if (!result.ok) return this.#fail("cannot save retained addresses; a restart would lose them", result.error)
+      this.#stored = { data, resourceVersion: result.value }
+      this.#isExpected = true
+    }
+    this.#savedRevision = revision
+    this.#failures = 0
+  }
+
+  #fail(message: string, error: string): void {
+    this.errors++
+    if (this.#failures++ === 0) this.#context.log.warn(message, { ...fields, error })
+  }
+}

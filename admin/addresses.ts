@@ -1,0 +1,95 @@
+import { UserError } from "../common/user-error.ts"
+import {
+  type AddressRecords,
+  formatRecords,
+  maxRecordBytes,
+  parseRecords,
+  retentionConfigMap,
+} from "../config/address-records.ts"
+import type { ConfigMapStore } from "../config/config-map-store.ts"
+import type { ServiceKey } from "../config/facts.ts"
+import { sameAddresses } from "../decisions/allocation/families.ts"
+import { currentAddresses } from "../decisions/allocation/request.ts"
+import type { Cluster } from "../kubernetes/client/cluster.ts"
+import { services } from "../kubernetes/client/collections.ts"
+import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
+import { serviceFacts } from "../kubernetes/client/facts/service.ts"
+import { noLog } from "../kubernetes/client/log.ts"
+import type { Ip } from "../protocols/ip.ts"
+import { list } from "./manifests/cluster.ts"
+
+const maxAttempts = 5
+
+/**
+ * Returns the addresses of all LoadBalancer Services, and the retained addresses of deleted ones. Also works with MetalLB.
+ * @throws {UserError} if the cluster cannot be read.
+ */
+export async function exportAddresses(cluster: Cluster, namespace: string): Promise<AddressRecords> {
+  const { records } = await readRecords(openConfigMapStore(cluster, namespace, retentionConfigMap, noLog))
+  for (const [key, addresses] of await listAssignments(cluster)) records.set(key, { addresses })
+  return records
+}
+
+/**
+ * Retains the addresses for their Services, starting at `nowMs` (Unix milliseconds). Never changes a Service. Returns
+ * one sentence for each record that was skipped because it conflicts with a current assignment.
+ * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
+ */
+export async function importAddresses(
+  cluster: Cluster,
+  namespace: string,
+  imported: AddressRecords,
+  nowMs: number,
+): Promise<readonly string[]> {
+  const assigned = await listAssignments(cluster)
+  const conflicts = findConflicts(imported, assigned)
+  const accepted = [...imported].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
+  const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
+  const store = openConfigMapStore(cluster, namespace, retentionConfigMap, noLog)
+  for (let attempt = 1; ; attempt++) {
+    const { records, stored } = await readRecords(store)
+    if (stored?.data["retention"] === "0s")
+      throw new UserError("Nothing was imported because the controller runs with --address-retention=0.")
+    for (const [key, { addresses }] of records)
+      if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
+    for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
+    const assignments = formatRecords(records)
+    if (assignments.length > maxRecordBytes)
+      throw new UserError(`Nothing was imported because the records would exceed ${maxRecordBytes} bytes.`)
+    const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
+    if (written.ok) return [...conflicts.values()]
+    if (written.error !== "conflict" || attempt === maxAttempts)
+      throw new UserError(`Cannot write ConfigMap ${namespace}/${retentionConfigMap}: ${written.error}`)
+  }
+}
+
+function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
+  // A holder with the same address in the import shares it on purpose.
+  const holders = new Map<Ip, ServiceKey>()
+  for (const [key, addresses] of assigned)
+    for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)
+  const conflicts = new Map<ServiceKey, string>()
+  for (const [key, { addresses }] of imported) {
+    const current = assigned.get(key)
+    const taken = addresses.find((ip) => holders.has(ip))
+    if (current !== undefined && !sameAddresses(current, addresses))
+      conflicts.set(key, `Skipped ${key}: it already has ${current.join(", ")}, not ${addresses.join(", ")}.`)
+    else if (current === undefined && taken !== undefined)
+      conflicts.set(key, `Skipped ${key}: ${taken} is assigned to ${holders.get(taken)}.`)
+  }
+  return conflicts
+}
+
+async function readRecords(store: ConfigMapStore) {
+  const result = await store.read()
+  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${retentionConfigMap}: ${result.error}`)
+  return { stored: result.value, records: new Map(parseRecords(result.value?.data["assignments"] ?? "").records) }
+}
+
+async function listAssignments(cluster: Cluster): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {
+  const result = await list(cluster, services)
+  if ("failure" in result) throw new UserError(`Cannot list Services: ${result.failure}`)
+  const all = result.objects.map(serviceFacts).map((service) => [service.key, currentAddresses(service)] as const)
+  // More than two addresses come from another load balancer.
+  return new Map(all.filter(([, { length }]) => length === 1 || length === 2))
+}

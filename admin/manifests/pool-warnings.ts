@@ -1,0 +1,38 @@
+import type { ConfigurationFacts } from "../../config/facts.ts"
+import { readPools } from "../../config/pools.ts"
+import { isBuggy } from "../../decisions/allocation/capacity.ts"
+import { findConfigurationUses } from "../../decisions/allocation/known-uses.ts"
+import { familyOf, type Ip, ipToNumber } from "../../protocols/ip.ts"
+import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
+import { apiGroup } from "../../common/api-group.ts"
+
+const maxListed = 5
+
+const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
+
+/** Warns about pools that contain the address of a node or BGP peer, and about exclusions outside their pool. */
+export function* findPoolWarnings(facts: ConfigurationFacts) {
+  const uses = [...findConfigurationUses(facts)]
+  for (const { name, blocks, excluded = [], avoidBuggyIPs } of readPools(facts.pools, facts.namespaces, []).values()) {
+    const object = { kind: "IPAddressPool", name } as const
+    const inUse = uses
+      .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
+      .filter(([ip]) => !(avoidBuggyIPs && isBuggy(ipToNumber(ip), familyOf(ip))))
+    if (inUse.length > 0) {
+      const lines = inUse.slice(0, maxListed).map(([ip, use]) => `${ip} is ${use}.`)
+      if (inUse.length > maxListed) lines.push(`There are ${inUse.length - maxListed} more.`)
+      lines.push("Such an address is assigned on request, or if no other is free.")
+      lines.push(`To prevent that, list it in the annotation ${apiGroup}/exclude.`)
+      yield { object, field: "addresses", text: lines.join("\n") }
+    }
+    const outside = excluded.find(
+      (prefix) => !contains(blocks, prefix.address) && !blocks.some(({ address }) => prefixContains(prefix, address)),
+    )
+    if (outside !== undefined)
+      yield {
+        object,
+        field: "metadata.annotations",
+        text: `${apiGroup}/exclude lists ${outside.text}, which is not in this pool`,
+      }
+  }
+}

@@ -1,0 +1,26 @@
+import type { TroupeCommand } from "../command.ts"
+import { clusterScoped, installationOptions } from "../connect-options.ts"
+
+/** Adds `troupe addresses export` and `troupe addresses import`. */
+export function addAddressesCommands(program: TroupeCommand, exit: (code: number) => void): void {
+  const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
+  clusterScoped(
+    installationOptions(addresses.command("export").description("Print all assigned and retained addresses")),
+    "refuse",
+  )
+    .notes(`
+Also works in a cluster that runs MetalLB.
+
+Exit code: 0 exported; 1 the cluster could not be read.`)
+    .action(async (options) => exit(await (await import("./addresses.ts")).exportCommand(options)))
+  clusterScoped(
+    installationOptions(addresses.command("import").description("Retain exported addresses for their Services")),
+    "refuse",
+  )
+    .requiredOption("-f, --filename <file>", "output of troupe addresses export, or - for standard input")
+    .notes(`
+Run it before you create the Services or the pools. A Service that already has an address keeps it.
+
+Exit code: 0 all imported; 2 some were skipped; 1 the file is invalid, or the cluster could not be updated.`)
+    .action(async (options) => exit(await (await import("./addresses.ts")).importCommand(options)))
+}

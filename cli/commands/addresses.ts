@@ -1,0 +1,34 @@
+import { exportAddresses, importAddresses } from "../../admin/addresses.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { readSources } from "../../admin/manifests/sources.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { print } from "../../common/output.ts"
+import { UserError } from "../../common/user-error.ts"
+import { formatRecords, parseRecords } from "../../config/address-records.ts"
+
+interface AddressesOptions extends ClusterOptions {
+  readonly troupeNamespace: string
+}
+
+/** Runs `troupe addresses export` and returns the exit code. */
+export async function exportCommand(options: AddressesOptions): Promise<number> {
+  const records = await withCluster(options, (cluster) => exportAddresses(cluster, options.troupeNamespace))
+  print(`# SERVICE ADDRESSES [RELEASED]\n${formatRecords(records)}`.trimEnd())
+  return exitCode.fine
+}
+
+/** Runs `troupe addresses import` and returns the exit code. */
+export async function importCommand(options: AddressesOptions & { readonly filename: string }): Promise<number> {
+  const [{ name = options.filename, text = "" } = {}] = await readSources([options.filename], false)
+  const { records, invalidLines } = parseRecords(text)
+  if (invalidLines.length > 0)
+    throw new UserError(
+      `${name}:${invalidLines[0]}: Expected NAMESPACE/NAME ADDRESS[,ADDRESS] [TIME]. Nothing was imported.`,
+    )
+  if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
+  const skipped = await withCluster(options, (cluster) =>
+    importAddresses(cluster, options.troupeNamespace, records, Date.now()),
+  )
+  print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
+  return skipped.length === 0 ? exitCode.fine : exitCode.wrong
+}

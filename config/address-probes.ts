@@ -1,0 +1,75 @@
+import { type Ip, parseIp } from "../protocols/ip.ts"
+import type { ConfigMapData } from "./config-map-store.ts"
+
+/**
+ * The ConfigMap through which the controller has speakers probe an address. Values are words separated by spaces.
+ *
+ *     request:   ID ADDRESS NODE…               written by the controller
+ *     result-N:  ID free|off-link|failed|MAC    written by the speaker of the Nth node, counted from 0
+ *     conflicts: ADDRESS=MAC…                   written by the controller, for `explain`, `plan` and `diagnose`
+ */
+export const probeConfigMap = "troupe-address-probes"
+
+/** Asks the speakers on `nodes` whether a host already uses `address`. */
+export interface AddressProbeRequest {
+  readonly id: string
+  readonly address: Ip
+  readonly nodes: readonly string[]
+}
+
+/** `off-link`: no host replied, but the node has no address in that subnet. `failed`: no probe could be sent. */
+export type AddressProbeResult =
+  | { readonly kind: "free" | "off-link" | "failed" }
+  | { readonly kind: "conflict"; readonly mac: string }
+
+const isMac = (text: string): boolean => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(text)
+
+/** Encodes the controller's keys. `conflicts` maps each address to the MAC that answered for it. */
+export const encodeProbeRequest = (
+  request: AddressProbeRequest | undefined,
+  conflicts: ReadonlyMap<Ip, string>,
+): ConfigMapData => ({
+  request: request === undefined ? "" : [request.id, request.address, ...request.nodes].join(" "),
+  conflicts: Array.from(conflicts, (pair) => pair.join("=")).join(" "),
+})
+
+/** Returns undefined if there is no valid request. */
+export function decodeProbeRequest(data: ConfigMapData): AddressProbeRequest | undefined {
+  const [id = "", text = "", ...nodes] = (data["request"] ?? "").split(" ")
+  const address = parseIp(text)
+  return address && { id, address, nodes }
+}
+
+/** Returns the MAC for each address that recently answered a probe. Skips invalid entries. */
+export function decodeProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip, string> {
+  const conflicts = new Map<Ip, string>()
+  for (const pair of (data["conflicts"] ?? "").split(" ")) {
+    const [text = "", mac = ""] = pair.split("=")
+    const address = parseIp(text)
+    if (address !== undefined && isMac(mac)) conflicts.set(address, mac)
+  }
+  return conflicts
+}
+
+const resultKey = ({ nodes }: AddressProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
+
+/** Encodes the key that holds the result of `node`. */
+export const encodeProbeResult = (
+  request: AddressProbeRequest,
+  node: string,
+  result: AddressProbeResult,
+): ConfigMapData => ({
+  [resultKey(request, node)]: `${request.id} ${result.kind === "conflict" ? result.mac : result.kind}`,
+})
+
+/** Returns undefined if `node` has not written a valid result for this request. */
+export function decodeProbeResult(
+  data: ConfigMapData,
+  request: AddressProbeRequest,
+  node: string,
+): AddressProbeResult | undefined {
+  const [id, word = ""] = (data[resultKey(request, node)] ?? "").split(" ")
+  if (id !== request.id) return undefined
+  if (word === "free" || word === "off-link" || word === "failed") return { kind: word }
+  return isMac(word) ? { kind: "conflict", mac: word } : undefined
+}

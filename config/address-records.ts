@@ -1,0 +1,46 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
+import { type Ip, parseIp } from "../protocols/ip.ts"
+import type { ServiceKey } from "./facts.ts"
+
+/** The ConfigMap that stores address records. Its keys are `retention` (a duration) and `assignments` (the records). */
+export const retentionConfigMap = "troupe-address-retention"
+
+/** Size limit of the formatted records. A ConfigMap holds at most 1 MiB. */
+export const maxRecordBytes = 900_000
+
+/** The addresses that a Service has, or had last. */
+export interface AddressRecord {
+  /** In order of preference. There are more than one per family only shortly after a pool was deleted. */
+  readonly addresses: readonly Ip[]
+  /** Unix milliseconds. Absent while the Service holds the addresses. */
+  readonly releasedAtMs?: number
+}
+
+export type AddressRecords = ReadonlyMap<ServiceKey, AddressRecord>
+
+/** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */
+export const formatRecord = (key: ServiceKey, { addresses, releasedAtMs }: AddressRecord): string =>
+  `${key} ${addresses.join(",")}${releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`}\n`
+
+/** Formats records, one per line, sorted by Service. */
+export const formatRecords = (records: AddressRecords): string =>
+  Array.from(records, ([key, record]) => formatRecord(key, record))
+    .sort()
+    .join("")
+
+/** Parses the output of `formatRecords`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
+export function parseRecords(text: string): { records: AddressRecords; invalidLines: readonly number[] } {
+  const records = new Map<ServiceKey, AddressRecord>()
+  const invalidLines: number[] = []
+  for (const [index, line] of text.split("\n").entries()) {
+    const [key = "", list = "", time, ...extra] = line.trim().split(/\s+/)
+    if (key === "" || key.startsWith("#")) continue
+    const addresses = list.split(",").map((address) => parseIp(address))
+    const releasedAtMs = time === undefined ? undefined : Date.parse(time)
+    const isWellFormed = /^[a-z0-9-]{1,63}\/[a-z0-9-]{1,63}$/.test(key) && addresses.length <= 4 && extra.length === 0
+    if (isWellFormed && !Number.isNaN(releasedAtMs) && addresses.every((address) => address !== undefined))
+      records.set(key, omitUndefined({ addresses, releasedAtMs }))
+    else invalidLines.push(index + 1)
+  }
+  return { records, invalidLines }
+}

@@ -1,0 +1,144 @@
+import { err, ok, type Result } from "../../common/result.ts"
+import type { ServiceFacts } from "../../config/facts.ts"
+import type { Pool } from "../../config/snapshot.ts"
+import { type Family, type Ip, familyOf } from "../../protocols/ip.ts"
+import type { BookRequest, PoolAnswer } from "./allocation-table.ts"
+import { incompatibility } from "./compatibility.ts"
+import type { Course } from "./outcome.ts"
+import { groupByPool } from "./pool-index.ts"
+import type { Refusal } from "./reasons.ts"
+import { canUseTwoPools, currentAddresses } from "./request.ts"
+import { type Candidate, compareCandidates } from "./reservations.ts"
+
+/** A decision in progress. It yields each request to a pool and resumes with the response. */
+export type Asking<T> = Generator<BookRequest, T, PoolAnswer>
+
+/** Addresses that a Service was granted. `pool` is the pool's name, or two names separated by a comma. */
+export interface Grant {
+  readonly addresses: readonly Ip[]
+  readonly pool: string
+}
+
+export type GrantResult = Result<Grant, Refusal>
+
+/** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
+export function findPools(
+  service: ServiceFacts,
+  pools: ReadonlyMap<string, Pool>,
+  addresses: readonly Ip[],
+): Result<ReadonlyMap<Pool, readonly Ip[]>, Refusal> {
+  const byPool = groupByPool(pools, addresses)
+  if (byPool === undefined || (byPool.size > 1 && !canUseTwoPools(service)))
+    return err({ kind: "not-in-a-pool", addresses })
+  for (const pool of byPool.keys()) {
+    const refusal = incompatibility(pool, service)
+    if (refusal !== undefined) return err(refusal)
+  }
+  return ok(byPool)
+}
+
+/** Assigns exactly these addresses: all of them, or none. */
+export function* assign({ service, terms, pools }: Course, addresses: readonly Ip[]): Asking<GrantResult> {
+  const byPool = findPools(service, pools, addresses)
+  if (!byPool.ok) return byPool
+  const parts = [...byPool.value].map(
+    ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
+  )
+  const [first, second] = parts
+  // The dry run keeps the first pool from granting an address that would have to be released again.
+  const requests =
+    first === undefined || second === undefined
+      ? parts
+      : [
+          { ...second, dryRun: true },
+          { ...first, otherPool: second.pool },
+          { ...second, otherPool: first.pool },
+        ]
+  for (const request of requests) {
+    const response = yield request
+    if (!response.ok) return response
+  }
+  return ok({ addresses, pool: parts.map(({ pool }) => pool).join(",") })
+}
+
+/** Returns the reserved addresses that an exhausted pool offers instead of free ones, as a list of zero or one offers. */
+export const fallbacksOf = (refusal: Refusal): readonly (readonly Candidate[])[] =>
+  refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
+
+/** Assigns the best offer in addition to `keep`. An offer is as good as its worst address. Undefined if there is none. */
+export function* assignFallback(
+  course: Course,
+  offers: readonly (readonly Candidate[])[],
+  keep: readonly Ip[] = [],
+): Asking<GrantResult | undefined> {
+  const { key } = course.service
+  const worstOf = (offer: readonly Candidate[]) => offer.toSorted((a, b) => compareCandidates(key, a, b)).at(-1) ?? {}
+  const [best] = offers.toSorted((a, b) => compareCandidates(key, worstOf(a), worstOf(b)))
+  if (best === undefined) return undefined
+  const granted = yield* assign(course, [...keep, ...best.map(({ address }) => address)])
+  for (const { address, retention, knownUse } of granted.ok ? best : []) {
+    if (knownUse !== undefined) course.because.push({ kind: "address-in-use", address, use: knownUse })
+    if (retention !== undefined && retention.service !== key)
+      course.because.push({ kind: "retention-overridden", address, service: retention.service })
+  }
+  return granted
+}
+
+/**
+ * Assigns one address of each family from the named pools, in addition to `keep`. Uses a reserved address only if
+ * these pools have no free one.
+ */
+export function* takeFrom(
+  course: Course,
+  names: readonly string[],
+  families: readonly Family[],
+  keep: readonly Ip[] = [],
+): Asking<GrantResult> {
+  const { terms } = course
+  const [only] = names
+  if (only !== undefined && names.length === 1) {
+    const response = yield { kind: "take", pool: only, terms, families, keep }
+    if (response.ok) return ok({ addresses: response.value, pool: only })
+    return (yield* assignFallback(course, fallbacksOf(response.error), keep)) ?? response
+  }
+  const offer: Candidate[] = []
+  for (const family of families) {
+    const candidates: Candidate[] = []
+    for (const pool of names) {
+      const response = yield { kind: "take", pool, terms, families: [family], keep: [], dryRun: true }
+      candidates.push(
+        ...(response.ok ? response.value.map((address) => ({ address })) : fallbacksOf(response.error).flat()),
+      )
+      if (response.ok) break
+    }
+    offer.push(...candidates.sort((a, b) => compareCandidates(terms.key, a, b)).slice(0, 1))
+  }
+  const granted = yield* assignFallback(course, offer.length === families.length ? [offer] : [], keep)
+  const free = offer.map(({ address }) => familyOf(address))
+  return granted ?? err({ kind: "pool-exhausted", pool: names.join(","), wanted: families, free })
+}
+
+/**
+ * Runs steps that assign new addresses, and has the pools apply `troupe.dev/exclude` and `troupe.dev/probe-before-assign`
+ * to them. Stops at the first address that must be probed, so that a pending probe never leads to another pool.
+ */
+export function* withNewAddressChecks<T>(
+  { service, pools, hints }: Course,
+  steps: Asking<Result<T, Refusal>>,
+): Asking<Result<T, Refusal>> {
+  let step = steps.next()
+  while (step.done !== true) {
+    let request = step.value
+    if (request.kind !== "release") {
+      const { excluded, probeBeforeAssign = false } = pools.get(request.pool) ?? {}
+      if (excluded !== undefined || probeBeforeAssign) {
+        const requireProbe = probeBeforeAssign && hints.probing === "required"
+        request = { ...request, checkNew: { except: currentAddresses(service), requireProbe } }
+      }
+    }
+    const response = yield request
+    if (!response.ok && response.error.kind === "probe-pending") return response
+    step = steps.next(response)
+  }
+  return step.value
+}

@@ -1,0 +1,127 @@
+import { isDeepStrictEqual } from "node:util"
+import { type AddressRecord, type AddressRecords, formatRecord, maxRecordBytes } from "../../config/address-records.ts"
+import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { Pool } from "../../config/snapshot.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { firstOfEachFamily } from "./families.ts"
+import { poolOf } from "./pool-index.ts"
+import { sharingTermsOf } from "./request.ts"
+
+/** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
+export interface Retention {
+  readonly service: ServiceKey
+  readonly releasedAtMs: number
+}
+
+/**
+ * How long a Service still prefers the address of a deleted pool to its replacement. When all pools are deleted one
+ * after another, Services pass through the remaining ones, and those short-lived addresses are not the ones to restore.
+ */
+const replacementGraceMs = 60_000
+
+/** The last addresses of each Service, by namespace and name. Times are Unix milliseconds. */
+export class RetentionTable {
+  readonly retentionMs: number
+  /** Incremented on every change. */
+  revision = 0
+  /** Number of records dropped because of the size limit. */
+  evictions = 0
+  readonly #records = new Map<ServiceKey, AddressRecord>()
+  readonly #byAddress = new Map<Ip, readonly Retention[]>()
+  readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
+  readonly #onChange: (address: Ip) => void
+
+  /** With `retentionMs` 0 the table stays empty. `onChange` is called when the retention of an address may have changed. */
+  constructor(retentionMs: number, onChange: (address: Ip) => void) {
+    this.retentionMs = retentionMs
+    this.#onChange = onChange
+  }
+
+  get records(): AddressRecords {
+    return this.#records
+  }
+
+  /** Released addresses. A shared address can be retained for several Services; the latest release comes first. */
+  get byAddress(): ReadonlyMap<Ip, readonly Retention[]> {
+    return this.#byAddress
+  }
+
+  /** Records the addresses that a Service holds now. An empty list releases those that it had. */
+  update(service: ServiceFacts, addresses: readonly Ip[], pools: ReadonlyMap<string, Pool>, nowMs: number): void {
+    const { key } = service
+    if (addresses.length === 0) return this.release(key, nowMs)
+    const previous = this.#records.get(key)?.addresses ?? []
+    if (sharingTermsOf(service).sharing === "")
+      for (const address of addresses) if (!previous.includes(address)) this.#forget(address)
+    const orphaned = firstOfEachFamily(previous.filter((ip) => !addresses.includes(ip) && !poolOf(pools, [ip])))
+    if (orphaned.length === 0) this.#replacements.delete(key)
+    else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })
+    this.#set(key, { addresses: [...orphaned, ...addresses] })
+  }
+
+  /** Starts the retention period, unless it is already running. */
+  release(key: ServiceKey, nowMs: number): void {
+    const record = this.#records.get(key)
+    this.#replacements.delete(key)
+    if (record !== undefined) this.#set(key, { releasedAtMs: nowMs, ...record })
+  }
+
+  /**
+   * Applies the changes that another writer made between `base` and `stored`. Records of Services that hold addresses
+   * are not affected. Any other record counts as released until `update` is called for it.
+   */
+  merge(base: AddressRecords, stored: AddressRecords, nowMs: number): void {
+    for (const key of new Set([...base.keys(), ...stored.keys()])) {
+      const [current, record] = [this.#records.get(key), stored.get(key)]
+      const isHeld = current !== undefined && current.releasedAtMs === undefined
+      if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
+      this.#set(key, record && { ...record, releasedAtMs: Math.min(record.releasedAtMs ?? nowMs, nowMs) })
+    }
+  }
+
+  /** Drops expired records. Beyond the size limit it drops the oldest released ones, and as a last resort held ones. */
+  prune(nowMs: number): void {
+    for (const [key, { addresses, sinceMs }] of this.#replacements) {
+      if (nowMs - sinceMs < replacementGraceMs) continue
+      this.#replacements.delete(key)
+      this.#set(key, { addresses })
+    }
+    const ageMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
+    let bytes = 0
+    for (const [key, record] of [...this.#records].sort(([, a], [, b]) => ageMs(a) - ageMs(b))) {
+      bytes += formatRecord(key, record).length
+      const isExpired = ageMs(record) >= this.retentionMs
+      if (!isExpired && bytes <= maxRecordBytes) continue
+      if (!isExpired) this.evictions++
+      this.#set(key, undefined)
+    }
+  }
+
+  /** Removes an address from the records of its former holders. */
+  #forget(address: Ip): void {
+    for (const { service, releasedAtMs } of this.#byAddress.get(address) ?? []) {
+      const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []
+      this.#set(service, addresses.length === 0 ? undefined : { addresses, releasedAtMs })
+    }
+  }
+
+  #set(key: ServiceKey, record: AddressRecord | undefined): void {
+    const previous = this.#records.get(key)
+    if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
+    this.revision++
+    if (record === undefined) this.#records.delete(key)
+    else this.#records.set(key, record)
+    if (previous?.releasedAtMs !== undefined) for (const address of previous.addresses) this.#index(address, key)
+    if (record?.releasedAtMs !== undefined)
+      for (const address of record.addresses) this.#index(address, key, record.releasedAtMs)
+  }
+
+  #index(address: Ip, service: ServiceKey, releasedAtMs?: number): void {
+    const retentions = (this.#byAddress.get(address) ?? []).filter((other) => other.service !== service)
+    if (releasedAtMs !== undefined) retentions.push({ service, releasedAtMs })
+    retentions.sort((a, b) => b.releasedAtMs - a.releasedAtMs)
+    if (retentions.length === 0) this.#byAddress.delete(address)
+    else this.#byAddress.set(address, retentions)
+    this.#onChange(address)
+  }
+}

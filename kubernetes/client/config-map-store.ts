@@ -1,0 +1,64 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { err, ok } from "../../common/result.ts"
+import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
+import type { ApiRequest, Cluster } from "./cluster.ts"
+import { type Collection, configMaps } from "./collections.ts"
+import { startFeed } from "./feed.ts"
+import { type JsonObject, objectAt, textMap, textOf, listOf } from "./json.ts"
+import type { Log } from "./log.ts"
+import { realTime } from "./time.ts"
+
+const timeoutMs = 4_000
+const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
+
+/** The ConfigMaps that were created through a `ConfigMapStore`. */
+export const controllerConfigMaps = (namespace: string): Collection => ({
+  ...configMaps(namespace),
+  labelSelector: `${labelName}=${labelValue}`,
+})
+
+const toStored = (object: unknown): StoredConfigMap => ({
+  resourceVersion: textOf(objectAt(object, "metadata")["resourceVersion"]),
+  data: textMap(objectAt(object)["data"]),
+})
+
+/**
+ * Opens the ConfigMap `namespace/name`. Every request names the object, also the one that creates it (server-side
+ * apply), so RBAC can restrict access with `resourceNames`.
+ */
+export function openConfigMapStore(cluster: Cluster, namespace: string, name: string, log: Log): ConfigMapStore {
+  const collection = { ...configMaps(namespace), fieldSelector: `metadata.name=${name}` }
+  const { path, resource, apiVersion, kind, fieldSelector } = collection
+
+  async function write(request: Pick<ApiRequest, "query" | "contentType" | "body">) {
+    const response = await cluster.request({ verb: "patch", path: `${path}/${name}`, resource, timeoutMs, ...request })
+    if (response.ok) return ok(toStored(response.value).resourceVersion)
+    return err(response.error.kind === "refused" && response.error.status === 409 ? "conflict" : response.error.message)
+  }
+
+  return {
+    async read() {
+      const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector }, timeoutMs })
+      return response.ok ? ok(listOf(objectAt(response.value)["items"]).map(toStored)[0]) : err(response.error.message)
+    },
+    apply(data, resourceVersion) {
+      const labels = { [labelName]: labelValue }
+      return write({
+        query: { fieldManager: labelValue, force: true },
+        contentType: "application/apply-patch+yaml",
+        body: {
+          apiVersion,
+          kind,
+          metadata: omitUndefined<JsonObject>({ name, namespace, labels, resourceVersion }),
+          data,
+        },
+      })
+    },
+    patch: (data) => write({ contentType: "application/merge-patch+json", body: { data } }),
+    watch(onChange) {
+      const feed = startFeed({ cluster, collection, keep: toStored, log, time: realTime })
+      feed.listen({ changed: (_, stored) => onChange(stored) })
+      return feed
+    },
+  }
+}

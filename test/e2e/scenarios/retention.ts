@@ -1,0 +1,94 @@
+import { writeFileSync } from "node:fs"
+import path from "node:path"
+import type { ExecutionContext } from "ava"
+import { until } from "../../../lab/wait.ts"
+import { patienceMs } from "./daemons.ts"
+import { apps, home, pool, service } from "./objects.ts"
+import type { Scenario } from "./scenario.ts"
+import { deployed, type World } from "./world.ts"
+
+/** Replaces the scenarios' controller with one that retains addresses. Returns a function that restarts it. */
+async function enableRetention({ daemons }: World) {
+  await daemons.stopController()
+  const start = async () => {
+    const started = await daemons.start("controller", "--webhook-mode=disabled", "--address-retention=7d")
+    await daemons.ready(started)
+    return started
+  }
+  let controller = await start()
+  return async (whileDown?: () => Promise<unknown>) => {
+    await daemons.end(controller)
+    await whileDown?.()
+    controller = await start()
+  }
+}
+
+/** Waits until `count` Services have addresses, and returns the addresses by name. */
+const assignments = ({ seeAll }: World, count: number) =>
+  until(`${count} Services with an address`, patienceMs, async () => {
+    const assigned = [...(await seeAll())].filter(([, { addresses }]) => addresses.length > 0)
+    return (
+      assigned.length === count && Object.fromEntries(assigned.map(([name, { addresses }]) => [name, addresses.join()]))
+    )
+  })
+
+const collection = { path: `/api/v1/namespaces/${apps}/services`, resource: "services" }
+
+async function createShuffled({ request }: World, names: readonly string[]): Promise<void> {
+  const ranked = names.map((name) => ({ name, rank: Math.random() })).sort((a, b) => a.rank - b.rank)
+  for (const { name } of ranked) await request({ ...collection, verb: "create", body: service(name) })
+}
+
+const deleteAll = ({ request }: World, names: readonly string[]) =>
+  Promise.all(names.map((name) => request({ ...collection, verb: "delete", path: `${collection.path}/${name}` })))
+
+/** The simulation tier always runs 20 rounds. */
+const rounds = Number(process.env["TROUPE_TEST_RETENTION_ROUNDS"] ?? 1)
+
+async function restoreAddresses(t: ExecutionContext, world: World): Promise<void> {
+  const { apply, ok, troupe } = world
+  const restart = await enableRetention(world)
+  const names = Array.from({ length: 50 }, (_, i) => `s${i}`)
+  const pools = [pool("a", ["192.0.2.0/28"]), pool("b", ["198.51.100.0/25"])]
+  await apply(...pools)
+  await createShuffled(world, names)
+  const expected = await assignments(world, 50)
+  for (let round = 0; round < rounds; round++) {
+    await deleteAll(world, names)
+    await restart()
+    await createShuffled(world, names)
+    t.deepEqual(await assignments(world, 50), expected, `round ${round}`)
+  }
+
+  await ok("delete crd ipaddresspools.metallb.io")
+  await assignments(world, 0)
+  await restart(async () => {
+    await ok("apply --server-side -f -", deployed("crds/ipaddresspools.yaml"))
+    await ok("wait --for=condition=established crd/ipaddresspools.metallb.io")
+  })
+  await apply(...pools.toReversed())
+  t.deepEqual(await assignments(world, 50), expected, "after the CRD was recreated")
+
+  const backup = path.join(world.directory, "addresses.txt")
+  writeFileSync(backup, (await troupe("addresses", "export")).out)
+  await deleteAll(world, names)
+  await restart(() => ok(`delete configmap troupe-address-retention -n ${home}`))
+  t.like(await troupe("addresses", "import", "-f", backup), { code: 0, out: "Imported 50 of 50 assignments.\n" })
+  const planned = await troupe("plan", "-f", world.file("s7.json", service("s7")))
+  t.regex(planned.out, new RegExp(`${expected["s7"]}\\b.*retained`))
+  await createShuffled(world, names)
+  t.deepEqual(await assignments(world, 50), expected, "after the import")
+
+  writeFileSync(backup, `${apps}/s1 203.0.113.1\n${apps}/other ${expected["s2"]}\n`)
+  const skipped = await troupe("addresses", "import", "-f", backup)
+  t.is(skipped.code, 2)
+  t.regex(skipped.out, /s1: it already has .*\n.*other: \S+ is assigned to troupe-apps\/s2\.\nImported 0 of 2/)
+}
+
+export const retentionScenarios: readonly Scenario[] = [
+  {
+    name: "addresses are retained when Services or the CRD are recreated, and by export and import",
+    needs: "disposable",
+    run: restoreAddresses,
+  },
+]

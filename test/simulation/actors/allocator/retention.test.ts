@@ -1,0 +1,176 @@
+import ava from "ava"
+import { formatRecords, maxRecordBytes } from "../../../../config/address-records.ts"
+import { ipFromNumber } from "../../../../protocols/ip.ts"
+import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
+import { dualStack, service } from "../../../support/service.ts"
+
+const test = ava.serial
+const small = { p: ["10.0.0.1-10.0.0.3"] }
+
+test("50 Services keep their addresses through 20 rounds of deletion, restart and creation in random order", async (t) => {
+  const pools = { a: ["10.0.0.0/28"], b: ["10.0.1.0/26", "fc00::/120"] }
+  const { api, store, environment, create, remove, restart, addressOf } = await start(t, pools)
+  const names = Array.from({ length: 50 }, (_, i) => `s${i}`)
+  const shuffled = () =>
+    names
+      .map((name) => ({ name, rank: environment.random.u32() }))
+      .sort((a, b) => a.rank - b.rank)
+      .map(({ name }) => name)
+  const createAll = async () => {
+    for (const name of shuffled()) {
+      const shared = {
+        annotations: { "metallb.io/allow-shared-ip": "k" },
+        ports: [{ protocol: "TCP", port: names.indexOf(name) }],
+      }
+      await create(name, name.endsWith("0") ? dualStack : name.endsWith("1") ? shared : {})
+    }
+    return names.map(addressOf)
+  }
+  const expected = await createAll()
+  t.false(expected.includes(""))
+  for (let round = 0; round < 20; round++) {
+    await remove(...shuffled().slice(0, 25))
+    await restart(() => names.forEach((name) => api.deleteService(`ns/${name}`)))
+    t.deepEqual(await createAll(), expected, `round ${round}`)
+  }
+  const perService = (api.writes.length + api.events.length + store.requests) / (21 * 50)
+  t.true(perService < 2.2, `${perService} requests per Service`)
+})
+
+test("addresses return when pools are deleted and recreated one by one", async (t) => {
+  const [a, b] = [["10.0.0.0/30"], ["10.0.1.0/28"]]
+  const { pools, create, advance, restart, addressOf, history } = await start(t, { a, b })
+  const names = ["i", "h", "g", "f", "e", "d", "c", "b", "a"]
+  for (const name of names) await create(name)
+  const expected = names.map(addressOf)
+  for (const remaining of [{ b }, {}]) {
+    pools(remaining)
+    await advance(1_000)
+  }
+  t.is(names.map(addressOf).join(""), "")
+  await restart()
+  for (const restored of [{ b }, { a, b }]) {
+    pools(restored)
+    await advance(1_000)
+  }
+  t.deepEqual(names.map(addressOf), expected)
+  t.regex(JSON.stringify(history.recorded()), /restored from an earlier assignment/)
+})
+
+test("a Service whose pool does not return gets another address, which it then prefers", async (t) => {
+  const { pools, create, remove, advance, addressOf } = await start(t, small)
+  await create("web")
+  pools({})
+  await advance()
+  pools({ q: ["10.0.1.0/30"] })
+  await advance(5_100)
+  t.is(addressOf("web"), "10.0.1.0")
+  await advance(100_000)
+  await remove("web")
+  pools({ ...small, q: ["10.0.1.0/30"] })
+  t.is(await create("web"), "10.0.1.0")
+})
+
+test("another Service gets a retained address on request, or the oldest one if no pool has a free address", async (t) => {
+  const { create, remove, restart } = await start(t, { a: ["10.0.0.1-10.0.0.2"], b: ["10.0.0.3-10.0.0.5"] })
+  for (const name of ["s1", "s2", "s3", "s4"]) await create(name)
+  await remove("s3", "s2", "s1", "s4")
+  await restart()
+  t.is(await create("named", { loadBalancerIP: "10.0.0.4" }), "10.0.0.4")
+  t.deepEqual([await create("x"), await create("y"), await create("z")], ["10.0.0.5", "10.0.0.3", "10.0.0.2"])
+  await remove("y")
+  t.is(await create("s3"), "10.0.0.1", "its old address is now retained for y")
+})
+
+test("retention overrides neither pool priorities nor autoAssign", async (t) => {
+  const first = { addresses: ["10.0.1.1/32"], serviceAllocation: { priority: 1, namespaces: ["ns"] } }
+  const { create, remove } = await start(t, {
+    ...small,
+    first,
+    public: { addresses: ["192.0.2.1/32"], autoAssign: false },
+  })
+  await create("old")
+  t.is(await create("web", { annotations: { "metallb.io/address-pool": "public" } }), "192.0.2.1")
+  await remove("old", "web")
+  t.is(await create("web"), "10.0.1.1")
+})
+
+test("a dual-stack Service gets one address back if the other was taken", async (t) => {
+  const { create, remove } = await start(t, { p: ["10.0.0.0/29", "fc00::/125"] })
+  const required = { ...dualStack, ipFamilyPolicy: "RequireDualStack" }
+  t.is(await create("web", required), "10.0.0.0 fc00::")
+  await remove("web")
+  await create("named", { loadBalancerIP: "10.0.0.0" })
+  t.is(await create("web", required), "fc00:: 10.0.0.1")
+})
+
+test("a retained address is free again after the retention period, also across a restart", async (t) => {
+  const { create, remove, advance, restart, store } = await start(t, small, 600_000)
+  await create("old")
+  await remove("old")
+  await advance(590_000)
+  await restart()
+  t.is(await create("early"), "10.0.0.2")
+  await advance(45_000)
+  t.notRegex(store.stored?.data["assignments"] ?? "", /old/)
+  t.is(await create("late"), "10.0.0.1")
+})
+
+test("retention 0 assigns the lowest free address and stores nothing", async (t) => {
+  const { create, remove, advance, store } = await start(t, small, 0)
+  for (const name of ["a", "b"]) await create(name)
+  await remove("a", "b")
+  t.is(await create("b"), "10.0.0.1")
+  await advance(60_000)
+  t.is(store.stored, undefined)
+})
+
+test("a running controller merges edits, and rebuilds a deleted or damaged ConfigMap", async (t) => {
+  const { create, remove, advance, store, metrics } = await start(t, small)
+  for (const name of ["old", "held"]) await create(name)
+  await remove("old")
+  await advance(2_000)
+  const saved = store.stored?.data
+  for (const damage of [undefined, { assignments: "\u0000garbage" }]) {
+    store.replace(damage)
+    await advance(2_000)
+    t.deepEqual(store.stored?.data, saved)
+  }
+  t.is((await metrics()).retention.errors, 2)
+  store.replace({ assignments: "ns/imported 10.0.0.3\n" })
+  await advance(2_000)
+  t.regex(store.stored?.data["assignments"] ?? "", /^ns\/held 10.0.0.2\nns\/imported 10.0.0.3 \S+\n$/)
+  t.is(await create("imported"), "10.0.0.3")
+})
+
+for (const problem of ["missing", "damaged", "forbidden"])
+  test(`allocation continues with a warning if the ConfigMap is ${problem} at start`, async (t) => {
+    const { create, restart, store, log } = await start(t, small)
+    await create("held")
+    await restart(() => {
+      store.replace(problem === "damaged" ? { assignments: "?" } : undefined)
+      if (problem === "forbidden") store.failure = problem
+    })
+    t.is(await create("new"), "10.0.0.2")
+    t.regex(JSON.stringify(log.lines), new RegExp(`"warn"[^}]*retained addresses[^}]*${problem}`))
+  })
+
+test("beyond the size limit the oldest records are dropped and counted", async (t) => {
+  const { api, store, environment, advance, metrics } = await start(t, small)
+  const nowMs = environment.clock.wallMs()
+  const records = Array.from(
+    { length: 9_500 },
+    (_, i) =>
+      [`${"n".repeat(60)}/s${i}`, { addresses: [ipFromNumber(BigInt(i), "ipv4")], releasedAtMs: nowMs - i }] as const,
+  )
+  api.putService(service("ns/held"))
+  store.replace({ assignments: formatRecords(new Map(records)) })
+  await advance(40_000)
+  const text = store.stored?.data["assignments"] ?? ""
+  t.true(text.length <= maxRecordBytes)
+  t.deepEqual(
+    ["/held ", "/s0 ", "/s9499 "].map((name) => text.includes(name)),
+    [true, true, false],
+  )
+  t.is((await metrics()).retention.evictions, 9_501 - text.trimEnd().split("\n").length)
+})

@@ -1,0 +1,141 @@
+import ava, { type ExecutionContext } from "ava"
+import { decodeProbeRequest, encodeProbeResult } from "../../../../config/address-probes.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
+import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
+import { node, peerNamed } from "../../../support/configuration.ts"
+import { dualStack, holding, service } from "../../../support/service.ts"
+
+const test = ava.serial
+const nodeAt = (name: string, ip: string) => ({ ...node(name), internalIPs: [ip as Ip] })
+
+test("a Service that requests an address is served first when a pool appears or the address is released", async (t) => {
+  const { pools, create, remove, advance, addressOf } = await start(t, {})
+  await create("a-any")
+  await create("dns", { loadBalancerIP: "10.0.0.1" })
+  pools({ p: ["10.0.0.1-10.0.0.2"] })
+  await advance()
+  t.deepEqual(["dns", "a-any"].map(addressOf), ["10.0.0.1", "10.0.0.2"])
+  await create("b-any")
+  await create("mail", { loadBalancerIP: "10.0.0.2" })
+  await remove("a-any")
+  t.is(addressOf("mail"), "10.0.0.2")
+})
+
+test("addresses with a known use are assigned last, with a warning, and never taken away", async (t) => {
+  const { api, create, remove, restart, addressOf, warnings } = await start(t, {
+    a: ["10.0.0.1-10.0.0.5"],
+    b: ["10.0.1.1/32"],
+  })
+  api.putNode({ ...nodeAt("n1", "10.0.0.1"), externalIPs: ["10.0.0.2" as Ip] })
+  api.configure({ peers: [peerNamed("tor", { myASN: 1, peerASN: 2, peerAddress: "10.0.0.3" })] })
+  await create("external", { type: "ClusterIP", externalIPs: ["10.0.0.4"] })
+  await create("foreign", { loadBalancerClass: "other", ...holding("10.0.0.5") })
+  t.is(await create("first"), "10.0.1.1")
+  await remove("first")
+  t.is(await create("second"), "10.0.1.1")
+  t.is(await create("last"), "10.0.0.1")
+  t.is(await create("named", { loadBalancerIP: "10.0.0.3" }), "10.0.0.3")
+  await remove("foreign")
+  t.is(await create("freed"), "10.0.0.5")
+  t.deepEqual(warnings(), [
+    "AddressInUse: 10.0.0.1 is also the address of node n1",
+    "AddressInUse: 10.0.0.3 is also the address of BGPPeer tor",
+  ])
+  api.putNode(nodeAt("n2", "10.0.1.1"))
+  await restart()
+  t.is(addressOf("second"), "10.0.1.1")
+})
+
+test("a pool that is the nodes' subnet does not start with the network address", async (t) => {
+  const { api, create } = await start(t, { p: ["10.0.0.0/24"] })
+  api.putNode(nodeAt("n1", "10.0.0.1"))
+  t.is(await create("web"), "10.0.0.2")
+})
+
+test("excluded addresses are kept by their holders and never assigned again", async (t) => {
+  const { create, remove, restart, annotatePools, addressOf, warnings, metrics } = await start(t, {
+    p: ["10.0.0.0/29", "fc00::/64"],
+  })
+  await create("old")
+  await annotatePools({ "troupe.dev/exclude": "10.0.0.0, 10.0.0.1-10.0.0.2,10.0.0.4/30, fc00::/65" })
+  await restart()
+  t.is(addressOf("old"), "10.0.0.0")
+  t.like((await metrics()).pools[0]?.counters, { assigned: { ipv4: 1n }, available: { ipv4: 1n } })
+  t.is(await create("new", dualStack), "10.0.0.3 fc00::8000:0:0:0")
+  t.is(await create("named", { loadBalancerIP: "10.0.0.5" }), "")
+  t.regex(warnings().join(), /10.0.0.5 is excluded by the annotation troupe.dev\/exclude of pool p/)
+  await remove("old")
+  t.is(await create("old"), "")
+})
+
+const twoPools = { four: ["10.0.0.0/30"], six: ["fc00::/126"] }
+for (const annotations of [
+  { "metallb.io/loadBalancerIPs": "10.0.0.0,fc00::" },
+  { "metallb.io/address-pool": "six, four" },
+])
+  test(`a dual-stack Service uses two pools with ${Object.keys(annotations).join()}`, async (t) => {
+    const { api, create, remove, restart, addressOf, metrics } = await start(t, twoPools)
+    const inUse = async () => (await metrics()).pools.map((pool) => pool.inUse)
+    const required = { ...dualStack, ipFamilyPolicy: "RequireDualStack" }
+    t.is(await create("unnamed", required), "")
+    t.is(await create("web", { ...required, annotations }), "10.0.0.0 fc00::")
+    t.is(api.services.get("ns/web")?.annotations["metallb.io/ip-allocated-from-pool"], "four,six")
+    t.is(await create("rival", { ...required, annotations: { "metallb.io/loadBalancerIPs": "10.0.0.1,fc00::" } }), "")
+    const writes = api.writes.length
+    await restart()
+    t.deepEqual([api.writes.length, await inUse()], [writes, [1n, 1n]])
+    await remove("web")
+    t.deepEqual([addressOf("rival"), await inUse()], ["10.0.0.1 fc00::", [1n, 1n]])
+  })
+
+/** Starts a controller whose pools ask for probes, and a speaker that finds a host at each address in `hosts`. */
+async function startProbing(t: ExecutionContext, hosts?: ReadonlySet<string>) {
+  const controller = await start(t, { a: ["10.0.0.0/27"], b: ["10.0.1.0/27"] })
+  const { api, probeStore, environment } = controller
+  const probed = new Map<string, string>()
+  api.putNode(nodeAt("n1", "10.0.0.100"))
+  probeStore.watch((stored) => {
+    const request = decodeProbeRequest(stored?.data ?? {})
+    if (hosts === undefined || request === undefined || probed.has(request.id)) return
+    probed.set(request.id, request.address)
+    const kind = hosts.has(request.address) ? "conflict" : "free"
+    environment.timers.after(
+      700,
+      () => void probeStore.patch(encodeProbeResult(request, "n1", { kind, mac: "02:00:00:00:00:01" })),
+    )
+  })
+  await controller.annotatePools({ "troupe.dev/probe-before-assign": "true" })
+  return { ...controller, probed }
+}
+
+test("an address that answers a probe is skipped with an Event, until its host is gone", async (t) => {
+  const hosts = new Set(["10.0.0.0"])
+  const { api, create, remove, advance, addressOf, warnings, probed } = await startProbing(t, hosts)
+  t.deepEqual([await create("x"), await create("y")], ["", ""])
+  await advance(2_200)
+  t.deepEqual(["x", "y"].map(addressOf), ["10.0.0.1", "10.0.0.2"])
+  t.deepEqual(warnings(), [
+    "AddressSkipped: Skipped 10.0.0.0: the host with MAC 02:00:00:00:00:01 answered a probe for it",
+  ])
+  t.is(api.writes.length, 2)
+  await advance(20_000)
+  await remove("x")
+  t.is(await create("x"), "10.0.0.1", "our own speaker could still answer for an address that was just released")
+  t.deepEqual([...probed.values()], ["10.0.0.0", "10.0.0.1", "10.0.0.2"])
+  await create("named", { loadBalancerIP: "10.0.0.0" })
+  t.is(api.services.get("ns/named")?.conditions?.["troupe.dev/AddressAssigned"]?.reason, "AddressConflict")
+  hosts.clear()
+  await advance(60_000)
+  t.is(addressOf("named"), "10.0.0.0")
+})
+
+test("without a speaker's result, all waiting Services get addresses after 2 s", async (t) => {
+  const { api, advance, addressOf, warnings } = await startProbing(t)
+  const names = Array.from({ length: 20 }, (_, i) => `s${i}`)
+  for (const name of names) api.putService(service(`ns/${name}`))
+  await advance(1_950)
+  t.is(names.map(addressOf).join(""), "")
+  await advance(100)
+  t.true(names.every((name) => addressOf(name).startsWith("10.0.0.")))
+  t.is(warnings().filter((text) => text.startsWith("AddressNotProbed")).length, 20)
+})
