@@ -10,6 +10,7 @@ import { addDashboardCommand } from "./commands/dashboard-options.ts"
 import { addDiagnoseCommand } from "./commands/diagnose-options.ts"
 import { addDrainCommands } from "./commands/drain-options.ts"
 import { addFrrMetricsCommand } from "./commands/frr-metrics-options.ts"
+import { addGetCommand } from "./commands/get-options.ts"
 import { addHistoryCommand } from "./commands/history-options.ts"
 import { addLabCommand } from "./commands/lab-options.ts"
 import { addPlanningCommands } from "./commands/planning-options.ts"
@@ -25,6 +26,7 @@ export function troupeProgram(exit: (code: number) => void): TroupeCommand {
     .helpOption("-h, --help", "Show this help")
   program.commandsGroup("Inspect a cluster:")
   addStatusCommands(program, exit)
+  addGetCommand(program, exit)
   addDashboardCommand(program, exit)
   addDiagnoseCommand(program, exit)
   addTopCommand(program, exit)

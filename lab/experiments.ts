@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import type { Experiments } from "../ui/web/content.ts"
-import type { Experiment } from "../ui/model/picture.ts"
+import type { Experiment } from "../ui/model/view-model.ts"
 import { arpAnswerer } from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { systemNamespace } from "./objects.ts"

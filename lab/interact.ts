@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises"
 import { actorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { TreeNode } from "../supervision/introspection.ts"
-import { type Action, type Beside, runTop } from "../ui/terminal/run.ts"
+import { type Action, type LabExtension, runTop } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { debugSocket } from "../admin/connect/local-labs.ts"
@@ -15,7 +15,7 @@ import { hints } from "./view.ts"
  */
 export async function interact(
   lab: Lab,
-  screen: Pick<Beside, "banner" | "listen">,
+  screen: Pick<LabExtension, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
   await actions.applyConfiguration(lab)
@@ -23,8 +23,13 @@ export async function interact(
   if (lab.hasRouter) await lab.kube.apply(service("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
     const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
-    const look = async () => besideCluster(lab, await observe(lab))
-    await runTop(options, stopped, { look, keys: keys(lab, []), hints: hints(lab), ...screen })
+    const observeLab = async () => besideCluster(lab, await observe(lab))
+    await runTop(options, stopped, {
+      observe: observeLab,
+      keys: keys(lab, []),
+      hints: [...keyHelp, "", ...hints(lab)],
+      ...screen,
+    })
   } else await printChanges(lab, stopped)
   console.log("taking the lab down …")
   return 0
@@ -32,14 +37,13 @@ export async function interact(
 
 /** What a cluster's own screen cannot know: what the client gets, and what the router has. */
 function besideCluster(lab: Lab, { services, routes }: Observation) {
-  const answers = services.flatMap(({ ip, arp, answer = "no answer", ok }) =>
-    ip === undefined ? [] : [[ip, { text: answer, ok, ...(arp !== undefined && { heard: arp }) }] as const],
+  const answers = services.flatMap(({ ip, answer = "no answer", ok }) =>
+    ip === undefined ? [] : [[ip, { text: answer, ok }] as const],
   )
-  const table = [
-    ["ROUTE AT THE ROUTER", "VIA"],
-    ...routes.map(({ prefix, nextHops }) => [prefix, nextHops.map((hop) => nodeAt(lab, hop)).join(", ")]),
-  ]
-  return { client: new Map(answers), tables: routes.length === 0 ? [] : [table] }
+  const table = routes.map(
+    ({ prefix, nextHops }) => [prefix, nextHops.map((hop) => nodeAt(lab, hop)).join(", ")] as const,
+  )
+  return { client: new Map(answers), routes: table }
 }
 
 const nodeAt = (lab: Lab, address: string): string =>
@@ -63,10 +67,16 @@ async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
   }
 }
 
+const keyHelp = [
+  "k r  Kill the speaker that announces web. Restart killed speakers.",
+  "a    Crash a random actor. Its supervisor restarts it.",
+  "s d  Add a Service. Delete the last added Service.",
+]
+
 function keys(lab: Lab, added: string[]): Readonly<Record<string, Action>> {
   return {
     k: {
-      does: "kill leader",
+      label: "kill leader",
       async act() {
         const ip = await actions.addressOf(lab, "web")
         if (ip === undefined) return "Service web has no address yet"
@@ -81,7 +91,7 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, Action>> {
       },
     },
     r: {
-      does: "start",
+      label: "start",
       async act() {
         const down = lab.layout.nodes.filter(({ name }) => !lab.processes.isRunning(name))
         for (const { name } of down) lab.startSpeaker(name)
@@ -91,7 +101,7 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, Action>> {
       },
     },
     a: {
-      does: "kill actor",
+      label: "kill actor",
       async act() {
         const nodes = lab.layout.nodes.filter(({ name }) => lab.processes.isRunning(name))
         const node = pick(nodes)
@@ -103,7 +113,7 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, Action>> {
       },
     },
     s: {
-      does: "add",
+      label: "add",
       async act() {
         const name = `extra-${added.length + 1}`
         added.push(name)
@@ -111,7 +121,7 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, Action>> {
       },
     },
     d: {
-      does: "delete",
+      label: "delete",
       async act() {
         const name = added.pop()
         if (name === undefined) return "no Service was added with s"

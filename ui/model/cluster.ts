@@ -3,16 +3,18 @@ import { keyOfId, type ObjectSet } from "../../admin/manifests/objects.ts"
 import type { Place } from "../../admin/connect/cluster.ts"
 import { daemonsIn, type Found } from "../../admin/connect/daemons.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
-import { ChangedHands } from "./answering.ts"
+import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { Takeovers } from "./takeovers.ts"
 import { follow } from "./follow.ts"
-import { followPast, type FollowedPast } from "./past.ts"
-import type { Picture } from "./picture.ts"
-import { pictureOf } from "./picture-of.ts"
+import { followHistory, type FollowedHistory } from "./history.ts"
+import type { ViewModel } from "./view-model.ts"
+import { buildViewModel } from "./build-view-model.ts"
 import { labTitle } from "../../admin/connect/local-labs.ts"
+import { ingressAddresses, type ServiceScope, scopeFilter } from "../../admin/connect/select-services.ts"
 
 export interface FollowOptions {
   readonly place: Place
+  readonly scope: ServiceScope
   /** Where Troupe and its resources live. */
   readonly home: string
   /** The controller's `--lb-class`. Absent: as its Pod says. */
@@ -26,8 +28,8 @@ export interface FollowedCluster {
   readonly objects: ObjectSet
   /** Everything has been read once, or cannot be. */
   readonly complete: () => boolean
-  readonly picture: () => Picture
-  readonly past: FollowedPast
+  readonly model: () => ViewModel
+  readonly past: FollowedHistory
   /** Its controllers and speakers. */
   readonly daemons: () => Promise<Found>
   readonly stop: () => Promise<void>
@@ -36,11 +38,19 @@ export interface FollowedCluster {
 /** Follows a cluster with the rights of whoever asks. `changed` is called after each change. Nothing is written. */
 export function followCluster(
   cluster: Cluster,
-  { place, home, lbClass }: FollowOptions,
+  { place, scope, home, lbClass }: FollowOptions,
   changed: () => void,
 ): FollowedCluster {
-  const title = place.lab === undefined ? cluster.context || cluster.server : labTitle(place.lab)
-  const moves = new ChangedHands(changed)
+  const name = place.lab === undefined ? cluster.context || cluster.server : labTitle(place.lab)
+  const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
+  const title = [name, ...filters].join(" ")
+  const fixed = {
+    cluster: title,
+    home,
+    isLab: place.lab !== undefined,
+    ...(filters.length > 0 && { isInScope: scopeFilter(scope) }),
+  }
+  const moves = new Takeovers(changed)
   const followed = follow(cluster, home, (object, before) => {
     if (object?.["kind"] === "ServiceL2Status") moves.written(addressesOf(objects, object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")
@@ -49,7 +59,7 @@ export function followCluster(
   })
   const { objects, complete } = followed
   const daemons = () => daemonsIn(cluster, place, { troupeNamespace: home })
-  const past = followPast(daemons, (news) => {
+  const past = followHistory(daemons, (news) => {
     moves.happened(news)
     changed()
   })
@@ -57,10 +67,10 @@ export function followCluster(
     title,
     objects,
     complete,
-    picture() {
+    model() {
       const loadBalancerClass = lbClass ?? loadBalancerClassIn(objects.values(), home)
-      const facts = { cluster: title, home, loadBalancerClass, atMs: Date.now(), unread: followed.unread() }
-      return pictureOf(objects, { ...facts, answering: moves.answering, subnets: past.subnets })
+      const facts = { ...fixed, loadBalancerClass, atMs: Date.now(), readErrors: followed.readErrors() }
+      return buildViewModel(objects, { ...facts, answering: moves.answering, subnets: past.subnets })
     },
     past,
     daemons,
@@ -75,6 +85,5 @@ export function followCluster(
 function addressesOf(objects: ObjectSet, status: JsonObject): readonly string[] {
   const { serviceNamespace, serviceName } = objectAt(status, "status")
   const id = { kind: "Service", namespace: textOf(serviceNamespace), name: textOf(serviceName) }
-  const { ingress } = objectAt(objects.get(keyOfId(id)), "status", "loadBalancer")
-  return listOf(ingress).flatMap((one) => textOf(objectAt(one)["ip"]) || [])
+  return ingressAddresses(objects.get(keyOfId(id)))
 }

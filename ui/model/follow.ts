@@ -2,7 +2,7 @@ import { collectionsFor } from "../../admin/manifests/cluster.ts"
 import { keyOfId, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { saidCollections } from "../../admin/manifests/said.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { type Collection, silentNodeCollection } from "../../kubernetes/client/collections.ts"
+import { custom, silentNodeCollection } from "../../kubernetes/client/collections.ts"
 import { type Feed, startFeed } from "../../kubernetes/client/feed.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { noLog } from "../../kubernetes/client/log.ts"
@@ -11,8 +11,8 @@ import { realTime } from "../../kubernetes/client/time.ts"
 /** The objects of a cluster, kept up to date by watches. */
 export interface Followed {
   readonly objects: ObjectSet
-  /** What cannot be read at the moment, each a sentence. */
-  readonly unread: () => readonly string[]
+  /** Returns, by kind, why a collection cannot be read at the moment. */
+  readonly readErrors: () => ReadonlyMap<string, string>
   /** Every collection has been read once, or cannot be. */
   readonly complete: () => boolean
   readonly stop: () => Promise<void>
@@ -31,7 +31,12 @@ export function follow(
   const objects = new Map<string, JsonObject>()
 
   const { essential, useful } = collectionsFor(home, "everything")
-  const feeds = [...essential, ...useful, ...saidCollections(home), silentNodeCollection(home)].map((collection) => {
+  const reports = [
+    ...saidCollections(home),
+    silentNodeCollection(home),
+    custom(home, "configurationstates", "ConfigurationState"),
+  ]
+  const feeds = [...essential, ...useful, ...reports].map((collection) => {
     const { apiVersion, kind } = collection
     const keep = (object: JsonObject): JsonObject => ({ ...object, apiVersion, kind })
     const feed = startFeed({ cluster, collection, keep, log: noLog, time: realTime })
@@ -50,10 +55,14 @@ export function follow(
   })
   return {
     objects,
-    unread() {
-      const lost = feeds.flatMap(({ feed, collection }) => lossOf(feed, collection))
-      const [first = ""] = lost
-      return lost.length < feeds.length ? lost : [`anything. What is shown may be old. ${first}`]
+    readErrors() {
+      // Only plans use ServiceCIDRs, and clusters before Kubernetes 1.33 have none.
+      const needed = feeds.filter(({ collection }) => collection.kind !== "ServiceCIDR")
+      const lost = needed.flatMap(({ feed, collection }) =>
+        lossOf(feed).map((error) => [collection.kind, error] as const),
+      )
+      const shared = lost.length === needed.length ? `the cluster. ${lost[0]?.[1]}` : undefined
+      return new Map(lost.map(([kind, error]) => [kind, shared ?? error]))
     },
     complete: () => feeds.every(({ feed }) => feed.listed || feed.connection.kind === "lost"),
     async stop() {
@@ -68,7 +77,7 @@ function idOf(kind: string, key: string): string {
   return keyOfId({ kind, namespace, name })
 }
 
-function lossOf({ connection, listed }: Feed<JsonObject>, { resource }: Collection): readonly string[] {
+function lossOf({ connection, listed }: Feed<JsonObject>): readonly string[] {
   if (connection.kind !== "lost") return []
-  return [listed ? `${connection.reason}. What is shown of ${resource} may be old` : connection.reason]
+  return [listed ? `${connection.reason}. The data shown may be out of date` : connection.reason]
 }

@@ -2,27 +2,32 @@ import type { Told } from "../../actors/history/merge.ts"
 import { blocksOf } from "../../config/pools.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-import type { SeenPool, SeenRange } from "./picture.ts"
+import type { PoolModel, RangeModel } from "./view-model.ts"
 
 /** A shorter past says little about the future. */
 const shortestPastMs = 86_400_000
 
 /**
- * In how many milliseconds a range of the pool is full, if Services come and go as they did in what is told. Undefined: it does
+ * In how many milliseconds one address family of the pool is exhausted, if Services come and go as they did in what is told. Undefined: it does
  * not fill up, or too little is known.
  */
-export function fullInMs({ ranges }: SeenPool, told: readonly Told[], nowMs: number): number | undefined {
+export function fullInMs(
+  { ranges }: Pick<PoolModel, "ranges">,
+  told: readonly Told[],
+  nowMs: number,
+): number | undefined {
   const pastMs = nowMs - (told[0]?.atMs ?? nowMs)
   if (pastMs < shortestPastMs) return undefined
-  const times = ranges.flatMap((range) => {
-    const more = growthOf(range, told)
-    return more > 0 ? [((range.size - range.taken.length) * pastMs) / more] : []
+  const times = [...Map.groupBy(ranges, ({ first }) => first.includes(":")).values()].flatMap((family) => {
+    const growth = family.reduce((sum, range) => sum + growthOf(range, told), 0)
+    const free = family.reduce((sum, { size, taken }) => sum + size - taken.length, 0)
+    return growth > 0 && free > 0 ? [(free * pastMs) / growth] : []
   })
   return times.length === 0 ? undefined : Math.min(...times)
 }
 
 /** How many more addresses are taken than at the beginning. */
-function growthOf({ text }: SeenRange, told: readonly Told[]): number {
+function growthOf({ text }: RangeModel, told: readonly Told[]): number {
   const blocks = blocksOf(text)
   if (!blocks.ok) return 0
   let growth = 0

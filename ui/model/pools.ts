@@ -6,10 +6,10 @@ import { type PoolDraft, readPools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { boundsOf } from "../../protocols/ip-range.ts"
 import type { Prefix } from "../../protocols/prefix.ts"
-import type { SeenPool, SeenRange, SeenService } from "./picture.ts"
+import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
 
 /** Each pool with the addresses that Services have of it. */
-export function poolsSeen(configuration: ConfigurationFacts, services: readonly SeenService[]): readonly SeenPool[] {
+export function poolModels(configuration: ConfigurationFacts, services: readonly ServiceModel[]): readonly PoolModel[] {
   const faults: ConfigurationFault[] = []
   const drafts = [...readPools(configuration.pools, configuration.namespaces, faults).values()]
   const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => filling(entry, draft)))
@@ -27,16 +27,24 @@ export function poolsSeen(configuration: ConfigurationFacts, services: readonly 
     name,
     autoAssign: drafts.find((draft) => draft.name === name)?.autoAssign ?? true,
     ranges: ranges.filter(({ pool }) => pool === name).map(({ seen }) => seen),
+    usage: usageOf(ranges.filter(({ pool }) => pool === name)),
     notes: [...(invalid.get(name) ?? []), ...(probable.get(name) ?? [])].map(({ text }) => text),
   }))
 }
+
+const usageOf = (ranges: readonly Filling[]): PoolModel["usage"] =>
+  [...Map.groupBy(ranges, ({ family }) => family)].map(([family, all]) => ({
+    family: family === "ipv4" ? "IPv4" : "IPv6",
+    size: all.reduce((sum, { seen }) => sum + seen.size, 0),
+    assigned: all.reduce((sum, { seen }) => sum + seen.taken.length, 0),
+  }))
 
 interface Filling {
   readonly pool: string
   readonly first: bigint
   readonly last: bigint
   readonly family: Prefix["family"]
-  readonly seen: SeenRange & { readonly taken: { ip: string; offset: number }[] }
+  readonly seen: RangeModel & { readonly taken: { ip: string; offset: number }[] }
 }
 
 function filling({ text, blocks }: PoolDraft["entries"][number], { name, avoidBuggyIPs }: PoolDraft): Filling {

@@ -1,36 +1,67 @@
 import { plainText } from "../../common/plain-text.ts"
 
-export interface Cell {
-  readonly text: string
-  /** Puts colour around the text when it has its width. */
-  readonly style?: (text: string) => string
+export interface Column {
+  readonly title: string
+  /** The column may shrink to this width. Absent: its cells are never shortened. */
+  readonly minWidth?: number
+  /** The column is left out if the table does not fit otherwise, the last one first. */
+  readonly isOptional?: boolean
+  /** Cells are names, which are shortened so that they stay distinct. */
+  readonly hasNames?: boolean
 }
 
-const gap = 2
-/** The last column keeps so much while others can give way. */
-const leastOfLast = 16
+const gap = "  "
 
-/** Rows as lines of at most `width`. Where they are wider, the last column gives way first, then the widest ones. */
-export function columns(given: readonly (readonly Cell[])[], width: number): readonly string[] {
-  const rows = given.map((row) => row.map((cell) => ({ ...cell, text: onOneLine(cell.text) })))
-  const widths: number[] = []
-  for (const row of rows) for (const [i, { text }] of row.entries()) widths[i] = Math.max(widths[i] ?? 0, text.length)
-  const sum = () => widths.reduce((total, one) => total + one + gap, -gap)
-  const last = widths.length - 1
-  widths[last] = Math.max(Math.min(widths[last] ?? 0, leastOfLast), (widths[last] ?? 0) - Math.max(0, sum() - width))
-  while (sum() > width) {
-    const widest = widths.indexOf(Math.max(...widths))
-    if ((widths[widest] ?? 0) <= 1) break
-    widths[widest] = (widths[widest] ?? 0) - 1
-  }
-  return rows.map((row) =>
-    row
-      .map(({ text, style = (plain: string) => plain }, i) => {
-        const short = cut(text, widths[i] ?? 0)
-        return `${style(short)}${i === row.length - 1 ? "" : " ".repeat((widths[i] ?? 0) - short.length + gap)}`
-      })
-      .join(""),
+/** Lays out a header and rows as lines of at most `width` characters. */
+export function fitTable(
+  columns: readonly Column[],
+  rows: readonly (readonly string[])[],
+  width: number,
+): readonly string[] {
+  const shown = columns.map((column, i) => {
+    const cells = rows.map((row) => onOneLine(row[i] ?? ""))
+    const full = Math.max(column.title.length, ...cells.map((cell) => cell.length))
+    return {
+      ...column,
+      cells,
+      width: full,
+      min: Math.min(full, Math.max(column.title.length, column.minWidth ?? full)),
+    }
+  })
+  const total = (field: "width" | "min") => shown.reduce((sum, column) => sum + column[field] + gap.length, -gap.length)
+  for (let i = shown.length - 1; i >= 0 && total("min") > width; i--)
+    if (shown[i]?.isOptional === true) shown.splice(i, 1)
+  while (total("width") > Math.max(width, total("min")))
+    shown.reduce((a, b) => (b.width / b.min >= a.width / a.min ? b : a)).width--
+  const texts = shown.map(({ title, cells, width, hasNames }) =>
+    [title, ...(hasNames === true ? abbreviate(cells, width) : cells.map((cell) => cut(cell, width)))].map((text) =>
+      text.padEnd(width),
+    ),
   )
+  return Array.from({ length: rows.length + 1 }, (_, row) =>
+    cut(
+      texts
+        .map((column) => column[row])
+        .join(gap)
+        .trimEnd(),
+      width,
+    ),
+  )
+}
+
+/** Shortens names to `width`. Each gets its ellipsis where the fewest other names would look the same, preferably in the middle. */
+function abbreviate(names: readonly string[], width: number): readonly string[] {
+  const shorten = (name: string, head: number) =>
+    name.length <= width ? name : `${name.slice(0, head)}…${name.slice(name.length - (width - 1 - head))}`
+  const heads = Array.from({ length: width }, (_, i) => i).sort(
+    (a, b) => Math.abs(a - width / 2) - Math.abs(b - width / 2),
+  )
+  const distinct = [...new Set(names)]
+  return names.map((name) => {
+    if (name.length <= width) return name
+    const clashes = heads.map((head) => distinct.filter((other) => shorten(other, head) === shorten(name, head)).length)
+    return shorten(name, heads[clashes.indexOf(Math.min(...clashes))] ?? 0)
+  })
 }
 
 /** Much of it was written by others: it must neither act on the terminal nor begin another line. */

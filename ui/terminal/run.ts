@@ -1,125 +1,109 @@
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
-import { UserError } from "../../common/user-error.ts"
 import { type ClusterOptions, placeOf, withCluster } from "../../admin/connect/cluster.ts"
-import { followCluster } from "../model/cluster.ts"
-import type { Picture } from "../model/picture.ts"
+import type { ServiceScope } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { happenedIn } from "./happenings.ts"
-import { everything, press } from "./looking.ts"
-import { type Happened, screen, type Shown, withinList } from "./screen.ts"
+import { reasonOf } from "../../common/output.ts"
+import { followCluster } from "../model/cluster.ts"
+import { toEvents } from "../model/events.ts"
+import { render, type ScreenContent } from "./screen.ts"
 import { openTerminal } from "./terminal.ts"
+import { initialState, press } from "./view-state.ts"
 
-export interface TopOptions extends ClusterOptions {
-  /** Where Troupe and its resources live. */
+export interface TopOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
 }
 
-/** What a lab can show and do besides. */
-export interface Beside {
-  /** Asked again and again. */
-  readonly look: () => Promise<Pick<Shown, "client" | "tables">>
+/** What a lab adds to the screen. */
+export interface LabExtension {
+  /** Called twice a second. */
+  readonly observe: () => Promise<Pick<ScreenContent, "client" | "routes">>
   readonly keys: Readonly<Record<string, Action>>
   /** Lines that stay on the screen. */
   readonly banner: readonly string[]
   readonly hints: readonly string[]
-  /** Calls `tell` with what it has to say, from now on. */
-  readonly listen: (tell: (text: string) => void) => void
+  /** Registers the receiver of the lab's messages. */
+  readonly listen: (onMessage: (text: string) => void) => void
 }
 
 export interface Action {
-  readonly does: string
-  /** Gives a line to say, or nothing. */
-  readonly act: () => Promise<string | undefined>
+  readonly label: string
+  /** Returns the message to show. */
+  readonly act: () => Promise<string>
 }
 
-/** Changes come in crowds. */
-const drawWithinMs = 100
-const lookEveryMs = 500
-const mostSaid = 100
+const redrawDelayMs = 100
+const observeIntervalMs = 500
+/** Ages and the expiry of reports change without an event. */
+const refreshIntervalMs = 5_000
+const maxEntries = 5_000
+const maxEventAgeMs = 3_600_000
 
-/** The live screen of a cluster, until somebody quits or the signal. */
-export async function runTop(options: TopOptions, stopped: AbortSignal, beside?: Beside): Promise<void> {
+/** Shows the live screen until the user quits or `stopped` aborts. */
+export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: LabExtension): Promise<void> {
   const { troupeNamespace: home, lbClass } = options
   const place = await placeOf(options)
   await withCluster(options, async (cluster) => {
-    const openedMs = Date.now()
+    const oldestMs = Date.now() - maxEventAgeMs
     const quit = new AbortController()
-    const ends = AbortSignal.any([quit.signal, stopped])
-    const keys = Object.entries(beside?.keys ?? {}).map(([key, { does }]) => [key, does] as const)
-    let looking = everything
-    let seen: Pick<Shown, "client" | "tables"> = {}
-    let said: readonly Happened[] = []
-    let picture: Picture | undefined
-    let isOld = true
+    const ended = AbortSignal.any([quit.signal, stopped])
+    const { banner = [], hints = [], keys: actions = {} } = lab ?? {}
+    const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
+    let content: ScreenContent = { model: undefined, events: [], keys, banner, hints }
+    let state = initialState
+    let isStale = true
     let timer: NodeJS.Timeout | undefined
+    let lastAction = Promise.resolve()
 
     function draw(): void {
+      clearTimeout(timer)
       timer = undefined
-      if (isOld && followed.complete()) {
-        picture = followed.picture()
-        isOld = false
+      if (isStale && followed.complete()) {
+        const events = toEvents(followed.past.newest(maxEntries).filter(({ atMs }) => atMs > oldestMs))
+        content = { ...content, model: followed.model(), events }
+        isStale = false
       }
-      const happened = happenedIn(followed.past, said, openedMs)
-      const shown = {
-        picture,
-        happened,
-        ...seen,
-        keys,
-        banner: [...(beside?.banner ?? []), ...said.slice(-1).map(({ text }) => text)],
-        hints: beside?.hints ?? [],
+      const { lines, from } = render(content, state, terminal.size())
+      state = { ...state, from }
+      terminal.draw(lines)
+    }
+    function update(change: Partial<ScreenContent>): void {
+      content = { ...content, ...change }
+      if (!ended.aborted) timer ??= globalThis.setTimeout(draw, redrawDelayMs)
+    }
+    function invalidate(): void {
+      isStale = true
+      update({})
+    }
+    async function keepObserving({ observe }: LabExtension): Promise<void> {
+      while (!ended.aborted) {
+        update(await observe().catch(() => ({})))
+        await setTimeout(observeIntervalMs)
       }
-      looking = withinList(shown, looking, terminal.size())
-      terminal.draw(screen(shown, looking, terminal.size()))
     }
-    const drawSoon = () => {
-      if (ends.aborted) return
-      timer ??= globalThis.setTimeout(draw, drawWithinMs)
-    }
-    const followed = followCluster(cluster, omitUndefined({ place, home, lbClass }), () => {
-      isOld = true
-      drawSoon()
-    })
-    const say = (text: string) => {
-      said = [...said, { atMs: Date.now(), by: "lab", text }].slice(-mostSaid)
-      drawSoon()
-    }
-    beside?.listen(say)
-
-    let last: Promise<unknown> = Promise.resolve()
-    /** One after the other, in the order in which they were asked for. */
-    function act({ act: doIt }: Action): void {
-      last = last.then(doIt).then(
-        (line) => (line === undefined ? undefined : say(line)),
-        (error: unknown) => say(error instanceof UserError ? error.message : "that did not work"),
-      )
-    }
+    const showMessage = (text: string) => update({ banner: [...banner, text] })
+    const followed = followCluster(cluster, omitUndefined({ place, scope: options, home, lbClass }), invalidate)
+    const refresh = setInterval(invalidate, refreshIntervalMs)
     const terminal = openTerminal({
       resized: draw,
       key(key) {
-        if (key === "interrupt" || (key === "q" && !looking.isTyping)) return quit.abort()
-        const action = looking.isTyping ? undefined : beside?.keys[key]
-        if (action !== undefined) return act(action)
-        looking = press(looking, key) ?? looking
+        if (key === "interrupt" || (key === "q" && !state.isTyping)) return quit.abort()
+        const action = state.isTyping ? undefined : actions[key]
+        if (action === undefined) state = press(state, key) ?? state
+        else lastAction = lastAction.then(action.act).catch(reasonOf).then(showMessage)
         draw()
       },
     })
-    async function look({ look: lookOnce }: Beside): Promise<void> {
-      while (!ends.aborted) {
-        seen = await lookOnce().catch(() => seen)
-        drawSoon()
-        await setTimeout(lookEveryMs)
-      }
-    }
     try {
       draw()
-      if (beside !== undefined) void look(beside)
-      if (!ends.aborted) await once(ends, "abort")
+      lab?.listen(showMessage)
+      if (lab !== undefined) void keepObserving(lab)
+      if (!ended.aborted) await once(ended, "abort")
     } finally {
       clearTimeout(timer)
+      clearInterval(refresh)
       terminal.close()
-
       await followed.stop()
     }
   })

@@ -1,36 +1,30 @@
 import { styleText } from "node:util"
-import type { Picture, SeenNode } from "../model/picture.ts"
-import { columns, type Cell, cut } from "./columns.ts"
-import { matches, type Looking } from "./looking.ts"
+import { filled } from "../../admin/status/table.ts"
+import type { ServiceModel, Severity, TimelineEvent, ViewModel } from "../model/view-model.ts"
+import { type Column, cut, fitTable } from "./columns.ts"
+import { ageOf, announcersOf, statusOf } from "./service-text.ts"
+import { matches, type ViewState } from "./view-state.ts"
 
-/** All that there is to see. */
-export interface Shown {
-  /** Undefined: the API server has not told everything yet. */
-  readonly picture: Picture | undefined
-  /** The oldest first. */
-  readonly happened: readonly Happened[]
-  /** What a client gets from each address. Absent: there is no client to look with. */
-  readonly client?: ReadonlyMap<string, ClientAnswer>
-  /** Tables below the Services, a header and its rows each. */
-  readonly tables?: readonly (readonly (readonly string[])[])[]
+/** Everything that the screen can show. The optional fields come from a lab. */
+export interface ScreenContent {
+  /** Undefined until the cluster has been read. */
+  readonly model: ViewModel | undefined
+  /** Oldest first. */
+  readonly events: readonly TimelineEvent[]
+  /** The result of the client's last request, by address. */
+  readonly client?: ReadonlyMap<string, ClientResult>
+  /** The router's table: prefix and next hops. */
+  readonly routes?: readonly (readonly [prefix: string, via: string])[]
+  /** Lines above the footer, also in the help. */
   readonly banner?: readonly string[]
-  /** Lines below the keys in the help. */
+  /** Lines at the end of the help. */
   readonly hints?: readonly string[]
-  /** Keys besides those of every screen, and what they do. */
-  readonly keys?: readonly (readonly [key: string, does: string])[]
+  readonly keys?: readonly (readonly [key: string, label: string])[]
 }
 
-export interface ClientAnswer {
+interface ClientResult {
   readonly text: string
   readonly ok: boolean
-  /** The node that it has heard by ARP or NDP. */
-  readonly heard?: string
-}
-
-export interface Happened {
-  readonly atMs: number
-  readonly by: string
-  readonly text: string
 }
 
 export interface Size {
@@ -38,177 +32,178 @@ export interface Size {
   readonly columns: number
 }
 
+/** Lines, and the scroll position after it was limited to the end of the list. */
+interface Frame {
+  readonly lines: readonly string[]
+  readonly from: number
+}
+
+const colors = { good: "green", warn: "yellow", bad: "red" } as const
+const paint = (severity: Severity, text: string) => (severity === "plain" ? text : styleText(colors[severity], text))
 const dim = (text: string) => styleText("dim", text)
-const bold = (text: string) => styleText("bold", text)
-const red = (text: string) => styleText("red", text)
 
-const headRows = 3
-const footRows = 2
-
-/** The list of Services is scrolled no further than to its end. Otherwise the key ↑ would seem to do nothing at first. */
-export function withinList(shown: Shown, looking: Looking, size: Size): Looking {
-  if (looking.from === 0 || shown.picture === undefined) return looking
-  const count = servicesIn(shown, shown.picture, looking).length
-  const room = roomForServices(shown, looking, size.rows - headRows - footRows)
-  return { ...looking, from: Math.max(0, Math.min(looking.from, count - room)) }
+/** Renders the screen, exactly as high and at most as wide as the terminal. */
+export function render(content: ScreenContent, state: ViewState, size: Size): Frame {
+  const { model, banner = [] } = content
+  const head = [...header(model, size.columns), ""]
+  const foot = [...banner.map((line) => cut(line, size.columns)), footer(content, state, size.columns)]
+  const rows = Math.max(0, size.rows - head.length - foot.length - (banner.length > 0 ? 1 : 0))
+  const { lines, from } = body(content, state, { ...size, rows })
+  const padded = Array.from({ length: size.rows - head.length - foot.length }, (_, i) => (i < rows && lines[i]) || "")
+  return { lines: [...head, ...padded, ...foot].slice(0, size.rows), from }
 }
 
-/** The whole screen, exactly as high and at most as wide as the terminal. */
-export function screen(shown: Shown, looking: Looking, size: Size): readonly string[] {
-  const head = headOf(shown, size)
-  const foot = ["", ...(shown.banner ?? []).map((line) => cut(line, size.columns)), footOf(shown, looking, size)]
-  const room = size.rows - headRows - foot.length
-  const body = looking.isHelpShown ? helpOf(shown, size) : bodyOf(shown, looking, { ...size, rows: room })
-  const filled = [...body.slice(0, room), ...Array.from({ length: Math.max(0, room - body.length) }, () => "")]
-  return [...head, ...filled, ...foot].slice(0, size.rows)
+function body(content: ScreenContent, state: ViewState, size: Size): Frame {
+  const { model } = content
+  if (state.isHelpShown) return { lines: help(content).map((line) => cut(line, size.columns)), from: state.from }
+  if (model === undefined) return { lines: [dim("Reading the cluster …")], from: 0 }
+  const problems = problemLines(model, state, size.columns)
+  if (!state.onlyProblems) return overview(content, model, problems, state, size)
+  const { visible, from, position } = scroll(problems, state.from, size.rows - 1)
+  return { lines: [dim(`PROBLEMS${position}`), ...(problems.length === 0 ? ["None found."] : visible)], from }
 }
 
-function headOf({ picture }: Shown, { columns: width }: Size): readonly string[] {
-  if (picture === undefined) return [bold("troupe top"), "", ""]
-  const { cluster, nodes, services, sessions, unread } = picture
-  const wrong = services.filter(({ problem }) => problem !== undefined).length
-  const up = sessions.filter((session) => session.up).length
-  const all = [
-    `${services.length} Services${wrong === 0 ? "" : `, ${wrong} without traffic`}`,
-    ...(sessions.length === 0 ? [] : [`${up} of ${sessions.length} BGP sessions up`]),
-  ].join(", ")
-  const counts = cut(all, width)
-  const title = cut(`troupe top  ${cluster}`, Math.max(0, width - counts.length - 2))
-  const isFine = wrong === 0 && up === sessions.length
-  const [first = "", second = ""] = unread
-  const note = second === "" ? first : `${first} (and more)`
+function header(model: ViewModel | undefined, width: number): readonly string[] {
+  if (model === undefined) return [styleText("bold", "troupe top"), ""]
+  const { headline, severity, counts } = model.health
+  const titleWidth = Math.max(0, width - headline.length - 2)
+  const title = cut(`troupe top  ${model.cluster}`, titleWidth).padEnd(titleWidth)
+  const fitting = counts.filter(
+    (_, i) =>
+      counts
+        .slice(0, i + 1)
+        .map(({ text }) => text)
+        .join("   ").length <= width,
+  )
   return [
-    bold(title) + " ".repeat(Math.max(0, width - title.length - counts.length)) + (isFine ? counts : red(counts)),
-    nodeLine(nodes, width),
-    note === "" ? "" : red(cut(note, width)),
+    styleText("bold", `${title}  ${paint(severity, headline)}`),
+    fitting.map((one) => paint(one.severity, one.text)).join("   "),
   ]
 }
 
-/** Those with a fault first, then as many as fit. */
-function nodeLine(nodes: readonly SeenNode[], width: number): string {
-  const isFine = ({ speaker, fault }: SeenNode) => speaker === "ready" && fault === undefined
-  const inOrder = nodes.toSorted((a, b) => Number(isFine(a)) - Number(isFine(b)))
-  const parts: string[] = []
-  let used = 0
-  for (const [i, node] of inOrder.entries()) {
-    const text = isFine(node) ? `● ${node.name}` : `○ ${node.name} (${wordsFor(node)})`
-    const left = `and ${inOrder.length - i} more`
-    if (used + text.length + 3 + (i === inOrder.length - 1 ? 0 : left.length) > width) {
-      parts.push(dim(left))
-      break
-    }
-    parts.push(isFine(node) ? text.replace("●", styleText("green", "●")) : red(text))
-    used += text.length + 3
-  }
-  return parts.join("   ")
+/** Problems are wrapped, since the end of a message often names the cause. Drained and excluded nodes follow as notes. */
+function problemLines({ health, nodes }: ViewModel, state: ViewState, width: number): readonly string[] {
+  const idle = Map.groupBy(
+    nodes.filter(({ fault }) => fault !== undefined),
+    ({ fault }) => fault,
+  )
+  const notes = [...idle].map(([fault, all]) => ({
+    severity: "plain" as const,
+    text: `Not announcing from ${all.map(({ name }) => name).join(", ")}: ${fault}`,
+  }))
+  const markers = { bad: "! ", warn: "? ", good: "- ", plain: "- " }
+  return [...health.problems, ...notes]
+    .filter(({ text }) => matches(state, text))
+    .flatMap(({ text, severity }) =>
+      filled(text, width, markers[severity], "  ").map((line) => paint(severity, cut(line, width))),
+    )
 }
 
-function wordsFor({ speaker, fault }: SeenNode): string {
-  if (speaker === "none") return "no speaker"
-  if (speaker === "silent") return "does not answer"
-  if (speaker === "not-ready") return "its speaker is down"
-  return fault?.startsWith("it is drained") === true ? "drained" : "announces nothing"
+/** Problems get up to half of the rows, events at least a tenth, and Services the rest. */
+function overview(
+  content: ScreenContent,
+  model: ViewModel,
+  problems: readonly string[],
+  state: ViewState,
+  { rows, columns }: Size,
+): Frame {
+  const limit = Math.max(2, Math.floor(rows / 2))
+  const first =
+    problems.length > limit ? [...problems.slice(0, limit - 1), dim("  Press p for all problems.")] : problems
+  const above = first.length === 0 ? [] : [...first, ""]
+  const { routes = [] } = content
+  const [routeHeader = "", ...routeRows] = fitTable(
+    [{ title: "ROUTE" }, { title: "NEXT HOPS AT THE ROUTER", minWidth: 0 }],
+    routes,
+    columns,
+  )
+  const below = routes.length === 0 ? [] : ["", dim(routeHeader), ...routeRows]
+  const events = content.events.filter(({ text, details = [] }) =>
+    [text, ...details].some((one) => matches(state, one)),
+  )
+  const reserved = events.length === 0 ? 0 : 1 + Math.min(events.length, Math.ceil(rows / 10))
+  const table = serviceTable(content, model, state, { columns, rows: rows - above.length - below.length - reserved })
+  const lines = [...above, ...table.lines, ...below, ""]
+  const newest = events.slice(Math.max(0, events.length - (rows - lines.length)))
+  return { lines: [...lines, ...newest.map((event) => eventLine(event, columns))], from: table.from }
 }
 
-const leastHappened = 5
-
-function bodyOf(shown: Shown, looking: Looking, size: Size): readonly string[] {
-  const { picture, tables = [] } = shown
-  if (picture === undefined) return [dim("asking the API server …")]
-  const rows = servicesIn(shown, picture, looking)
-  const below = tables.flatMap((table) => ["", ...columns(table.map(plainRow), size.columns)])
-  const news = newsIn(shown, looking)
-  const room = roomForServices(shown, looking, size.rows)
-  const from = Math.max(0, Math.min(looking.from, rows.length - room))
-  const visible = rows.slice(from, from + room)
-  const header = headerOf(shown, from, rows.length, room)
-  const services =
-    rows.length === 0
-      ? [dim(picture.services.length === 0 ? "no Service of type LoadBalancer" : "no Service matches")]
-      : columns([header, ...visible], size.columns)
-  const left = size.rows - services.length - below.length - 2
-  return [...services, ...below, "", dim("WHAT HAPPENED"), ...newest(news, Math.max(1, left), size.columns)]
+function eventLine({ atMs, severity, text, reason }: TimelineEvent, width: number): string {
+  const time = `${new Date(atMs).toTimeString().slice(0, 8)}  `
+  return (
+    dim(time) +
+    paint(
+      severity === "good" ? "plain" : severity,
+      cut(reason === undefined ? text : `${text}: ${reason}`, width - time.length),
+    )
+  )
 }
 
-const newsIn = ({ happened }: Shown, looking: Looking): readonly Happened[] =>
-  happened.filter(({ by, text }) => matches(looking, `${by} ${text}`))
-
-/** How many rows of Services there is room for. A blank line, two headers, and what happened need their place, too. */
-function roomForServices(shown: Shown, looking: Looking, rows: number): number {
-  const below = (shown.tables ?? []).reduce((sum, table) => sum + 1 + table.length, 0)
-  const news = newsIn(shown, looking).length
-  return Math.max(3, rows - below - 3 - Math.min(leastHappened, Math.max(1, news)))
+/** Has one row for each address. Services with a problem come first. */
+function serviceTable({ client }: ScreenContent, { services, atMs }: ViewModel, state: ViewState, size: Size): Frame {
+  const all = services
+    .filter(({ key, addresses, layer2, bgp, pool }) =>
+      matches(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
+    )
+    .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
+    .flatMap((service) =>
+      (service.addresses.length === 0 ? ["<pending>"] : service.addresses).map((ip) => ({ service, ip })),
+    )
+  if (all.length === 0)
+    return { lines: [dim(services.length === 0 ? "No LoadBalancer Services." : "No Service matches.")], from: 0 }
+  const { visible, from, position } = scroll(all, state.from, Math.max(2, size.rows - 1))
+  const columns: readonly (Column & { readonly cell: (service: ServiceModel, ip: string) => string | undefined })[] = [
+    {
+      title: "NAMESPACE",
+      minWidth: 10,
+      hasNames: true,
+      isOptional: client !== undefined,
+      cell: ({ key }) => key.split("/")[0],
+    },
+    { title: `NAME${position}`, minWidth: 22, hasNames: true, cell: ({ key }) => key.split("/")[1] },
+    { title: "ADDRESS", cell: (_, ip) => ip },
+    {
+      title: "VIA",
+      minWidth: 11,
+      hasNames: true,
+      cell: (service) => (statusOf(service) === "Announced" ? announcersOf(service) : statusOf(service)),
+    },
+    ...(client === undefined
+      ? []
+      : [{ title: "CLIENT", minWidth: 28, cell: (_: unknown, ip: string) => client.get(ip)?.text }]),
+    { title: "PORTS", minWidth: 7, isOptional: true, cell: ({ ports }) => ports?.join().replaceAll("/TCP", "") },
+    { title: "AGE", isOptional: true, cell: (service) => ageOf(service, atMs) },
+    { title: "POOL", isOptional: true, cell: ({ pool }) => pool },
+  ]
+  const [head = "", ...lines] = fitTable(
+    columns,
+    visible.map(({ service, ip }) => columns.map(({ cell }) => cell(service, ip) || "-")),
+    size.columns,
+  )
+  const painted = visible.map(({ service, ip }, i) =>
+    paint(service.problem !== undefined || client?.get(ip)?.ok === false ? "bad" : "plain", lines[i] ?? ""),
+  )
+  return { lines: [dim(head), ...painted], from }
 }
 
-const plainRow = (texts: readonly string[], i: number): readonly Cell[] =>
-  texts.map((text) => ({ text, ...(i === 0 && { style: dim }) }))
-
-function headerOf({ client }: Shown, from: number, count: number, room: number): readonly Cell[] {
-  const place = count > room ? ` ${from + 1}-${Math.min(count, from + room)} OF ${count}` : ""
-  const names = [`SERVICE${place}`, "ADDRESS", "ANSWERS", "BY BGP", client === undefined ? "PROBLEM" : "A CLIENT GETS"]
-  return names.map((text) => ({ text, style: dim }))
+function scroll<T>(all: readonly T[], wanted: number, count: number) {
+  const from = Math.max(0, Math.min(wanted, all.length - count))
+  const position = all.length > count ? ` (${from + 1}-${from + count}/${all.length})` : ""
+  return { visible: all.slice(from, from + count), from, position }
 }
 
-/** A row for each address. */
-function servicesIn(shown: Shown, { services, nodes }: Picture, looking: Looking): readonly (readonly Cell[])[] {
-  const ready = new Set(nodes.flatMap(({ name, speaker }) => (speaker === "ready" ? [name] : [])))
-  return services.flatMap((service) => {
-    const { key, addresses, layer2, problem } = service
-    const bgp = service.bgp.filter((node) => ready.has(node))
-    if (looking.onlyProblems && problem === undefined) return []
-    const about = [key, ...addresses, ...layer2, ...bgp, service.pool ?? ""].join(" ")
-    if (!matches(looking, about)) return []
-    const name = key.replace(/^default\//, "")
-    return (addresses.length === 0 ? [undefined] : addresses).map((ip): readonly Cell[] => [
-      { text: name, ...(problem !== undefined && { style: red }) },
-      { text: ip ?? "none" },
-      { text: (ip !== undefined && shown.client?.get(ip)?.heard) || layer2.join(", ") || "-" },
-      { text: bgp.length === 0 ? "-" : bgp.length === 1 ? (bgp[0] ?? "") : `${bgp.length} nodes` },
-      lastCell(shown, ip, problem),
-    ])
-  })
+function footer({ keys = [] }: ScreenContent, state: ViewState, width: number): string {
+  if (state.isTyping) return cut(`filter: ${state.filter}▏  Enter: keep  Esc: clear`, width)
+  const optional = [...keys.map((key) => key.join(" ")), "↑↓ scroll", state.onlyProblems ? "p overview" : "p problems"]
+  const line = () =>
+    [...optional, state.filter === "" ? "/ filter" : `/ filter: ${state.filter}`, "? help", "q quit"].join("  ")
+  while (optional.length > 0 && line().length > width) optional.pop()
+  return dim(cut(line(), width))
 }
 
-function lastCell({ client }: Shown, ip: string | undefined, problem: string | undefined): Cell {
-  const got = ip === undefined ? undefined : client?.get(ip)
-  if (got !== undefined) return { text: got.text, ...(!got.ok && { style: red }) }
-  return { text: problem ?? "", style: red }
-}
-
-function newest(happened: readonly Happened[], count: number, width: number): readonly string[] {
-  const rows = happened
-    .slice(-count)
-    .map(({ atMs, by, text }): readonly Cell[] => [
-      { text: new Date(atMs).toTimeString().slice(0, 8), style: dim },
-      { text: by },
-      { text },
-    ])
-  return rows.length === 0 ? [dim("nothing yet")] : columns(rows, width)
-}
-
-function footOf({ keys = [] }: Shown, looking: Looking, { columns: width }: Size): string {
-  if (looking.isTyping) return cut(`filter: ${looking.filter}▏  Enter: keep  Esc: all`, width)
-  const own = keys.map(([key, does]) => `${key} ${does}`)
-  const always = [looking.filter === "" ? "/ filter" : `/ filter: ${looking.filter}`, "? help", "q quit"]
-  const all = [...own, ...(own.length === 0 ? ["↑↓ scroll", "p problems"] : []), ...always]
-  // The help has those for which there is no room.
-  while (all.length > always.length && all.join("  ").length > width) all.splice(all.length - always.length - 1, 1)
-  return dim(cut(all.join("  "), width))
-}
-
-const helpOf = ({ keys = [], hints = [] }: Shown, { columns: width }: Size): readonly string[] => [
-  "",
-  ...columns(
-    [
-      ...keys.map(([key, does]) => [{ text: key }, { text: does }]),
-      [{ text: "/" }, { text: "only what has this text: Service, address, node or pool. Esc: all" }],
-      [{ text: "p" }, { text: "only Services that clients do not reach, and back" }],
-      [{ text: "↑ ↓" }, { text: "scroll; Page Up, Page Down" }],
-      [{ text: "?" }, { text: "back" }],
-      [{ text: "q" }, { text: "quit" }],
-    ],
-    width,
-  ),
-  "",
-  ...hints.map((line) => cut(line, width)),
+const help = ({ hints = [] }: ScreenContent): readonly string[] => [
+  "/    Filter by Service, address, node or pool. Esc clears the filter.",
+  "p    Show all problems. ! marks a failed check, ? an incomplete one.",
+  "↑ ↓  Scroll. Page Up and Page Down scroll faster.",
+  ...(hints.length === 0 ? ["", "This screen shows reported state. troupe diagnose tests the network."] : hints),
 ]

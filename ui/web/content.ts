@@ -10,9 +10,10 @@ import { describeSession, sessionsIn } from "../../admin/status/bgp.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { followCluster } from "../model/cluster.ts"
-import type { Experiment, Picture } from "../model/picture.ts"
-import { startPictures } from "./pictures.ts"
+import type { Experiment, ViewModel } from "../model/view-model.ts"
+import { startUpdates } from "./updates.ts"
 import type { Content } from "./server.ts"
+import type { ServiceScope } from "../../admin/connect/select-services.ts"
 
 /** What one can break in a lab, and mend again. */
 export interface Experiments {
@@ -21,7 +22,7 @@ export interface Experiments {
   readonly change: (wanted: Experiment) => Promise<string>
 }
 
-export interface ContentOptions extends ClusterOptions {
+export interface ContentOptions extends ClusterOptions, ServiceScope {
   /** Where Troupe and its resources live. */
   readonly troupeNamespace: string
   readonly lbClass?: string
@@ -36,27 +37,31 @@ interface FollowedContent extends Content {
 export async function contentOf(cluster: Cluster, options: ContentOptions): Promise<FollowedContent> {
   const { troupeNamespace: home, lbClass, experiments, ...named } = options
   let explain: ReturnType<typeof explainer> | undefined
-  const seen = followCluster(cluster, omitUndefined({ place: await placeOf(named), home, lbClass }), () => {
-    explain = undefined
-    if (seen.complete()) pictures.touch()
-  })
+  const seen = followCluster(
+    cluster,
+    omitUndefined({ place: await placeOf(named), scope: options, home, lbClass }),
+    () => {
+      explain = undefined
+      if (seen.complete()) updates.touch()
+    },
+  )
   const { objects, past } = seen
   const rules = () => ({ home, loadBalancerClass: lbClass ?? loadBalancerClassIn(objects.values(), home) })
-  const draw = (): Picture =>
-    experiments === undefined ? seen.picture() : { ...seen.picture(), experiments: experiments.list() }
-  const pictures = startPictures(draw)
+  const draw = (): ViewModel =>
+    experiments === undefined ? seen.model() : { ...seen.model(), experiments: experiments.list() }
+  const updates = startUpdates(draw)
   return {
-    picture: pictures.after,
+    model: updates.after,
     past: past.about,
-    pictureAt: (atMs) => past.picture(atMs, draw()),
-    sessionsPast: past.sessions,
+    modelAt: (atMs) => past.model(atMs, draw()),
+    sessionHistories: past.sessions,
     fullInMs: () => past.fullInMs(draw()),
     explanation(service) {
       explain ??= explainer(objects, rules())
       return explain(service)
     },
     async diagnosis(service, client) {
-      const asked = { ...named, troupeNamespace: home, lbClass, from: client || undefined }
+      const asked = { ...named, namespace: undefined, troupeNamespace: home, lbClass, from: client || undefined }
       const [diagnosis] = await diagnoseServices(service, omitUndefined(asked))
       return diagnosis
     },
@@ -77,11 +82,11 @@ export async function contentOf(cluster: Cluster, options: ContentOptions): Prom
       try {
         return await experiments.change(wanted)
       } finally {
-        pictures.touch()
+        updates.touch()
       }
     },
     async stop() {
-      pictures.stop()
+      updates.stop()
       await seen.stop()
     },
   }

@@ -8,22 +8,22 @@ import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { objectAt, parseJson } from "../../kubernetes/client/json.ts"
 import { refusal } from "./guard.ts"
 import { pageFiles } from "./page-files.ts"
-import type { Experiment, Past, Picture, SessionPast } from "../model/picture.ts"
+import type { Experiment, Timeline, ViewModel, SessionHistory } from "../model/view-model.ts"
 
 /** What the page can ask. */
 export interface Content {
-  /** A picture with another version than this one, as JSON. Undefined: there was none for a while. */
-  readonly picture: (known: string) => Promise<string | undefined>
+  /** A view model with another version than this one, as JSON. Undefined: there was none for a while. */
+  readonly model: (known: string) => Promise<string | undefined>
   /** Why a Service has its address, and who announces it. Undefined: there is no such Service. */
   readonly explanation: (service: string) => Explanation | undefined
   /** Whether it works, by a look at the network. `client`: an address that the nodes should be able to answer, or empty. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
   /** What happened to an address, a Service, a node or a router; to all of them, if it is empty. */
-  readonly past: (about: string) => Past
+  readonly past: (about: string) => Timeline
   /** The cluster as it was, in Unix milliseconds. */
-  readonly pictureAt: (atMs: number) => Picture
+  readonly modelAt: (atMs: number) => ViewModel
   /** How BGP sessions came and went. */
-  readonly sessionsPast: () => readonly SessionPast[]
+  readonly sessionHistories: () => readonly SessionHistory[]
   /** What the speaker says of its session with a router, in lines. */
   readonly session: (node: string, router: string) => Promise<string>
   /** In how many milliseconds each pool is full, if it goes on as before; without those that do not fill up. */
@@ -93,11 +93,9 @@ async function answerOf(content: Content, { method, path, query, body }: Asked):
   const service = query.get("service") ?? ""
   try {
     switch (`${method} ${path}`) {
-      case "GET /api/picture": {
-        const picture = await content.picture(query.get("known") ?? "")
-        return picture === undefined
-          ? { status: 204, body: "" }
-          : { status: 200, type: "application/json", body: picture }
+      case "GET /api/model": {
+        const model = await content.model(query.get("known") ?? "")
+        return model === undefined ? { status: 204, body: "" } : { status: 200, type: "application/json", body: model }
       }
       case "GET /api/explanation":
         return json(content.explanation(service) ?? null)
@@ -105,10 +103,10 @@ async function answerOf(content: Content, { method, path, query, body }: Asked):
         return json((await content.diagnosis(service, query.get("from") ?? "")) ?? null)
       case "GET /api/past":
         return json(content.past(query.get("about") ?? ""))
-      case "GET /api/picture-at":
-        return json(content.pictureAt(Number(query.get("ms"))))
+      case "GET /api/model-at":
+        return json(content.modelAt(Number(query.get("ms"))))
       case "GET /api/sessions-past":
-        return json(content.sessionsPast())
+        return json(content.sessionHistories())
       case "GET /api/session":
         return json(await content.session(query.get("node") ?? "", query.get("router") ?? ""))
       case "GET /api/full-in-ms":

@@ -2,6 +2,7 @@ import { fileURLToPath } from "node:url"
 import { type Browser, chromium, type Page } from "playwright-core"
 import { run } from "../../../lab/run.ts"
 import { writing } from "../../support/interop/document.ts"
+import axe from "axe-core"
 
 /** Debian's Chromium. */
 export async function startBrowser(): Promise<Browser> {
@@ -52,11 +53,18 @@ export async function workMeter(page: Page): Promise<() => Promise<Work>> {
 }
 
 /** `TROUPE_WRITE_DOCS=1`: the page as it is becomes a picture in `docs/`. */
-export async function picture(page: Page, name: string): Promise<void> {
+export async function screenshot(page: Page, name: string): Promise<void> {
   if (!writing) return
   const path = fileURLToPath(new URL(`../../../docs/${name}.png`, import.meta.url))
   // Nothing is under the pointer, and nothing has the keyboard.
   await page.mouse.move(0, 0)
   await page.evaluate(() => (document.activeElement as HTMLElement | null)?.blur())
   await page.screenshot({ path, animations: "disabled" })
+}
+
+/** Lists the violations that axe-core finds on the page, of any impact. */
+export async function accessibilityViolations(page: Page): Promise<readonly string[]> {
+  if (await page.evaluate(() => !("axe" in window))) await page.evaluate(axe.source)
+  const { violations } = await page.evaluate<axe.AxeResults>("axe.run({ resultTypes: ['violations'], preload: false })")
+  return violations.map(({ id, impact, nodes }) => `${id} (${impact}): ${nodes[0]?.html}`)
 }

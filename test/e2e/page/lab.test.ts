@@ -10,7 +10,7 @@ import { until } from "../../../lab/wait.ts"
 import { runDashboard } from "../../../ui/web/run.ts"
 import { writing } from "../../support/interop/document.ts"
 import { labTest } from "../../support/lab/support.ts"
-import { open, picture, startBrowser } from "./browser.ts"
+import { accessibilityViolations, open, screenshot, startBrowser } from "./browser.ts"
 
 const test = labTest("bird", "birdc", "chromium")
 
@@ -36,14 +36,15 @@ test("the page follows a lab: an address moves and was elsewhere before, a Servi
     const page = await open(browser, address, faults)
     const at = (node: string) => page.locator(`[data-node=${node}] [data-ip="${ipv4}"]`)
     await at(leader).waitFor()
-    await page.getByText("4 Services, all announced").waitFor()
+    await page.getByText("4/4 Services announced").waitFor()
     await page.getByText("3 of 3 BGP sessions up").waitFor()
     await page.getByRole("region", { name: "Segment 192.0.2.0/24" }).locator("[data-node]").nth(2).waitFor()
 
     await at(leader).click()
-    await page.getByText("Next in line", { exact: true }).waitFor()
+    await page.getByText("Standby", { exact: true }).waitFor()
     await page.getByText(/^default\/web works: /).waitFor()
-    await picture(page, "dashboard-map")
+    t.deepEqual(await accessibilityViolations(page), [])
+    await screenshot(page, "dashboard-map")
     await page.keyboard.press("Escape")
 
     // A busy machine may be late once, and not three times.
@@ -62,20 +63,21 @@ test("the page follows a lab: an address moves and was elsewhere before, a Servi
     }
     t.log(`the map shows a move after ${late.map((ms) => ms.toFixed(0)).join(", ")} ms`)
     t.true(Math.min(...late) < 1_000, `the map shows the move after ${late.join(", ")} ms`)
-    await page.getByText(new RegExp(`${ipv4}, .* moved from ${leader} to`)).waitFor()
+    await page.getByText(`moved from ${leader}`).first().waitFor()
     await page.getByText(/a client reached [\d.]+ again after \d+ ms/).waitFor()
 
     await page.keyboard.press("5")
     await at(leader).waitFor({ state: "detached" })
     await page.getByRole("slider", { name: "Moment" }).fill(String(beforeMs))
     await at(leader).waitFor()
-    await picture(page, "dashboard-timeline")
+    await screenshot(page, "dashboard-timeline")
 
     await page.keyboard.press("6")
     const change = layer2Pool("segment", ["192.0.2.201-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
     await drop(page, change.map((object) => stringify(object)).join("---\n"))
     await page.getByText("1 Service would change").waitFor()
-    await picture(page, "dashboard-plan")
+    t.deepEqual(await accessibilityViolations(page), [])
+    await screenshot(page, "dashboard-plan")
     const planned = await page.locator("[data-service]").evaluateAll((all) => all.map((one) => one.dataset["service"]))
     const before = await addresses(lab)
     for (const object of change) await lab.kube.apply(object)

@@ -1,11 +1,13 @@
 import { objectSet } from "../../../admin/manifests/objects.ts"
-import { pictureOf } from "../../../ui/model/picture-of.ts"
-import { startPictures } from "../../../ui/web/pictures.ts"
+import { buildViewModel } from "../../../ui/model/build-view-model.ts"
+import { startUpdates } from "../../../ui/web/updates.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { noContent } from "../../support/dashboard/no-content.ts"
-import { open, startBrowser, workMeter } from "./browser.ts"
+import { accessibilityViolations, open, screenshot, startBrowser, workMeter } from "./browser.ts"
+import { toEvents } from "../../../ui/model/events.ts"
+import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
 
 const test = labTest("chromium")
 
@@ -59,40 +61,37 @@ test("10,000 Services on 100 nodes are seen within 2 s, a change within 200 ms, 
   t.timeout(120_000)
   const objects = new Map(objectSet(largeCluster(), home))
   const around = { answering: new Map(), subnets: new Map(nodes.map((name) => [name, ["10.1.0.0/24"]])) }
-  const pictures = startPictures(() =>
-    pictureOf(objects, { cluster: "large", home, loadBalancerClass: "", atMs: 0, unread: [], ...around }),
+  const updates = startUpdates(() =>
+    buildViewModel(objects, { cluster: "large", home, loadBalancerClass: "", atMs: 0, ...around }),
   )
-  pictures.touch()
-  const [dashboard, browser] = [
-    await serveDashboard({ ...noContent, picture: pictures.after }, 0),
-    await startBrowser(),
-  ]
+  updates.touch()
+  const [dashboard, browser] = [await serveDashboard({ ...noContent, model: updates.after }, 0), await startBrowser()]
   const faults: string[] = []
   try {
-    await pictures.after("")
+    await updates.after("")
     const page = await open(browser, "about:blank", faults)
     const worked = await workMeter(page)
     const beforeMs = (await worked()).all
     await page.goto(dashboard.address)
     await page.locator("[data-node=node-100]").waitFor()
     const openingMs = (await worked()).all - beforeMs
-    await page.getByText("1 of 10,000 Services not reachable").waitFor()
+    await page.getByText("9,999/10,000 Services announced").waitFor()
     await page.getByText(hostile).waitFor()
     t.is(await page.locator("main img").count(), 0)
 
     await page.goto(`${dashboard.address.split("#")[0]}#/services?service-4242`)
-    const row = page.getByRole("row").filter({ hasText: "default/service-4242" })
+    const row = page.getByRole("row").filter({ hasText: "service-4242" })
     await row.waitFor()
     const changedMs = (await worked()).all
     for (const node of nodes.slice(50, 50 + changes)) {
       objects.set(`ServiceL2Status ${home}/l2-4242`, answeredBy(4242, node))
-      pictures.touch()
+      updates.touch()
       await row.filter({ hasText: node }).waitFor()
     }
     const changeMs = ((await worked()).all - changedMs) / changes
     await page.goto(`${dashboard.address.split("#")[0]}#/services`)
     const rows = page.getByRole("table")
-    await page.getByText("default/service-0", { exact: true }).waitFor()
+    await page.getByText("service-0", { exact: true }).waitFor()
     const frameMs: number[] = []
     for (let i = 1; i <= frames; i++) {
       const frameBeganMs = (await worked()).page
@@ -104,11 +103,11 @@ test("10,000 Services on 100 nodes are seen within 2 s, a change within 200 ms, 
       frameMs.push((await worked()).page - frameBeganMs)
     }
     await rows.evaluate((table) => table.scrollTo(0, table.scrollHeight))
-    await page.getByText("default/service-9999", { exact: true }).waitFor()
+    await page.getByText("service-9999", { exact: true }).waitFor()
     const longestMs = Math.max(...frameMs)
 
     const work = {
-      "the first picture": openingMs,
+      "the first model": openingMs,
       "a change": changeMs,
       "the longest frame while scrolling": longestMs,
     }
@@ -118,8 +117,61 @@ test("10,000 Services on 100 nodes are seen within 2 s, a change within 200 ms, 
     t.true(frameMs.filter((ms) => ms > 50).length <= 1, "the garbage collector may come once")
     t.deepEqual(faults, [])
   } finally {
-    pictures.stop()
+    updates.stop()
     await browser.close()
     await dashboard.close()
   }
+})
+
+test("with 150 Services, the problems and all 12 nodes fit the first screen, and every view is accessible", async (t) => {
+  t.timeout(180_000)
+  let model = productionModel()
+  const updates = startUpdates(() => model)
+  updates.touch()
+  const events = toEvents(productionHistory).toReversed()
+  const past = () => ({ events, count: events.length, errors: [] })
+  const dashboard = await serveDashboard({ ...noContent, model: updates.after, past }, 0)
+  const browser = await startBrowser()
+  t.teardown(async () => {
+    updates.stop()
+    await browser.close()
+    await dashboard.close()
+  })
+  const faults: string[] = []
+  const page = await open(browser, dashboard.address, faults)
+  await page.getByRole("banner").getByText("19/24 BGP sessions up").waitFor()
+  const edges = (selector: string) =>
+    page.locator(selector).evaluateAll((all) => all.map((one) => one.getBoundingClientRect().bottom))
+  t.is((await edges("[data-node]")).filter((bottom) => bottom < 720).length, 12)
+  t.is(new Set(await edges("[data-router]")).size, 1, "the routers are side by side")
+  await screenshot(page, "dashboard-cluster")
+
+  const held = model.services.filter(({ layer2 }) => layer2.includes("worker-02"))
+  await page
+    .locator("[data-node=worker-02]")
+    .getByRole("button", { name: `${held.length} layer 2 addresses` })
+    .click()
+  t.is(await page.locator("[data-ip]").count(), held.length)
+  model = {
+    ...model,
+    services: model.services.map((one) => (held.includes(one) ? { ...one, layer2: ["worker-03"] } : one)),
+  }
+  updates.touch()
+
+  for (const [view, text] of [
+    ["Map", `${held.length} Services moved from worker-02`],
+    ["Services", "kafka-broker-external-2"],
+    ["Pools", "13 free"],
+    ["Sessions", "connection refused"],
+    ["Timeline", "9 addresses failed over from worker-07"],
+  ] as const) {
+    await page.getByRole("navigation").getByRole("link", { name: view }).click()
+    await page.getByText(text).first().waitFor()
+    if (view === "Pools") t.is(await page.getByText("full", { exact: true }).count(), 1)
+    for (const colorScheme of ["dark", "light"] as const) {
+      await page.emulateMedia({ colorScheme })
+      t.deepEqual(await accessibilityViolations(page), [], `${view}, ${colorScheme}`)
+    }
+  }
+  t.deepEqual(faults, [])
 })

@@ -2,15 +2,15 @@ import type { Content } from "../../../ui/web/server.ts"
 
 /** Of a cluster of which nothing is known. */
 export const noContent: Content = {
-  picture: async () => undefined,
+  model: async () => undefined,
   explanation: () => undefined,
   diagnosis: async () => undefined,
   plan: () => ({ faults: [] }),
-  past: () => ({ happenings: [], count: 0, unheard: [] }),
-  pictureAt: () => {
+  past: () => ({ events: [], count: 0, errors: [] }),
+  modelAt: () => {
     throw new Error("there is none")
   },
-  sessionsPast: () => [],
+  sessionHistories: () => [],
   session: async () => "",
   fullInMs: () => ({}),
   experiment: async () => "",

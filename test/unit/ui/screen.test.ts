@@ -1,44 +1,48 @@
 import { stripVTControlCharacters } from "node:util"
 import test from "ava"
-import type { Picture, SeenService } from "../../../ui/model/picture.ts"
-import { everything, type Looking, press } from "../../../ui/terminal/looking.ts"
-import { screen, type Shown, withinList } from "../../../ui/terminal/screen.ts"
+import type { ViewModel, ServiceModel } from "../../../ui/model/view-model.ts"
+import { initialState, type ViewState, press } from "../../../ui/terminal/view-state.ts"
+import { render, type ScreenContent } from "../../../ui/terminal/screen.ts"
 import { keysIn } from "../../../ui/terminal/terminal.ts"
+import { toEvents } from "../../../ui/model/events.ts"
+import { assessHealth } from "../../../ui/model/health.ts"
+import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
 
-const service = (name: string, over: Partial<SeenService> = {}): SeenService => ({
+const service = (name: string, over: Partial<ServiceModel> = {}): ServiceModel => ({
   key: `default/${name}`,
   addresses: ["192.0.2.1"],
   layer2: ["node-1"],
   bgp: [],
   ...over,
 })
-const picture = (services: readonly SeenService[], over: Partial<Picture> = {}): Picture => ({
-  cluster: "production",
-  atMs: 0,
-  nodes: ["node-1", "node-2", "node-3"].map((name) => ({ name, addresses: [], speaker: "ready" })),
-  services,
-  pools: [],
-  routers: [],
-  sessions: [],
-  unread: [],
-  ...over,
-})
-const happened = Array.from({ length: 40 }, (_, i) => ({
+function model(
+  services: readonly ServiceModel[],
+  over: Partial<ViewModel> & { readErrors?: string[] } = {},
+): ViewModel {
+  const nodes = ["node-1", "node-2", "node-3"].map((name) => ({ name, addresses: [], speaker: "ready" as const }))
+  const parts = { cluster: "production", atMs: 0, nodes, services, pools: [], routers: [], sessions: [], ...over }
+  return {
+    ...parts,
+    health: assessHealth({ hasReadyController: true, configurationErrors: [], readErrors: [], ...parts }),
+  }
+}
+const screen = (...args: Parameters<typeof render>) => render(...args).lines
+const events = Array.from({ length: 40 }, (_, i) => ({
   atMs: i * 1000,
-  by: "node-1",
+  severity: "plain" as const,
   text: `event ${i}, told at such length that no terminal of eighty columns has room for all of it`,
 }))
 const usual = { rows: 24, columns: 80 }
-const drawn = (shown: Partial<Shown>, looking: Looking = everything, size = usual): readonly string[] =>
-  screen({ picture: picture([service("web")]), happened, ...shown }, looking, size).map(stripVTControlCharacters)
+const drawn = (shown: Partial<ScreenContent>, state: ViewState = initialState, size = usual): readonly string[] =>
+  screen({ model: model([service("web")]), events, ...shown }, state, size).map(stripVTControlCharacters)
 const after = (...keys: readonly string[]) =>
-  keys.reduce((looking: Looking, key) => press(looking, key) ?? looking, everything)
+  keys.reduce((state: ViewState, key) => press(state, key) ?? state, initialState)
 
 test("what others wrote stays in its place: it neither moves the cursor nor begins a line", (t) => {
   const wrong = service("web", { layer2: ["\x1b[2Jnode-1"], problem: "no address:\nthe pool\tis full" })
   const lines = screen(
-    { picture: picture([wrong], { unread: ["services:\nforbidden"], cluster: "\x1b]0;x\x07prod" }), happened },
-    everything,
+    { model: model([wrong], { readErrors: ["services:\nforbidden"], cluster: "\x1b]0;x\x07prod" }), events },
+    initialState,
     usual,
   ).map(stripColours)
   t.is(lines.length, usual.rows)
@@ -52,13 +56,13 @@ test("what others wrote stays in its place: it neither moves the cursor nor begi
 const stripColours = (line: string): string => line.replaceAll(/\p{Cc}\[\d+m/gu, "")
 
 test("at the end of the list nothing scrolls on: one key leads back", (t) => {
-  const many = picture(Array.from({ length: 60 }, (_, i) => service(`web-${i + 10}`)))
-  const first = (looking: Looking) => drawn({ picture: many }, looking).find((line) => line.startsWith("web-"))
+  const many = model(Array.from({ length: 60 }, (_, i) => service(`web-${i + 10}`)))
+  const first = (state: ViewState) => drawn({ model: many }, state).find((line) => line.includes("web-"))
   const end = after(...Array.from({ length: 30 }, () => "page-down"))
-  const within = withinList({ picture: many, happened }, end, usual)
+  const within = { ...end, from: render({ model: many, events }, end, usual).from }
   t.is(first(within), first(end))
   t.not(first(press(within, "up") ?? within), first(end))
-  t.is(withinList({ picture: picture([service("web")]), happened }, end, usual).from, 0)
+  t.is(render({ model: model([service("web")]), events }, end, usual).from, 0)
 })
 
 test("it fills the terminal and no more, whatever there is to see", (t) => {
@@ -76,11 +80,11 @@ test("it fills the terminal and no more, whatever there is to see", (t) => {
     speaker: i % 7 === 0 ? ("not-ready" as const) : ("ready" as const),
   }))
   const sizes = [usual, { rows: 60, columns: 200 }, { rows: 12, columns: 40 }]
-  const pictures = [undefined, picture([]), picture(many, { nodes, unread: ["cannot list pods: forbidden"] })]
+  const models = [undefined, model([]), model(many, { nodes, readErrors: ["cannot list pods: forbidden"] })]
   for (const size of sizes)
-    for (const one of pictures)
-      for (const looking of [everything, after("?"), after("page-down", "down"), after("/", "w", "e", "b")]) {
-        const lines = drawn({ picture: one }, looking, size)
+    for (const one of models)
+      for (const state of [initialState, after("?"), after("page-down", "down"), after("/", "w", "e", "b")]) {
+        const lines = drawn({ model: one }, state, size)
         t.is(lines.length, size.rows)
         t.deepEqual(
           lines.filter((line) => line.length > size.columns),
@@ -91,42 +95,38 @@ test("it fills the terminal and no more, whatever there is to see", (t) => {
 
 test("the newest event is the last line, with its time; no word is cut in two", (t) => {
   const lines = drawn({})
-  const events = lines.filter((line) => /event \d/.test(line))
-  t.true(events.length >= 10)
-  t.regex(events.at(-1) ?? "", /^\d\d:\d\d:\d\d {2}node-1 {2}event 39, told at such length .*[a-z]…$/)
-  const text =
-    events
-      .at(-1)
-      ?.replace(/^.*?event/, "event")
-      .slice(0, -1) ?? ""
-  t.true(happened.at(-1)?.text.startsWith(`${text} `))
+  const shown = lines.filter((line) => /event \d/.test(line))
+  t.true(shown.length >= 10)
+  const [, text] = /^\d\d:\d\d:\d\d {2}(event 39, told at such length .*[a-z])…$/.exec(shown.at(-1) ?? "") ?? []
+  t.true(events.at(-1)?.text.startsWith(`${text} `))
 })
 
 test("who answers, what is wrong, and a filter", (t) => {
   const services = [service("web"), service("shop", { layer2: [], problem: "no node announces it" })]
-  const shown = { picture: picture(services), happened: [] }
-  t.regex(drawn(shown)[0] ?? "", /^troupe top {2}production +2 Services, 1 without traffic$/)
-  t.true(drawn(shown).some((line) => /^web +192\.0\.2\.1 +node-1 /.test(line)))
-  t.true(drawn(shown).some((line) => /^shop +192\.0\.2\.1 .*no node announces it$/.test(line)))
-  const names = (looking: Looking) => drawn(shown, looking).flatMap((line) => /^(web|shop) /.exec(line)?.[1] ?? [])
-  t.deepEqual(names(after("p")), ["shop"])
+  const shown = { model: model(services), events: [] }
+  t.regex(drawn(shown)[0] ?? "", /^troupe top {2}production +1 problem$/)
+  t.true(drawn(shown).some((line) => /^default +web +192\.0\.2\.1 +node-1 /.test(line)))
+  t.true(drawn(shown).some((line) => /^! default\/shop: no node announces it$/.test(line)))
+  const names = (state: ViewState) =>
+    drawn(shown, state).flatMap((line) => /^default +(web|shop) /.exec(line)?.[1] ?? [])
+  t.deepEqual(drawn(shown, after("p")).slice(3, 6), ["PROBLEMS", "! default/shop: no node announces it", ""])
   t.deepEqual(names(after("/", "W", "e")), ["web"])
   t.deepEqual(names(after("/", "p", "enter")), ["shop"], "a key that is typed is no command")
-  t.deepEqual(names(after("/", "p", "escape")), ["web", "shop"])
+  t.deepEqual(names(after("/", "p", "escape")), ["shop", "web"])
 })
 
 test("one can scroll to the last Service, and no further", (t) => {
   const services = Array.from({ length: 100 }, (_, i) => service(`web-${i}`))
-  const shown = { picture: picture(services) }
-  t.true(drawn(shown)[3]?.startsWith("SERVICE 1-"))
-  const end = drawn(shown, { ...everything, from: 10_000 })
-  t.regex(end[3] ?? "", /^SERVICE \d+-100 OF 100 /)
-  t.true(end.some((line) => line.startsWith("web-99 ")))
+  const shown = { model: model(services) }
+  t.true(drawn(shown)[3]?.includes("NAME (1-"))
+  const end = drawn(shown, { ...initialState, from: 10_000 })
+  t.regex(end[3] ?? "", /NAME \(\d+-100\/100\) /)
+  t.true(end.some((line) => line.includes("web-99 ")))
 })
 
 test("what tenants write cannot act on the terminal", (t) => {
   const problem = "\x1b[2Jgone"
-  const lines = screen({ picture: picture([service("web", { problem })]), happened: [] }, everything, usual)
+  const lines = screen({ model: model([service("web", { problem })]), events: [] }, initialState, usual)
   t.false(lines.join("").includes("\x1b[2J"))
 })
 
@@ -134,4 +134,32 @@ test("keys that arrive together all count; those that send a sequence have a nam
   t.deepEqual(keysIn("ks?"), ["k", "s", "?"])
   t.deepEqual(keysIn("\x1b[Aq\x1b[6~\x1b"), ["up", "q", "page-down", "escape"])
   t.deepEqual(keysIn("\x1b[17~é\r"), ["é", "enter"])
+})
+
+test("with 150 Services at 80 columns, problems come first and whole, and a fail-over is one line", (t) => {
+  const production = productionModel()
+  const text = drawn({ model: production, events: toEvents(productionHistory) })
+    .join(" ")
+    .replaceAll(/ +/g, " ")
+  const [above = "", below = ""] = text.split(/NAMESPACE NAME \S+ ADDRESS VIA PORTS AGE/)
+  t.regex(above, /4 problems 147\/150 Services announced 11\/12 speakers ready 19\/24 BGP sessions up/)
+  for (const problem of production.health.problems) t.true(above.includes(problem.text), problem.text)
+  t.deepEqual(below.match(/\d+ addresses failed over/g), ["9 addresses failed over"])
+})
+
+test("long names stay distinct, whether they differ at the beginning or the end", (t) => {
+  const long = "kafka-broker-external-listener-of-the-payments-cluster"
+  const services = [`${long}-1`, `${long}-2`, `a-${long}`, `b-${long}`].map((name) => service(name))
+  const rows = drawn({ model: model(services), events: [] }).filter((line) => line.includes("…"))
+  t.is(new Set(rows).size, 4)
+})
+
+test("data that cannot be read is never reported as free of problems", (t) => {
+  t.regex(drawn({})[0] ?? "", /No problems found$/)
+  t.regex(drawn({ model: model([service("web")], { readErrors: ["pods: forbidden"] }) })[0] ?? "", /Not fully checked$/)
+})
+
+test("the lab's banner is whole at 80 columns, also in the help", (t) => {
+  const banner = ["in a browser: http://127.0.0.1:39437/#token=0123456789abcdef"]
+  for (const state of [initialState, after("?")]) t.is(drawn({ banner }, state).at(-2), banner[0])
 })

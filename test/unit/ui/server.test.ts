@@ -16,7 +16,7 @@ function get(port: string, path: string, headers: http.OutgoingHttpHeaders): Pro
 test("on port 80 browsers leave the port out of the host's name", (t) => {
   const status = (port: number, host: string, origin = "") => {
     const header = (name: string) => ({ host, origin, authorization: "Bearer x" })[name] ?? ""
-    const head = { method: "GET", path: "/api/picture", query: new URLSearchParams(), local: true, header }
+    const head = { method: "GET", path: "/api/model", query: new URLSearchParams(), local: true, header }
     return refusal(head, port, "x")?.status
   }
   t.is(status(80, "127.0.0.1"), undefined)
@@ -26,14 +26,14 @@ test("on port 80 browsers leave the port out of the host's name", (t) => {
 })
 
 test("only who has the printed address is answered, and no other page", async (t) => {
-  const dashboard = await serveDashboard({ ...noContent, picture: async () => `{"version":"1"}` }, 0)
+  const dashboard = await serveDashboard({ ...noContent, model: async () => `{"version":"1"}` }, 0)
   try {
     const [, port = "", token] = /^http:\/\/127\.0\.0\.1:(\d+)\/#token=(.+)$/.exec(dashboard.address) ?? []
     // The lab's screen has 80 columns, and cuts what is longer.
     t.true(dashboard.address.length <= 48, dashboard.address)
     const host = `127.0.0.1:${port}`
     const authorization = `Bearer ${token}`
-    const status = async (headers: http.OutgoingHttpHeaders, path = "/api/picture") =>
+    const status = async (headers: http.OutgoingHttpHeaders, path = "/api/model") =>
       (await get(port, path, headers)).statusCode
     t.is(await status({ host, authorization }), 200)
     t.is(await status({ host, authorization, origin: `http://${host}` }), 200)

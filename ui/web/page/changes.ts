@@ -1,11 +1,40 @@
-import type { Happening, Picture, SeenService } from "../../model/picture.ts"
+import type { TimelineEvent, ViewModel, ServiceModel } from "../../model/view-model.ts"
 
-type What = Omit<Happening, "atMs" | "service">
+/** An event that the page derives from two view models. */
+export interface Change extends TimelineEvent {
+  /** Changes with the same group merge into one, whose text is the count and the group: "14 Services moved from node-1". */
+  readonly group?: string
+  readonly count?: number
+}
 
-/** What is different between two pictures of one cluster, in words; the newest first. */
-export function changesBetween(before: Picture, after: Picture): readonly Happening[] {
+type What = Omit<Change, "atMs" | "service">
+
+const mergeWithinMs = 10_000
+const maxChanges = 200
+const maxDetails = 50
+
+/** Adds changes to a list, both newest first. One fail-over arrives in several updates, and becomes one entry. */
+export function mergeChanges(known: readonly Change[], added: readonly Change[]): readonly Change[] {
+  const merged = [...known]
+  for (const change of added.toReversed()) {
+    const { group, atMs, severity, text } = change
+    const index =
+      group === undefined ? -1 : merged.findIndex((one) => one.group === group && atMs - one.atMs < mergeWithinMs)
+    const earlier = merged[index]
+    if (earlier === undefined || group === undefined) merged.unshift(change)
+    else {
+      const count = (earlier.count ?? 1) + 1
+      const details = [...(earlier.details ?? [earlier.text]), text].slice(0, maxDetails)
+      merged[index] = { atMs: earlier.atMs, severity, group, count, text: `${count} ${group}`, details }
+    }
+  }
+  return merged.slice(0, maxChanges)
+}
+
+/** What is different between two view models of one cluster, in words; the newest first. */
+export function changesBetween(before: ViewModel, after: ViewModel): readonly Change[] {
   const { atMs } = after
-  const changes: Happening[] = []
+  const changes: Change[] = []
   // What has not changed is the same object.
   const [known, now] = [new Set(before.services), new Set(after.services)]
   const services = new Map(before.services.flatMap((one) => (now.has(one) ? [] : [[one.key, one] as const])))
@@ -15,50 +44,66 @@ export function changesBetween(before: Picture, after: Picture): readonly Happen
     services.delete(service.key)
     for (const what of serviceChanges(old, service)) changes.push({ atMs, service: service.key, ...what })
   }
-  for (const { key } of services.values()) changes.push({ atMs, mood: "plain", text: `Service ${key} is gone` })
+  for (const { key } of services.values())
+    changes.push({ atMs, severity: "plain", group: "Services were removed", text: `Service ${key} was removed` })
   for (const what of [...nodeChanges(before, after), ...sessionChanges(before, after)]) changes.push({ atMs, ...what })
   return changes.reverse()
 }
 
 function* serviceChanges(
-  old: SeenService | undefined,
-  { key, addresses, layer2, takenOverBecause: because, problem }: SeenService,
+  old: ServiceModel | undefined,
+  { key, addresses, layer2, takeoverReason: reason, problem }: ServiceModel,
 ): Iterable<What> {
   const had = old?.addresses ?? []
   const given = addresses.filter((ip) => !had.includes(ip))
   const freed = had.filter((ip) => !addresses.includes(ip))
-  if (given.length > 0) yield { mood: "good", text: `${key} has ${given.join(", ")}` }
-  if (freed.length > 0) yield { mood: "plain", text: `${key} has ${freed.join(", ")} no more` }
+  if (given.length > 0)
+    yield {
+      severity: "good",
+      group: "Services were assigned addresses",
+      text: `${key} was assigned ${given.join(", ")}`,
+    }
+  if (freed.length > 0)
+    yield { severity: "plain", group: "Services released addresses", text: `${key} released ${freed.join(", ")}` }
   const [from, to] = [old?.layer2.join(", ") ?? "", layer2.join(", ")]
   const ips = addresses.join(", ")
-  if (from === "" && to !== "") yield { mood: "good", text: `${to} answers for ${ips}` }
+  if (from === "" && to !== "")
+    yield { severity: "good", group: "Services are now announced", text: `${to} announces ${ips}` }
   else if (from !== to && to !== "")
-    yield { mood: "plain", text: `${ips} moved from ${from} to ${to}`, ...(because !== undefined && { because }) }
+    yield {
+      severity: "warn",
+      group: `Services moved from ${from}`,
+      text: `${ips} moved from ${from} to ${to}`,
+      ...(reason !== undefined && { reason }),
+    }
   // While an address moves, the node that had it is silent for a moment: the next line says where the address is.
-  if (problem !== undefined && problem !== old?.problem && to === "") yield { mood: "bad", text: `${key}: ${problem}` }
+  if (problem !== undefined && problem !== old?.problem && to === "")
+    yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }
 
-function* nodeChanges(before: Picture, after: Picture): Iterable<What> {
+function* nodeChanges(before: ViewModel, after: ViewModel): Iterable<What> {
   const speakers = new Map(before.nodes.map(({ name, speaker }) => [name, speaker]))
   for (const { name, speaker } of after.nodes) {
     const old = speakers.get(name)
-    if (old === undefined || old === speaker) continue
-    if (speaker === "ready") yield { mood: "good", text: `the speaker on ${name} is ready` }
-    else if (speaker === "silent") yield { mood: "bad", text: `${name} does not answer any other node` }
-    else yield { mood: "bad", text: `the speaker on ${name} is ${speaker === "none" ? "gone" : "not ready"}` }
+    if (old === undefined || old === speaker || speaker === "not-known") continue
+    if (speaker === "ready") yield { severity: "good", text: `the speaker on ${name} is ready` }
+    else if (speaker === "silent") yield { severity: "bad", text: `${name} does not answer any other node` }
+    else yield { severity: "bad", text: `the speaker on ${name} is ${speaker === "none" ? "gone" : "not ready"}` }
   }
 }
 
-function* sessionChanges(before: Picture, after: Picture): Iterable<What> {
+function* sessionChanges(before: ViewModel, after: ViewModel): Iterable<What> {
   const sessions = new Map(before.sessions.map(({ node, router, up }) => [`${node} ${router}`, up]))
-  for (const { node, router, up, lastError: because } of after.sessions) {
+  for (const { node, router, up, lastError: reason } of after.sessions) {
     if (sessions.get(`${node} ${router}`) === up) continue
-    if (up) yield { mood: "good", text: `BGP session of ${node} with ${router} is up` }
+    if (up)
+      yield { severity: "good", group: "BGP sessions came up", text: `BGP session to ${router} came up on ${node}` }
     else
       yield {
-        mood: "bad",
-        text: `BGP session of ${node} with ${router} is down`,
-        ...(because !== undefined && { because }),
+        severity: "bad",
+        group: "BGP sessions went down",
+        text: `BGP session to ${router} went down on ${node}`,
+        ...(reason !== undefined && { reason }),
       }
   }
 }

@@ -1,46 +1,61 @@
 import { html } from "htm/preact"
-import type { SeenService } from "../../model/picture.ts"
-import { addressOf } from "./place.ts"
-import { shortName } from "./words.ts"
+import { useState } from "preact/hooks"
+import type { ServiceModel } from "../../model/view-model.ts"
+import { shortName } from "./format.ts"
+import { hrefOf } from "./route.ts"
 
-/** What stands out on a map. */
+/** What a map highlights. */
 export interface Focus {
-  /** Where an address leads to. */
+  /** The view that links stay in. */
   readonly view: string
-  /** The Service that is open. */
+  /** Key of the open Service. */
   readonly selected?: string
-  /** Services that stand out. */
+  /** Keys of further Services to highlight. */
   readonly marked?: ReadonlySet<string>
+  /** Cards show a count, and their addresses after a click. */
+  readonly isCompact: boolean
 }
 
-interface ChipsProps {
-  readonly services: readonly SeenService[]
+interface AddressesProps {
+  readonly services: readonly ServiceModel[]
   readonly focus: Focus
-  /** More about each of them. */
-  readonly about?: (service: SeenService) => string
+  readonly protocol: "layer 2" | "BGP"
+  /** Name of the node or router. */
+  readonly owner: string
 }
 
-const mostChips = 24
+const maxChips = 100
 
-/** The addresses of Services. Of many, the first ones. */
-export function Chips({ services, focus, about }: ChipsProps) {
-  const all = services.flatMap((service) => service.addresses.map((ip) => ({ ip, service })))
+/** Shows the addresses of a node or router. Those of highlighted Services are always visible. */
+export function Addresses({ services, focus, protocol, owner }: AddressesProps) {
+  const [isExpanded, setExpanded] = useState(false)
+  const isHighlighted = (key: string) => key === focus.selected || focus.marked?.has(key) === true
+  const all = services.flatMap(({ key, addresses, problem }) => addresses.map((ip) => ({ key, ip, problem })))
+  if (all.length === 0) return html`<p class="muted count">No ${protocol} addresses</p>`
+  const count = new Set(all.map(({ ip }) => ip)).size
+  const shown = isExpanded || !focus.isCompact ? all : all.filter(({ key }) => isHighlighted(key))
   return html`
-    ${all.slice(0, mostChips).map(({ ip, service }) => {
-      const { key, problem } = service
-      const isSelected = key === focus.selected || focus.marked?.has(key) === true
-      return html`
-        <a
-          key=${ip}
-          class=${`chip ${problem === undefined ? "" : "bad"} ${isSelected ? "selected" : ""}`}
-          href=${addressOf({ view: focus.view, service: key })}
-          data-ip=${ip}
-          title=${problem ?? key}
-        >
-          <b class="mono">${ip}</b><span>${shortName(key)}${about?.(service)}</span>
-        </a>
-      `
-    })}
-    ${all.length > mostChips && html`<a class="more" href="#/services">${(all.length - mostChips).toLocaleString("en")} more</a>`}
+    ${
+      focus.isCompact &&
+      html`<button type="button" class="plain count" aria-expanded=${isExpanded} onClick=${() => setExpanded(!isExpanded)}>
+        <b>${count.toLocaleString("en")}</b> ${protocol} ${count === 1 ? "address" : "addresses"}
+      </button>`
+    }
+    <div class="chips">
+      ${shown.slice(0, maxChips).map(
+        ({ key, ip, problem }) => html`
+          <a
+            key=${`${ip} ${key}`}
+            class=${`chip ${problem === undefined ? "" : "bad"} ${isHighlighted(key) ? "selected" : ""}`}
+            href=${hrefOf({ view: focus.view, service: key })}
+            data-ip=${ip}
+            title=${problem ?? key}
+          >
+            <b class="mono">${ip}</b><span>${shortName(key)}</span>
+          </a>
+        `,
+      )}
+      ${shown.length > maxChips && html`<a class="more" href=${hrefOf({ view: "services", search: owner })}>Show all</a>`}
+    </div>
   `
 }

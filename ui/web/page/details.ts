@@ -2,11 +2,11 @@ import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { Explanation } from "../../../admin/planning/explain.ts"
 import type { Advice, Diagnosis, Step } from "../../../diagnosis/diagnosis.ts"
-import type { Past, SeenService } from "../../model/picture.ts"
+import type { Timeline, ServiceModel } from "../../model/view-model.ts"
 
-import { useAsked } from "./asked.ts"
-import { addressOf } from "./place.ts"
-import { clock, date } from "./words.ts"
+import { useRequest } from "./use-request.ts"
+import { hrefOf } from "./route.ts"
+import { EventItem } from "./events.ts"
 
 type Explained = Explanation & {
   /** Nodes that could answer for it, the one that does first. */
@@ -14,9 +14,9 @@ type Explained = Explanation & {
 }
 
 /** Why the Service is as it is; asked again when it changes. */
-export function useExplanation(seen: SeenService | undefined): Explained | undefined {
+export function useExplanation(seen: ServiceModel | undefined): Explained | undefined {
   const path = seen && `explanation?service=${encodeURIComponent(seen.key)}`
-  const { answer: explained } = useAsked<Explanation | null>(path, { state: JSON.stringify(seen) })
+  const { answer: explained } = useRequest<Explanation | null>(path, { state: JSON.stringify(seen) })
   if (seen === undefined || !explained) return undefined
   const others = explained.announcements.order.filter((node) => !seen.layer2.includes(node))
   return { ...explained, order: [...seen.layer2, ...others] }
@@ -25,7 +25,7 @@ export function useExplanation(seen: SeenService | undefined): Explained | undef
 interface DetailsProps {
   readonly service: string
   /** Absent: there is no such Service, or none any more. */
-  readonly seen?: SeenService
+  readonly seen?: ServiceModel
   readonly view: string
   readonly explanation?: Explained
 }
@@ -34,7 +34,7 @@ interface DetailsProps {
 export function Details({ service, seen, view, explanation }: DetailsProps) {
   return html`
     <aside class="details" aria-label=${`Service ${service}`}>
-      <a class="close" href=${addressOf({ view })} aria-label="Close">✕</a>
+      <a class="close" href=${hrefOf({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
       ${seen === undefined && html`<p class="muted">There is no Service of this name and of type LoadBalancer.</p>`}
       ${seen && html`<${Facts} seen=${seen} next=${explanation?.order.slice(seen.layer2.length) ?? []} />`}
@@ -45,22 +45,24 @@ export function Details({ service, seen, view, explanation }: DetailsProps) {
   `
 }
 
-function Facts({ seen, next }: { readonly seen: SeenService; readonly next: readonly string[] }) {
+function Facts({ seen, next }: { readonly seen: ServiceModel; readonly next: readonly string[] }) {
   const { addresses, pool, layer2, bgp, problem } = seen
   return html`
     <p class="addresses mono">${addresses.length === 0 ? "no address" : addresses.map((ip) => html`<span>${ip}</span>`)}</p>
     <dl>
+      <dt>Ports</dt>
+      <dd>${seen.ports?.join(", ") || "none"}</dd>
       <dt>Pool</dt>
       <dd>${pool ?? "none"}</dd>
-      <dt>Answers ARP and NDP</dt>
-      <dd>${layer2.join(", ") || "nobody"}</dd>
+      <dt>Layer 2 node</dt>
+      <dd>${layer2.join(", ") || "none"}</dd>
       ${
         layer2.length > 0 &&
-        html`<dt>Next in line</dt>
-          <dd>${next.slice(0, 3).join(", ") || "nobody"}</dd>`
+        html`<dt>Standby</dt>
+          <dd>${next.slice(0, 3).join(", ") || "none"}</dd>`
       }
-      <dt>Announces by BGP</dt>
-      <dd>${bgp.join(", ") || "nobody"}</dd>
+      <dt>BGP nodes</dt>
+      <dd>${bgp.join(", ") || "none"}</dd>
     </dl>
     ${problem !== undefined && html`<p class="warning">${problem}</p>`}
   `
@@ -83,7 +85,7 @@ function Why({ explanation }: { readonly explanation: Explained }) {
       }
     </details>
     <details>
-      <summary>What each node says</summary>
+      <summary>Decision of each node</summary>
       <ul>
         ${announcements.nodes.map(
           ({ node, layer2, bgp }) => html`
@@ -97,20 +99,13 @@ function Why({ explanation }: { readonly explanation: Explained }) {
 
 /** What happened to it. */
 function Before({ service }: { readonly service: string }) {
-  const { answer: past } = useAsked<Past>(`past?about=${encodeURIComponent(service)}`, { everyMs: 2_000 })
-  if (past === undefined || past.happenings.length === 0) return null
+  const { answer: past } = useRequest<Timeline>(`past?about=${encodeURIComponent(service)}`, { everyMs: 2_000 })
+  if (past === undefined || past.events.length === 0) return null
   return html`
-    <section class="happened">
-      <h3>What happened</h3>
+    <section class="events">
+      <h3>Events</h3>
       <ol>
-        ${past.happenings.slice(0, 10).map(
-          ({ atMs, mood, text, because }) => html`
-            <li>
-              <time class="mono" title=${date(atMs)}>${clock(atMs)}</time><i class=${`mark ${mood}`}></i>
-              <span>${text}<small>${because}</small></span>
-            </li>
-          `,
-        )}
+        ${past.events.slice(0, 10).map((event) => html`<${EventItem} event=${event} />`)}
       </ol>
     </section>
   `
@@ -125,7 +120,7 @@ function Works({ service }: { readonly service: string }) {
   const [from, setFrom] = useState("")
   const [asked, setAsked] = useState("")
   const query = new URLSearchParams({ service, from: asked, turn: String(turn) })
-  const { answer: found, failure } = useAsked<Diagnosis | null>(`diagnosis?${query}`)
+  const { answer: found, failure } = useRequest<Diagnosis | null>(`diagnosis?${query}`)
   const isBusy = found === undefined && failure === undefined
   const look = (event: Event) => {
     event.preventDefault()
@@ -135,7 +130,7 @@ function Works({ service }: { readonly service: string }) {
   return html`
     <section class="works" aria-busy=${isBusy}>
       <h3>Does it work?</h3>
-      ${isBusy && html`<p class="muted busy">The speakers look at the network …</p>`}
+      ${isBusy && html`<p class="muted busy">Probing the network …</p>`}
       ${failure && html`<p class="warning">${failure}</p>`} ${found && html`<${Found} diagnosis=${found} />`}
       <form class="search" onSubmit=${look}>
         <input
@@ -145,7 +140,7 @@ function Works({ service }: { readonly service: string }) {
           value=${from}
           onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setFrom(currentTarget.value)}
         />
-        <button disabled=${isBusy}>Look again</button>
+        <button disabled=${isBusy}>Test again</button>
       </form>
     </section>
   `

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { Experiment } from "../../model/picture.ts"
-import { ask, type NoAnswer } from "./ask.ts"
+import type { Experiment } from "../../model/view-model.ts"
+import { request, type RequestError } from "./api.ts"
 
 const names = {
   speaker: { break: "Kill speaker", mend: "Start speaker" },
@@ -21,7 +21,7 @@ export function Experiments({ experiments, say }: ExperimentsProps) {
   const change = async (experiment: Experiment) => {
     setBusy(true)
     const wanted = JSON.stringify({ ...experiment, broken: !experiment.broken })
-    say(await ask<string>("experiment", wanted).then(String, (thrown) => (thrown as NoAnswer).message))
+    say(await request<string>("experiment", wanted).then(String, (thrown) => (thrown as RequestError).message))
     setBusy(false)
   }
   return html`

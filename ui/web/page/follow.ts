@@ -1,12 +1,12 @@
 import { useEffect, useState } from "preact/hooks"
-import type { Happening, Picture, Update } from "../../model/picture.ts"
-import { ask, NoAnswer } from "./ask.ts"
-import { changesBetween } from "./changes.ts"
+import type { ViewModel, Update } from "../../model/view-model.ts"
+import { request, RequestError } from "./api.ts"
+import { type Change, changesBetween, mergeChanges } from "./changes.ts"
 
 export interface Followed {
-  readonly picture?: Picture
+  readonly model?: ViewModel
   /** What has changed since the page was opened, the newest first. */
-  readonly changes: readonly Happening[]
+  readonly changes: readonly Change[]
   /** Why nothing comes any more. Absent: it does. */
   readonly lost?: string
 }
@@ -16,7 +16,6 @@ export interface Cluster extends Followed {
   readonly say: (text: string) => void
 }
 
-const mostChanges = 200
 const retryMs = 1_000
 
 /** The cluster as it is, for as long as the page is open. */
@@ -28,7 +27,7 @@ export function useCluster(): Cluster {
   const say = (text: string) =>
     setFollowed(({ changes, ...rest }) => ({
       ...rest,
-      changes: [{ atMs: Date.now(), mood: "plain", text }, ...changes],
+      changes: [{ atMs: Date.now(), severity: "plain", text }, ...changes],
     }))
   return { ...followed, say }
 }
@@ -37,18 +36,18 @@ async function run(set: (change: (before: Followed) => Followed) => void): Promi
   let known = ""
   for (;;) {
     try {
-      const update = await ask<Update>(`picture?known=${known}`)
+      const update = await request<Update>(`model?known=${known}`)
       if (update !== undefined) known = update.version
-      set(({ picture: before, changes }) => {
-        if (update === undefined) return { changes, ...(before && { picture: before }) }
-        const picture = updated(before, update)
-        const news = before === undefined ? [] : changesBetween(before, picture)
-        return { picture, changes: [...news, ...changes].slice(0, mostChanges) }
+      set(({ model: before, changes }) => {
+        if (update === undefined) return { changes, ...(before && { model: before }) }
+        const model = updated(before, update)
+        const news = before === undefined ? [] : changesBetween(before, model)
+        return { model, changes: mergeChanges(changes, news) }
       })
     } catch (thrown) {
-      const lost = thrown instanceof NoAnswer ? thrown.message : "the answer could not be read"
+      const lost = thrown instanceof RequestError ? thrown.message : "the answer could not be read"
       set((before) => ({ ...before, lost }))
-      if (thrown instanceof NoAnswer && thrown.final) return
+      if (thrown instanceof RequestError && thrown.final) return
       // A dashboard that was started again has other versions.
       known = ""
       await new Promise((resolve) => setTimeout(resolve, retryMs))
@@ -56,10 +55,10 @@ async function run(set: (change: (before: Followed) => Followed) => void): Promi
   }
 }
 
-/** The next picture. What has not changed in it is the same object as before. */
-function updated(before: Picture | undefined, { whole, picture, services, gone }: Update): Picture {
-  if (whole || before === undefined) return { ...(picture as Picture), services }
-  if (services.length + gone.length === 0) return { ...before, ...picture }
+/** The next view model. What has not changed in it is the same object as before. */
+function updated(before: ViewModel | undefined, { whole, model, services, gone }: Update): ViewModel {
+  if (whole || before === undefined) return { ...(model as ViewModel), services }
+  if (services.length + gone.length === 0) return { ...before, ...model }
   const changed = new Map(services.map((one) => [one.key, one]))
   const left = new Set(gone)
   const list = before.services.flatMap((old) => {
@@ -69,5 +68,5 @@ function updated(before: Picture | undefined, { whole, picture, services, gone }
   })
   const isMore = changed.size > 0
   if (isMore) list.push(...changed.values())
-  return { ...before, ...picture, services: isMore ? list.sort((a, b) => (a.key < b.key ? -1 : 1)) : list }
+  return { ...before, ...model, services: isMore ? list.sort((a, b) => (a.key < b.key ? -1 : 1)) : list }
 }

@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useLayoutEffect, useRef, useState } from "preact/hooks"
-import type { SeenService, SeenSession } from "../../model/picture.ts"
+import type { ServiceModel, SessionModel } from "../../model/view-model.ts"
 
 interface Line {
   readonly path: string
@@ -12,15 +12,20 @@ export function Lines({
   sessions,
   selected,
 }: {
-  readonly sessions: readonly SeenSession[]
-  readonly selected?: SeenService
+  readonly sessions: readonly SessionModel[]
+  readonly selected?: ServiceModel
 }) {
   const own = useRef<SVGSVGElement>(null)
   const [lines, setLines] = useState<readonly Line[]>([])
   useLayoutEffect(() => {
     const map = own.current?.parentElement
     if (!map) return undefined
-    const draw = () => setLines(sessions.flatMap((session) => lineOf(map, session, selected) ?? []))
+    const draw = () =>
+      setLines(
+        isOneRow(map, ".router") && isOneRow(map, ".node")
+          ? sessions.flatMap((session) => lineOf(map, session, selected) ?? [])
+          : [],
+      )
     const resized = new ResizeObserver(draw)
     resized.observe(map)
     return () => resized.disconnect()
@@ -30,12 +35,14 @@ export function Lines({
   </svg>`
 }
 
-function lineOf(map: HTMLElement, { router, node, up }: SeenSession, selected?: SeenService): Line | undefined {
+/** A line to a second row would pass through the first, and suggest a link that does not exist. */
+const isOneRow = (map: HTMLElement, selector: string): boolean =>
+  new Set([...map.querySelectorAll(selector)].map((card) => card.getBoundingClientRect().top)).size === 1
+
+function lineOf(map: HTMLElement, { router, node, up }: SessionModel, selected?: ServiceModel): Line | undefined {
   const from = map.querySelector(`[data-router="${CSS.escape(router)}"]`)?.getBoundingClientRect()
   const to = map.querySelector(`[data-node="${CSS.escape(node)}"]`)?.getBoundingClientRect()
-  const first = map.querySelector("[data-node]")?.getBoundingClientRect()
-  // A line to a node in the second row would go through the first. The nodes say in words how their sessions are.
-  if (from === undefined || to === undefined || first?.top !== to.top) return undefined
+  if (from === undefined || to === undefined) return undefined
   const origin = map.getBoundingClientRect()
   const [x1, y1] = [from.left + from.width / 2 - origin.left, from.bottom - origin.top]
   const [x2, y2] = [to.left + to.width / 2 - origin.left, to.top - origin.top]

@@ -1,17 +1,14 @@
 import { html } from "htm/preact"
-import type { Picture, SeenNode, SeenService } from "../../model/picture.ts"
+import type { ViewModel, NodeModel } from "../../model/view-model.ts"
 import type { Focus } from "./chip.ts"
 import { Experiments } from "./experiments.ts"
 import { Lines } from "./lines.ts"
 import { useMoves } from "./moves.ts"
 import { NodeCard, NodeTile } from "./node.ts"
-import { addressOf } from "./place.ts"
 import { RouterCard } from "./router.ts"
-import { problems } from "./services.ts"
-import { counted, shortName } from "./words.ts"
 
-interface MapProps extends Focus {
-  readonly picture: Picture
+interface MapProps extends Omit<Focus, "isCompact"> {
+  readonly model: ViewModel
   /** Nodes that could answer for the selected Service, the one that does first. */
   readonly order?: readonly string[]
   /** Hears what came of an experiment. Absent: there are none. */
@@ -19,25 +16,26 @@ interface MapProps extends Focus {
 }
 
 /** Beyond these a node is a tile that says how many Services it has. */
-const mostCards = 12
-const mostUnreached = 5
+const maxCards = 36
+/** Beyond these, cards show counts instead of addresses, and sessions are not drawn as lines. */
+const maxDetailed = { nodes: 4, services: 12 }
 
 /** Who answers for which address: routers above, nodes below, and the BGP sessions between them. */
-export function MapView({ picture, order = [], say, view, selected, marked }: MapProps) {
-  const { nodes, services, routers, sessions, experiments = [] } = picture
-  const focus: Focus = { view, ...(selected && { selected }), ...(marked && { marked }) }
+export function MapView({ model, order = [], say, view, selected, marked }: MapProps) {
+  const { nodes, services, routers, sessions, experiments = [] } = model
+  const isCompact = nodes.length > maxDetailed.nodes || services.length > maxDetailed.services
+  const focus: Focus = { view, isCompact, ...(selected && { selected }), ...(marked && { marked }) }
   const held = Map.groupBy(
     services.flatMap((service) => service.layer2.map((node) => ({ node, service }))),
     ({ node }) => node,
   )
-  const unreached = services.filter(({ problem }) => problem !== undefined)
-  const areMany = nodes.length > mostCards
+  const areMany = nodes.length > maxCards
   const segments = [...Map.groupBy(nodes, ({ segment }) => segment)]
   const root = useMoves(services)
-  const nodeOf = (node: SeenNode) => {
+  const nodeOf = (node: NodeModel) => {
     const { name } = node
     const own = (held.get(name) ?? []).map(({ service }) => service)
-    const props = { node, own, sessions: sessions.filter((one) => one.node === name), turn: order.indexOf(name) }
+    const props = { node, own, sessions: sessions.filter((one) => one.node === name), rank: order.indexOf(name) }
     if (areMany) return html`<${NodeTile} key=${name} ...${props} />`
     const breakable = say === undefined ? [] : experiments.filter((one) => one.node === name)
     return html`
@@ -47,8 +45,7 @@ export function MapView({ picture, order = [], say, view, selected, marked }: Ma
     `
   }
   return html`
-    <div class="map" ref=${root}>
-      ${unreached.length > 0 && html`<${Unreached} services=${unreached} focus=${focus} />`}
+    <div class=${isCompact ? "map compact" : "map"} ref=${root}>
       ${
         routers.length > 0 &&
         html`<section class="routers" aria-label="Routers">
@@ -57,7 +54,7 @@ export function MapView({ picture, order = [], say, view, selected, marked }: Ma
           )}
         </section>`
       }
-      ${!areMany && html`<${Lines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
+      ${!isCompact && html`<${Lines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
       <div class="segments">
         ${segments.map(
           ([segment, members]) => html`
@@ -69,28 +66,5 @@ export function MapView({ picture, order = [], say, view, selected, marked }: Ma
         )}
       </div>
     </div>
-  `
-}
-
-function Unreached({ services, focus }: { readonly services: readonly SeenService[]; readonly focus: Focus }) {
-  return html`
-    <section class="card unreached" aria-label="Not reachable">
-      <h3><i class="mark bad"></i>${counted(services.length, "Service")} not reachable</h3>
-      <ul>
-        ${services.slice(0, mostUnreached).map(
-          ({ key, addresses, problem }) => html`
-            <li>
-              <a href=${addressOf({ view: focus.view, service: key })}>${shortName(key)}</a>
-              <span class="mono">${addresses.join(", ")}</span>
-              <span>${problem}</span>
-            </li>
-          `,
-        )}
-      </ul>
-      ${
-        services.length > mostUnreached &&
-        html`<a class="more" href=${addressOf({ view: "services", search: problems })}>All of them</a>`
-      }
-    </section>
   `
 }

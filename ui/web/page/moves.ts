@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef } from "preact/hooks"
-import type { SeenService } from "../../model/picture.ts"
+import type { ServiceModel } from "../../model/view-model.ts"
 
 interface Spot {
   readonly x: number
@@ -10,7 +10,7 @@ interface Spot {
 const moveMs = 450
 
 /** An address that is at another node than before is seen to go there. Gives what to put as `ref` around the chips. */
-export function useMoves(services: readonly SeenService[]) {
+export function useMoves(services: readonly ServiceModel[]) {
   const root = useRef<HTMLElement>(null)
   const before = useRef(new Map<string, Spot>())
   useLayoutEffect(() => {

@@ -1,25 +1,25 @@
 import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
-import type { SeenNode, SeenService, SeenSession } from "../../model/picture.ts"
-import { Chips, type Focus } from "./chip.ts"
-import { addressOf } from "./place.ts"
-import { counted, shortName } from "./words.ts"
+import type { NodeModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
+import { Addresses, type Focus } from "./chip.ts"
+import { hrefOf } from "./route.ts"
+import { counted } from "./format.ts"
 
 interface NodeProps {
-  readonly node: SeenNode
+  readonly node: NodeModel
   /** Services that it answers for. */
-  readonly own: readonly SeenService[]
-  readonly sessions: readonly SeenSession[]
+  readonly own: readonly ServiceModel[]
+  readonly sessions: readonly SessionModel[]
   /** Its place in the order of who answers for the selected Service; -1: it cannot. */
-  readonly turn: number
+  readonly rank: number
 }
 
-function stateOf({ speaker, fault }: SeenNode): { readonly mood: string; readonly text?: string } {
-  if (speaker === "not-known") return { mood: "plain" }
-  if (speaker === "none") return { mood: "idle", text: "no speaker runs here" }
-  if (speaker === "silent") return { mood: "bad", text: "does not answer any other node" }
-  if (speaker === "not-ready") return { mood: "bad", text: "the speaker is not ready" }
-  return fault === undefined ? { mood: "good" } : { mood: "idle", text: `announces nothing: ${fault}` }
+function stateOf({ speaker, fault }: NodeModel): { readonly severity: string; readonly text?: string } {
+  if (speaker === "not-known") return { severity: "plain" }
+  if (speaker === "none") return { severity: "idle", text: "No speaker" }
+  if (speaker === "silent") return { severity: "bad", text: "Unreachable" }
+  if (speaker === "not-ready") return { severity: "bad", text: "Speaker not ready" }
+  return fault === undefined ? { severity: "good" } : { severity: "idle", text: `Not announcing: ${fault}` }
 }
 
 interface CardProps extends NodeProps {
@@ -28,44 +28,40 @@ interface CardProps extends NodeProps {
 }
 
 /** A node with the addresses that it answers for. */
-export function NodeCard({ node, own, sessions, turn, focus, children }: CardProps) {
-  const { mood, text } = stateOf(node)
+export function NodeCard({ node, own, sessions, rank, focus, children }: CardProps) {
+  const state = stateOf(node)
+  const severity = state.severity === "good" && sessions.some(({ up }) => !up) ? "warn" : state.severity
   return html`
-    <article class=${`card node ${mood}`} data-node=${node.name}>
-      <h3><i class=${`mark ${mood}`}></i>${node.name}</h3>
-      <p class="muted mono">${node.addresses.join(" · ")}</p>
-      ${text !== undefined && html`<p class="state">${text}</p>`}
+    <article class=${`card node ${severity}`} data-node=${node.name}>
+      <h3><i class=${`mark ${severity}`}></i>${node.name}</h3>
+      ${!focus.isCompact && html`<p class="muted mono">${node.addresses.join(" · ")}</p>`}
+      ${state.text !== undefined && html`<p class="state">${state.text}</p>`}
       ${
-        node.speaker !== "not-ready" &&
-        node.speaker !== "silent" &&
-        sessions.map(
-          ({ router, up, state }) =>
-            html`<p class=${`session ${up ? "good" : "bad"}`}>BGP ${router}: ${up ? "up" : state}</p>`,
-        )
+        state.severity !== "bad" &&
+        html`<p class="session">
+          ${sessions.map(({ router, up }) => html`<span class=${up ? "muted" : "bad"}>${router} ${up ? "up" : "down"}</span>`)}
+        </p>`
       }
-      <div class="chips">
-        <${Chips} services=${own} focus=${focus} />
-        ${own.length === 0 && html`<span class="muted">answers for no address</span>`}
-        ${turn === 1 && html`<span class="chip next">next in line for ${shortName(focus.selected ?? "")}</span>`}
-      </div>
+      <${Addresses} services=${own} focus=${focus} protocol="layer 2" owner=${node.name} />
+      ${rank === 1 && html`<span class="chip next">Standby for this Service</span>`}
       ${children}
     </article>
   `
 }
 
 /** A node among many. */
-export function NodeTile({ node, own, sessions, turn }: NodeProps) {
+export function NodeTile({ node, own, sessions, rank }: NodeProps) {
   const state = stateOf(node)
   const down = sessions.filter(({ up }) => !up).length
-  const mood = down > 0 ? "bad" : state.mood
-  const text = state.text ?? (down > 0 ? `${counted(down, "BGP session")} down` : turn === 1 ? "next in line" : "")
+  const severity = down > 0 ? "bad" : state.severity
+  const text = state.text ?? (down > 0 ? `${counted(down, "BGP session")} down` : rank === 1 ? "Standby" : "")
   return html`
     <a
-      class=${`card tile ${mood} ${turn === 0 ? "selected" : ""}`}
-      href=${addressOf({ view: "services", search: node.name })}
+      class=${`card tile ${severity} ${rank === 0 ? "selected" : ""}`}
+      href=${hrefOf({ view: "services", search: node.name })}
       data-node=${node.name}
     >
-      <strong><i class=${`mark ${mood}`}></i>${node.name}</strong>
+      <strong><i class=${`mark ${severity}`}></i>${node.name}</strong>
       <span><span class="number">${own.length.toLocaleString("en")}</span> <small>Services</small></span>
       <small>${text}</small>
     </a>

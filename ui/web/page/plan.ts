@@ -2,15 +2,15 @@ import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { FileFault } from "../../../admin/manifests/parse.ts"
 import type { Plan, ServiceChange } from "../../../admin/planning/plan.ts"
-import type { Picture } from "../../model/picture.ts"
-import { ask, NoAnswer } from "./ask.ts"
+import type { ViewModel } from "../../model/view-model.ts"
+import { request, RequestError } from "./api.ts"
 import { MapView } from "./map.ts"
-import { counted } from "./words.ts"
+import { counted } from "./format.ts"
 
 type Answer = Plan | { readonly faults: readonly FileFault[] }
 
 /** What applying a manifest would change, before anybody applies it. */
-export function PlanView({ picture }: { readonly picture: Picture }) {
+export function PlanView({ model }: { readonly model: ViewModel }) {
   const [text, setText] = useState("")
   const [answer, setAnswer] = useState<Answer | string | undefined>(undefined)
   const [over, setOver] = useState(false)
@@ -19,9 +19,9 @@ export function PlanView({ picture }: { readonly picture: Picture }) {
     setAnswer(undefined)
     if (manifests.trim() === "") return
     try {
-      setAnswer(await ask<Answer>("plan", manifests))
+      setAnswer(await request<Answer>("plan", manifests))
     } catch (thrown) {
-      setAnswer(thrown instanceof NoAnswer ? thrown.message : "the answer could not be read")
+      setAnswer(thrown instanceof RequestError ? thrown.message : "the answer could not be read")
     }
   }
   const dropped = async (event: DragEvent) => {
@@ -56,7 +56,7 @@ export function PlanView({ picture }: { readonly picture: Picture }) {
       <section class="answer" aria-live="polite">
         ${typeof answer === "string" && html`<p class="warning">${answer}</p>`}
         ${typeof answer === "object" && html`<${Planned} answer=${answer} />`}
-        ${answer === undefined && html`<p class="muted">${counted(picture.services.length, "Service")} would be looked at.</p>`}
+        ${answer === undefined && html`<p class="muted">${counted(model.services.length, "Service")} would be looked at.</p>`}
       </section>
     </div>
     ${
@@ -66,7 +66,7 @@ export function PlanView({ picture }: { readonly picture: Picture }) {
       html`
         <h3>The map after it is applied</h3>
         <${MapView}
-          picture=${pictureAfter(picture, answer)}
+          model=${modelAfter(model, answer)}
           marked=${new Set(answer.services.map(({ service }) => service))}
           view="plan"
         />
@@ -101,9 +101,9 @@ function Planned({ answer }: { readonly answer: Answer }) {
   `
 }
 
-/** The picture once the manifests are applied. */
-function pictureAfter(picture: Picture, { services: changes }: Plan): Picture {
-  const services = new Map(picture.services.map((one) => [one.key, one]))
+/** The view model once the manifests are applied. */
+function modelAfter(model: ViewModel, { services: changes }: Plan): ViewModel {
+  const services = new Map(model.services.map((one) => [one.key, one]))
   for (const { service: key, addresses, pool, announcements } of changes) {
     const { layer2, bgp } = announcements
     const stops = new Set(bgp.stops.flatMap(({ nodes }) => nodes))
@@ -123,7 +123,7 @@ function pictureAfter(picture: Picture, { services: changes }: Plan): Picture {
       ...(answering.length + nodes.length === 0 && { problem: "no node would announce it" }),
     })
   }
-  return { ...picture, services: [...services.values()] }
+  return { ...model, services: [...services.values()] }
 }
 
 function Changed({ change: { service, addresses, pool, announcements, notes } }: { readonly change: ServiceChange }) {

@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
-import type { Picture, SeenPool, SeenRange } from "../../model/picture.ts"
+import type { ViewModel, PoolModel, RangeModel } from "../../model/view-model.ts"
 
-import { useAsked } from "./asked.ts"
-import { addressOf } from "./place.ts"
-import { duration, shortName } from "./words.ts"
+import { useRequest } from "./use-request.ts"
+import { hrefOf } from "./route.ts"
+import { duration, shortName } from "./format.ts"
 
 /** How full each pool is, and who has which address. */
-export function PoolsView({ picture }: { readonly picture: Picture }) {
-  const { pools, services } = picture
-  const { answer: full } = useAsked<Readonly<Record<string, number>>>("full-in-ms")
+export function PoolsView({ model }: { readonly model: ViewModel }) {
+  const { pools, services } = model
+  const { answer: full } = useRequest<Readonly<Record<string, number>>>("full-in-ms")
   const owners = new Map<string, readonly string[]>()
   for (const { key, addresses } of services)
     for (const ip of addresses) owners.set(ip, [...(owners.get(ip) ?? []), key])
@@ -19,45 +19,56 @@ export function PoolsView({ picture }: { readonly picture: Picture }) {
 type Owners = ReadonlyMap<string, readonly string[]>
 
 interface PoolProps {
-  readonly pool: SeenPool
+  readonly pool: PoolModel
   readonly owners: Owners
   /** Absent: it does not fill up, or nobody knows. */
   readonly fullInMs?: number
 }
 
-function Pool({ pool: { name, autoAssign, ranges, notes }, owners, fullInMs }: PoolProps) {
+function Pool({ pool: { name, autoAssign, ranges, usage, notes }, owners, fullInMs }: PoolProps) {
   return html`
     <article class="card pool">
       <h3>${name}</h3>
       ${!autoAssign && html`<p class="muted">Only for Services that ask for it (autoAssign: false)</p>`}
       ${notes.map((text) => html`<p class="warning">${text}</p>`)}
-      ${fullInMs !== undefined && html`<p>If Services go on to come as they did, it is full in about <b>${duration(fullInMs)}</b>.</p>`}
+      ${usage.map((family) => html`<${Usage} pool=${name} ...${family} />`)}
+      ${fullInMs !== undefined && html`<p>At the current rate, the pool is full in about <b>${duration(fullInMs)}</b>.</p>`}
       ${ranges.map((range) => html`<${Range} key=${range.text} range=${range} owners=${owners} />`)}
     </article>
   `
 }
 
-/** A larger range is a bar: its cells would be too small to hit. */
-const mostCells = 1024
-/** In a smaller one each address has room for its name. */
-const mostNames = 64
+/** With more assigned addresses in the cluster, ranges start folded. */
+const maxOpenAddresses = 24
+const maxCells = 256
+/** A larger range shows only its assigned addresses. */
+const maxLength = 64
 
-function Range({ range, owners }: { readonly range: SeenRange; readonly owners: Owners }) {
-  const { text, length, size, taken } = range
-  const share = size === 0 ? 1 : taken.length / size
-  const mood = share >= 1 ? "bad" : share >= 0.8 ? "warn" : "good"
+/** A pool is full only if all its ranges of a family are. */
+function Usage({ pool, family, size, assigned }: PoolModel["usage"][number] & { readonly pool: string }) {
+  const share = size === 0 ? 1 : Math.min(1, assigned / size)
+  const severity = share === 1 ? "bad" : share >= 0.8 ? "warn" : "good"
   return html`
-    <section class="range">
-      <p>
-        <span class="mono">${text}</span>: ${" "}
-        <b class=${mood}>${taken.length.toLocaleString("en")} of ${sizeText(size)} taken${share >= 1 ? ", full" : ""}</b>
-        ${size < length && html`<span class="muted"> (avoidBuggyIPs leaves out those that end in .0 and .255)</span>`}
-      </p>
-      <div class="bar" role="meter" aria-valuenow=${taken.length} aria-valuemax=${size} aria-label=${text}>
-        <i class=${mood} style=${{ width: `${Math.min(100, 100 * share)}%` }}></i>
-      </div>
-      ${length <= mostCells && html`<${Cells} range=${range} owners=${owners} />`}
-    </section>
+    <p class="usage">
+      <span>${family}: ${assigned.toLocaleString("en")} of ${sizeText(size)} assigned</span>
+      <b class=${severity}>${share === 1 ? "full" : `${sizeText(size - assigned)} free`}</b>
+    </p>
+    <div class="bar" role="meter" aria-valuenow=${Math.round(100 * share)} aria-label=${`${pool} ${family}`}>
+      <i class=${severity} style=${{ width: `${100 * share}%` }}></i>
+    </div>
+  `
+}
+
+function Range({ range, owners }: { readonly range: RangeModel; readonly owners: Owners }) {
+  const { text, length, size, taken } = range
+  return html`
+    <details class="range" open=${owners.size <= maxOpenAddresses}>
+      <summary>
+        <span class="mono">${text}</span> <small>${taken.length.toLocaleString("en")} of ${sizeText(size)} assigned</small>
+        ${size < length && html`<small> (avoidBuggyIPs excludes .0 and .255)</small>`}
+      </summary>
+      <${Cells} range=${range} owners=${owners} />
+    </details>
   `
 }
 
@@ -65,21 +76,22 @@ function Range({ range, owners }: { readonly range: SeenRange; readonly owners: 
 export const sizeText = (size: number): string =>
   size < 1e9 ? size.toLocaleString("en") : size.toExponential(0).replace("e+", "·10^").replace(/^1·/, "")
 
-function Cells({ range: { first, length, taken }, owners }: { readonly range: SeenRange; readonly owners: Owners }) {
+function Cells({ range: { first, length, taken }, owners }: { readonly range: RangeModel; readonly owners: Owners }) {
   const byOffset = new Map(taken.map(({ offset, ip }) => [offset, ip]))
-  const named = length <= mostNames
+  const isWhole = length <= maxLength
+  const cells = isWhole
+    ? Array.from({ length }, (_, offset) => ({ offset, ip: byOffset.get(offset) }))
+    : taken.toSorted((a, b) => a.offset - b.offset).slice(0, maxCells)
   return html`
-    <div class=${named ? "cells named" : "cells"}>
-      ${Array.from({ length }, (_, offset) => {
-        const ip = byOffset.get(offset)
-        const end = named && html`<b class="mono">${lastPart(first, offset)}</b>`
-        if (ip === undefined) return html`<i>${end}</i>`
-        const all = owners.get(ip) ?? []
-        const said = `${ip}: ${all.join(", ")}`
-        return html`<a href=${addressOf({ view: "pools", service: all[0] ?? "" })} title=${said} aria-label=${said}>
-          ${end}${named && html`<span>${all.map(shortName).join(", ")}</span>`}
+    <div class="cells">
+      ${cells.map(({ offset, ip }) => {
+        if (ip === undefined) return html`<span class="mono">${lastPart(first, offset)}</span>`
+        const keys = owners.get(ip) ?? []
+        return html`<a href=${keys[0] && hrefOf({ view: "pools", service: keys[0] })}>
+          <b class="mono">${ip}</b>${keys.map(shortName).join(", ")}
         </a>`
       })}
+      ${taken.length > maxCells && html`<span>${(taken.length - maxCells).toLocaleString("en")} more</span>`}
     </div>
   `
 }

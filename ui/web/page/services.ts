@@ -1,11 +1,11 @@
 import { html } from "htm/preact"
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
-import type { Picture, SeenService } from "../../model/picture.ts"
-import { addressOf } from "./place.ts"
-import { counted } from "./words.ts"
+import type { ViewModel, ServiceModel } from "../../model/view-model.ts"
+import { hrefOf } from "./route.ts"
+import { counted, duration } from "./format.ts"
 
 interface ServicesProps {
-  readonly picture: Picture
+  readonly model: ViewModel
   readonly selected?: string
   readonly search?: string
 }
@@ -14,11 +14,13 @@ interface ServicesProps {
 export const problems = "is:problem"
 
 /** All Services; of ten thousand only those that fit the screen are in the page. */
-export function ServicesView({ picture: { services }, selected, search = "" }: ServicesProps) {
-  const found = services.filter((service) => matches(service, search.trim().toLowerCase()))
+export function ServicesView({ model: { services }, selected, search = "" }: ServicesProps) {
+  const found = services
+    .filter((service) => matches(service, search.trim().toLowerCase()))
+    .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
   const find = (text: string) => {
     // Without an entry in the history for each letter.
-    history.replaceState(null, "", addressOf({ view: "services", search: text }))
+    history.replaceState(null, "", hrefOf({ view: "services", search: text }))
     dispatchEvent(new HashChangeEvent("hashchange"))
   }
   const keys = arrowKeys(found, selected, search)
@@ -26,7 +28,7 @@ export function ServicesView({ picture: { services }, selected, search = "" }: S
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
       <input
         type="search"
-        placeholder="Name, address, pool or node"
+        placeholder="Name, address, port, pool, node or router"
         aria-label="Search Services"
         value=${search}
         onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => find(currentTarget.value)}
@@ -36,21 +38,26 @@ export function ServicesView({ picture: { services }, selected, search = "" }: S
       </button>
       <span class="muted">${counted(found.length, "Service")}</span>
     </form>
-    <${Rows} services=${found} selected=${selected} search=${search} onKeyDown=${keys} />
+    ${found.length === 0 ? html`<p class="empty">No Service matches.</p>` : html`<${Rows} services=${found} selected=${selected} search=${search} onKeyDown=${keys} />`}
   `
 }
 
-function matches({ key, addresses, pool, layer2, bgp, problem }: SeenService, wanted: string): boolean {
+function matches(
+  { key, addresses, pool, layer2, bgp, routers = [], ports = [], problem }: ServiceModel,
+  wanted: string,
+): boolean {
   if (wanted === "") return true
   if (wanted === problems) return problem !== undefined
-  return [key, ...addresses, pool ?? "", ...layer2, ...bgp].some((text) => text.toLowerCase().includes(wanted))
+  return [key, ...addresses, pool ?? "", ...layer2, ...bgp, ...routers, ...ports].some((text) =>
+    text.toLowerCase().includes(wanted),
+  )
 }
 
 /** As in style.css. */
-const rowHeight = () => (matchMedia("(max-width: 700px)").matches ? 64 : 40)
+const rowHeight = () => (matchMedia("(max-width: 700px)").matches ? 76 : 40)
 
 interface RowsProps {
-  readonly services: readonly SeenService[]
+  readonly services: readonly ServiceModel[]
   readonly selected?: string
   readonly search: string
   readonly onKeyDown: (event: KeyboardEvent) => void
@@ -84,9 +91,9 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
   }, [selected])
   const { from, count } = seen
   return html`
-    <div class="rows" ref=${box} tabindex="0" role="table" aria-rowcount=${services.length} onScroll=${look} onKeyDown=${onKeyDown}>
+    <div class="rows" ref=${box} tabindex="0" role="table" aria-label="Services" aria-rowcount=${services.length} onScroll=${look} onKeyDown=${onKeyDown}>
       <div class="row head" role="row">
-        ${["Service", "Address", "Pool", "Announced by"].map((text) => html`<span role="columnheader">${text}</span>`)}
+        ${["Namespace", "Name", "Address", "Ports", "Pool", "Announced by", "Age"].map((text) => html`<span role="columnheader">${text}</span>`)}
       </div>
       <div class="all" style=${{ height: `${services.length * rowHeight()}px` }}>
         <div style=${{ transform: `translateY(${from * rowHeight()}px)` }}>
@@ -98,37 +105,51 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
             )}
         </div>
       </div>
-      ${services.length === 0 && html`<p class="empty">No Service matches.</p>`}
     </div>
   `
 }
 
 interface RowProps {
-  readonly service: SeenService
+  readonly service: ServiceModel
   readonly selected: boolean
   readonly search: string
 }
 
-function Row({ service: { key, addresses, pool, layer2, bgp, problem }, selected, search }: RowProps) {
+function Row({
+  service: { key, addresses, pool, layer2, bgp, ports = [], createdMs, problem },
+  selected,
+  search,
+}: RowProps) {
   const by = [...layer2, ...(bgp.length > 0 ? [`BGP from ${counted(bgp.length, "node")}`] : [])].join(", ")
+  const [namespace, name] = key.split("/")
+  const severity = problem !== undefined ? "bad" : by === "" ? "plain" : "good"
+  const age =
+    createdMs === undefined
+      ? "–"
+      : duration(Date.now() - createdMs)
+          .split(" ", 2)
+          .join(" ")
   return html`
-    <a class=${`row ${selected ? "selected" : ""}`} role="row" href=${addressOf({ view: "services", service: key, search })}>
-      <span role="cell"><i class=${`mark ${problem === undefined ? "good" : "bad"}`}></i>${key}</span>
-      <span role="cell" class="mono">${addresses.join(", ") || "–"}</span>
+    <div class=${`row ${selected ? "selected" : ""}`} role="row" title=${problem ?? key}>
+      <span role="cell"><i class=${`mark ${severity}`}></i>${namespace}</span>
+      <span role="cell"><a href=${hrefOf({ view: "services", service: key, search })}>${name}</a></span>
+      <span role="cell" class="mono">${addresses.join(" ") || "pending"}</span>
+      <span role="cell" class="mono">${ports.join(" ") || "–"}</span>
       <span role="cell">${pool ?? "–"}</span>
-      <span role="cell" class=${problem === undefined ? "" : "problem"}>${problem ?? by}</span>
-    </a>
+      <span role="cell" class=${problem === undefined ? "" : "problem"}>${problem ?? (by || "unknown")}</span>
+      <span role="cell">${age}</span>
+    </div>
   `
 }
 
 /** Up and down go from one Service to the next. */
-export function arrowKeys(services: readonly SeenService[], selected: string | undefined, search: string) {
+export function arrowKeys(services: readonly ServiceModel[], selected: string | undefined, search: string) {
   return (event: KeyboardEvent) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
     if (step === undefined) return
     event.preventDefault()
     const at = services.findIndex(({ key }) => key === selected)
     const next = services[Math.min(services.length - 1, Math.max(0, at + step))]
-    if (next !== undefined) location.hash = addressOf({ view: "services", service: next.key, search })
+    if (next !== undefined) location.hash = hrefOf({ view: "services", service: next.key, search })
   }
 }

@@ -1,25 +1,28 @@
 import { html } from "htm/preact"
 import { useEffect, useState } from "preact/hooks"
-import type { Picture, SeenSession, SessionPast } from "../../model/picture.ts"
+import type { ViewModel, SessionModel, SessionHistory } from "../../model/view-model.ts"
 
-import { useAsked } from "./asked.ts"
-import { duration } from "./words.ts"
+import { useRequest } from "./use-request.ts"
+import { duration } from "./format.ts"
 
 const shownMs = 86_400_000
 
 /** BGP and BFD, by router; what is down comes first. */
-export function SessionsView({ picture: { sessions, routers } }: { readonly picture: Picture }) {
+export function SessionsView({ model: { sessions, routers } }: { readonly model: ViewModel }) {
   const nowMs = useNow()
-  const { answer: pasts } = useAsked<readonly SessionPast[]>("sessions-past", { everyMs: 5_000 })
+  const { answer: pasts } = useRequest<readonly SessionHistory[]>("sessions-past", { everyMs: 5_000 })
   if (routers.length === 0)
     return html`<p class="empty">There is no BGPPeer: all addresses are announced by ARP and NDP.</p>`
-  const pastOf = ({ node, router }: SeenSession) => pasts?.find((one) => one.node === node && one.router === router)
+  const downCount = (name: string) => sessions.filter(({ router, up }) => router === name && !up).length
+  const pastOf = ({ node, router }: SessionModel) => pasts?.find((one) => one.node === node && one.router === router)
   return html`
     <div class="sessions">
-      ${routers.map(({ name, address, asn }) => {
-        const own = sessions.filter(({ router }) => router === name).toSorted((a, b) => Number(a.up) - Number(b.up))
-        const up = own.filter((session) => session.up).length
-        return html`
+      ${routers
+        .toSorted((a, b) => downCount(b.name) - downCount(a.name))
+        .map(({ name, address, asn }) => {
+          const own = sessions.filter(({ router }) => router === name).toSorted((a, b) => Number(a.up) - Number(b.up))
+          const up = own.filter((session) => session.up).length
+          return html`
           <article class="card">
             <h3>${name}</h3>
             <p class="muted"><span class="mono">${address}</span> · AS ${asn} · ${up} of ${own.length} up</p>
@@ -35,14 +38,14 @@ export function SessionsView({ picture: { sessions, routers } }: { readonly pict
             </table>
           </article>
         `
-      })}
+        })}
     </div>
   `
 }
 
 interface SessionProps {
-  readonly session: SeenSession
-  readonly past?: SessionPast
+  readonly session: SessionModel
+  readonly past?: SessionHistory
   readonly nowMs: number
 }
 
@@ -67,7 +70,7 @@ function Session({ session, past, nowMs }: SessionProps) {
 }
 
 interface FlapsProps {
-  readonly past: SessionPast
+  readonly past: SessionHistory
   readonly nowMs: number
   readonly isUp: boolean
 }
@@ -90,9 +93,9 @@ function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
 }
 
 /** What the speaker itself says of the session. */
-function Agreed({ node, router }: Pick<SeenSession, "node" | "router">) {
+function Agreed({ node, router }: Pick<SessionModel, "node" | "router">) {
   const query = new URLSearchParams({ node, router })
-  const { answer, failure } = useAsked<string>(`session?${query}`)
+  const { answer, failure } = useRequest<string>(`session?${query}`)
   return html`
     <tr>
       <td colspan="6"><pre>${answer ?? failure ?? "Asking the speaker …"}</pre></td>

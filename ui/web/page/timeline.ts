@@ -1,13 +1,14 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { Happening, Past, Picture } from "../../model/picture.ts"
+import type { TimelineEvent, Timeline, ViewModel } from "../../model/view-model.ts"
 
-import { useAsked } from "./asked.ts"
+import { useRequest } from "./use-request.ts"
 import { MapView } from "./map.ts"
-import { clock, date, duration } from "./words.ts"
+import { clock, date, duration } from "./format.ts"
+import { EventItem } from "./events.ts"
 
 interface TimelineProps {
-  readonly picture: Picture
+  readonly model: ViewModel
   readonly selected?: string
 }
 
@@ -19,23 +20,23 @@ const spans = [
 ] as const
 
 /** What happened, and the map as it was at any moment. */
-export function TimelineView({ picture, selected }: TimelineProps) {
+export function TimelineView({ model, selected }: TimelineProps) {
   const [about, setAbout] = useState("")
   const [spanMs, setSpanMs] = useState<number>(spans[0].ms)
   const [atMs, setAtMs] = useState<number | undefined>(undefined)
   const steady = { isSteady: true }
-  const { answer: past, failure } = useAsked<Past>(`past?about=${encodeURIComponent(about.trim())}`, {
+  const { answer: past, failure } = useRequest<Timeline>(`past?about=${encodeURIComponent(about.trim())}`, {
     everyMs: 2_000,
     ...steady,
   })
-  const { answer: then } = useAsked<Picture>(atMs === undefined ? undefined : `picture-at?ms=${atMs}`, steady)
-  const nowMs = Math.max(picture.atMs, Date.now())
+  const { answer: then } = useRequest<ViewModel>(atMs === undefined ? undefined : `model-at?ms=${atMs}`, steady)
+  const nowMs = Math.max(model.atMs, Date.now())
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
       <input
         type="search"
         placeholder="Address, Service, node or router"
-        aria-label="What happened to"
+        aria-label="Filter events"
         value=${about}
         onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setAbout(currentTarget.value)}
       />
@@ -45,25 +46,25 @@ export function TimelineView({ picture, selected }: TimelineProps) {
       )}
     </form>
     ${failure && html`<p class="warning">${failure}</p>`}
-    ${past && past.unheard.length > 0 && html`<${Unheard} unheard=${past.unheard} />`}
-    <${Slider} happenings=${past?.happenings ?? []} ...${{ fromMs: nowMs - spanMs, nowMs, atMs, setAtMs }} />
+    ${past && past.errors.length > 0 && html`<${HistoryErrors} errors=${past.errors} />`}
+    <${Slider} events=${past?.events ?? []} ...${{ fromMs: nowMs - spanMs, nowMs, atMs, setAtMs }} />
     <div class="then">
-      <section aria-label="The map at that moment">
-        <${MapView} picture=${then ?? picture} selected=${selected} view="timeline" />
+      <section tabindex="0" aria-label="The map at that moment">
+        <${MapView} model=${then ?? model} selected=${selected} view="timeline" />
       </section>
-      ${past && html`<${Happenings} past=${past} atMs=${atMs} setAtMs=${setAtMs} />`}
+      ${past && html`<${EventList} past=${past} atMs=${atMs} setAtMs=${setAtMs} />`}
     </div>
   `
 }
 
 /** Where one does not answer, often none does, and for the same reason. */
-function Unheard({ unheard: [first, ...others] }: { readonly unheard: readonly string[] }) {
+function HistoryErrors({ errors: [first, ...others] }: { readonly errors: readonly string[] }) {
   const more = others.length === 0 ? "" : `, and ${others.length} more do not answer`
   return html`<p class="warning" title=${others.join("\n")}>${first}${more}</p>`
 }
 
 interface SliderProps {
-  readonly happenings: readonly Happening[]
+  readonly events: readonly TimelineEvent[]
   readonly fromMs: number
   readonly nowMs: number
   /** Absent: now. */
@@ -74,13 +75,13 @@ interface SliderProps {
 const bars = 120
 
 /** How much happened when; the handle goes to a moment. */
-function Slider({ happenings, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
+function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
   const counts = Array.from({ length: bars }, () => ({ all: 0, bad: 0 }))
-  for (const { atMs, mood } of happenings) {
+  for (const { atMs, severity } of events) {
     const count = counts[Math.floor((bars * (atMs - fromMs)) / (nowMs - fromMs + 1))]
     if (count === undefined) continue
     count.all++
-    if (mood === "bad") count.bad++
+    if (severity === "bad") count.bad++
   }
   const most = Math.max(4, ...counts.map(({ all }) => all))
   const moved = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => {
@@ -109,28 +110,24 @@ function Slider({ happenings, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
   `
 }
 
-interface HappeningsProps {
-  readonly past: Past
+interface EventListProps {
+  readonly past: Timeline
   readonly atMs?: number
   readonly setAtMs: (atMs: number) => void
 }
 
-function Happenings({ past: { happenings, count }, atMs, setAtMs }: HappeningsProps) {
+function EventList({ past: { events, count }, atMs, setAtMs }: EventListProps) {
   return html`
-    <section class="card happened" aria-label="What happened">
-      <h3>What happened</h3>
-      ${happenings.length === 0 && html`<p class="muted">Nothing is known.</p>`}
+    <section class="card events" aria-label="Events">
+      <h3>Events</h3>
+      ${events.length === 0 && html`<p class="muted">No events.</p>`}
       <ol>
-        ${happenings.slice(0, 200).map(
-          (one) => html`
-            <li class=${atMs !== undefined && one.atMs > atMs ? "later" : ""}>
-              <button type="button" onClick=${() => setAtMs(one.atMs)} title="Show the map at this moment">
-                <time class="mono">${clock(one.atMs)}</time><i class=${`mark ${one.mood}`}></i>
-                <span>${one.text}<small>${one.because}</small></span>
-              </button>
-            </li>
-          `,
-        )}
+        ${events
+          .slice(0, 200)
+          .map(
+            (event) =>
+              html`<${EventItem} event=${event} view="timeline" onSelect=${setAtMs} isDimmed=${event.atMs > (atMs ?? event.atMs)} />`,
+          )}
       </ol>
       ${count > 200 && html`<p class="muted">The newest 200 of ${count.toLocaleString("en")}.</p>`}
     </section>

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { SeenService } from "../../../../ui/model/picture.ts"
+import type { ServiceModel } from "../../../../ui/model/view-model.ts"
 
 // As much of a browser as the modules of the page look for when they are loaded.
 const place = { hash: "" }
@@ -14,7 +14,7 @@ test("the size of a pool is one that it has", (t) => {
 })
 
 test("the arrow keys go through what was searched for, and keep the search", (t) => {
-  const found = ["a", "b"].map((name): SeenService => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }))
+  const found = ["a", "b"].map((name): ServiceModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }))
   const press = arrowKeys(found, "default/a", "is:problem")
   press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
   t.is(place.hash, "#/services/default/b?is%3Aproblem")

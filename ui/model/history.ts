@@ -1,34 +1,35 @@
 import { isAbout } from "../../actors/history/entry.ts"
 import { merge, type Told } from "../../actors/history/merge.ts"
 import { momentAt } from "../../actors/history/moment.ts"
-import { describeEntry, tellerOf } from "../../actors/history/words.ts"
+import { toEvents } from "./events.ts"
 import { addressesToo, askOne, type HeardHistory, ofService } from "../../admin/history.ts"
 import type { Daemon, Found } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { fullInMs } from "./forecast.ts"
-import type { Happening, Past, Picture, SessionPast } from "./picture.ts"
-import { pictureThen } from "./picture-then.ts"
+import type { Timeline, ViewModel, SessionHistory } from "./view-model.ts"
+import { pastViewModel } from "./past-view-model.ts"
 
-export interface FollowedPast {
+export interface FollowedHistory {
   /** The oldest first. */
   readonly newest: (count: number) => readonly Told[]
   /** `about`: an address, a Service, a node or a router. Empty: everything. */
-  readonly about: (name: string) => Past
+  readonly about: (name: string) => Timeline
   /** The cluster as it was. */
-  readonly picture: (atMs: number, now: Picture) => Picture
-  readonly sessions: () => readonly SessionPast[]
+  readonly model: (atMs: number, now: ViewModel) => ViewModel
+  readonly sessions: () => readonly SessionHistory[]
   /** By node, the subnets of its interfaces. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
   /** In how many milliseconds each pool is full; without those that do not fill up. */
-  readonly fullInMs: (now: Picture) => Readonly<Record<string, number>>
+  readonly fullInMs: (now: ViewModel) => Readonly<Record<string, number>>
   readonly stop: () => void
 }
 
 /** So many entries are kept here, the newest. Each process keeps its own number of them. */
-const mostKept = 300_000
-const mostShown = 1_000
+const maxKept = 300_000
+const maxGrouped = 10_000
+const maxShown = 1_000
 /** Each is a connection of its own through the API server. */
-const mostFollowed = 200
+const maxFollowed = 200
 const waitSeconds = 20
 /** What happens on several nodes at the same time is put into order. */
 const gatherMs = 50
@@ -38,7 +39,7 @@ const lookAgainMs = 30_000
 const lookSoonMs = 2_000
 
 /** Follows what all controllers and speakers write down. `heard` is told what happens from now on. */
-export function followPast(find: () => Promise<Found>, heard: (news: readonly Told[]) => void): FollowedPast {
+export function followHistory(find: () => Promise<Found>, heard: (news: readonly Told[]) => void): FollowedHistory {
   const beganMs = Date.now()
   const following = new Set<string>()
   /** By the name of a process, the `next` of its last answer. */
@@ -62,7 +63,7 @@ export function followPast(find: () => Promise<Found>, heard: (news: readonly To
     if (stopped.signal.aborted) return
     missing = found.missing
     lookIn(found.daemons.length === 0 ? lookSoonMs : lookAgainMs)
-    for (const daemon of found.daemons.slice(0, mostFollowed)) if (!following.has(daemon.name)) void follow(daemon)
+    for (const daemon of found.daemons.slice(0, maxFollowed)) if (!following.has(daemon.name)) void follow(daemon)
   }
 
   async function follow(daemon: Daemon): Promise<void> {
@@ -93,7 +94,7 @@ export function followPast(find: () => Promise<Found>, heard: (news: readonly To
   function take(): void {
     const merged = merge(news)
     news = []
-    told = [...told, ...merged].toSorted((a, b) => a.atMs - b.atMs).slice(-mostKept)
+    told = [...told, ...merged].toSorted((a, b) => a.atMs - b.atMs).slice(-maxKept)
     heard(merged.filter(({ atMs }) => atMs > beganMs))
   }
 
@@ -102,13 +103,14 @@ export function followPast(find: () => Promise<Found>, heard: (news: readonly To
     newest: (count) => told.slice(-count),
     about(name) {
       const found = name === "" ? told : toldAbout(name, told)
+      const events = toEvents(found.slice(-maxGrouped))
       return {
-        happenings: found.slice(-mostShown).toReversed().map(happeningOf),
-        count: found.length,
-        unheard: [...missing, ...silent.values()],
+        events: events.slice(-maxShown).toReversed(),
+        count: events.length + Math.max(0, found.length - maxGrouped),
+        errors: [...missing, ...silent.values()],
       }
     },
-    picture: (atMs, now) => pictureThen(momentAt(told, atMs), atMs, now),
+    model: (atMs, now) => pastViewModel(momentAt(told, atMs), atMs, now),
     sessions: () => sessionsIn(told),
     subnets,
     fullInMs: ({ pools, atMs }) =>
@@ -125,7 +127,7 @@ function toldAbout(name: string, told: readonly Told[]): readonly Told[] {
   return ofService(name, told).filter((entry) => entry.by === name || isAbout(entry, names))
 }
 
-function sessionsIn(told: readonly Told[]): readonly SessionPast[] {
+function sessionsIn(told: readonly Told[]): readonly SessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of told) {
     if (entry.what === "session-up" || entry.what === "session-down") {
@@ -139,35 +141,4 @@ function sessionsIn(told: readonly Told[]): readonly SessionPast[] {
         if (session.node === node && session.changes.at(-1)?.up === true) session.changes.push({ atMs, up: false })
   }
   return [...sessions.values()]
-}
-
-/** Everything else is neither. */
-const good = new Set<Told["what"]>([
-  "address-given",
-  "announcement-begun",
-  "session-up",
-  "path-up",
-  "configuration-adopted",
-])
-const bad = new Set<Told["what"]>([
-  "address-refused",
-  "conflict",
-  "split-brain",
-  "session-down",
-  "path-down",
-  "configuration-refused",
-  "actor-crashed",
-])
-
-function happeningOf({ because, ...entry }: Told): Happening {
-  const { atMs, what } = entry
-  const service = "service" in entry ? entry.service : undefined
-  const mood = good.has(what) ? "good" : bad.has(what) ? "bad" : "plain"
-  return omitUndefined({
-    atMs,
-    mood,
-    text: `${tellerOf(entry)} ${describeEntry(entry)}`,
-    because: because || undefined,
-    service,
-  })
 }

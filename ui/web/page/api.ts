@@ -11,7 +11,7 @@ function readToken(): string {
 const token = readToken()
 
 /** Why there is no answer, as a sentence. */
-export class NoAnswer extends Error {
+export class RequestError extends Error {
   /** Another token is needed: to ask again is of no use. */
   readonly final: boolean
 
@@ -22,7 +22,7 @@ export class NoAnswer extends Error {
 }
 
 /** Undefined: there is nothing new. */
-export async function ask<T>(path: string, body?: string): Promise<T | undefined> {
+export async function request<T>(path: string, body?: string): Promise<T | undefined> {
   let answer: Response
   try {
     answer = await fetch(`/api/${path}`, {
@@ -30,11 +30,11 @@ export async function ask<T>(path: string, body?: string): Promise<T | undefined
       ...(body !== undefined && { method: "POST", body }),
     })
   } catch {
-    throw new NoAnswer("troupe dashboard does not run any more")
+    throw new RequestError("troupe dashboard does not run any more")
   }
   if (answer.status === 204) return undefined
   if (answer.ok) return (await answer.json()) as T
   if (answer.status === 401)
-    throw new NoAnswer("this address is an older one: open the one that troupe dashboard has printed last", true)
-  throw new NoAnswer((await answer.text()).trim() || `HTTP ${answer.status}`)
+    throw new RequestError("this address is an older one: open the one that troupe dashboard has printed last", true)
+  throw new RequestError((await answer.text()).trim() || `HTTP ${answer.status}`)
 }

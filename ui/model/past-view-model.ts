@@ -1,10 +1,10 @@
 import type { Moment } from "../../actors/history/moment.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Picture, SeenService } from "./picture.ts"
+import type { ViewModel, ServiceModel } from "./view-model.ts"
 
-/** The picture of a moment in the past. Nodes and routers are those of now: nobody writes down how they come and go. */
-export function pictureThen({ addresses, sessions }: Moment, atMs: number, now: Picture): Picture {
-  const services = new Map<string, SeenService>()
+/** The view model of a moment in the past. Nodes and routers are those of now: nobody writes down how they come and go. */
+export function pastViewModel({ addresses, sessions }: Moment, atMs: number, now: ViewModel): ViewModel {
+  const services = new Map<string, ServiceModel>()
   const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
   for (const [ip, { services: keys, layer2, bgp }] of addresses)
     for (const key of keys) {

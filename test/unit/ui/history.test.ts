@@ -2,7 +2,7 @@ import { once } from "node:events"
 import http from "node:http"
 import path from "node:path"
 import test from "ava"
-import { followPast } from "../../../ui/model/past.ts"
+import { followHistory } from "../../../ui/model/history.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
 test("who has seen enough does not wait for speakers that have nothing to say", async (t) => {
@@ -14,7 +14,7 @@ test("who has seen enough does not wait for speakers that have nothing to say", 
   const at = path.join(temporaryDirectory(), "speaker.sock")
   await once(speaker.listen(at), "listening")
   const find = async () => ({ daemons: [{ name: "node-1", component: "speaker" as const, at }], missing: [] })
-  const past = followPast(find, () => undefined)
+  const past = followHistory(find, () => undefined)
   const { socket } = await waiting.promise
   const stoppedMs = performance.now()
   past.stop()

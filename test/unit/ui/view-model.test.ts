@@ -1,8 +1,8 @@
 import test from "ava"
 import { objectSet } from "../../../admin/manifests/objects.ts"
-import { ChangedHands } from "../../../ui/model/answering.ts"
-import type { Answering } from "../../../ui/model/answering.ts"
-import { pictureOf } from "../../../ui/model/picture-of.ts"
+import { Takeovers } from "../../../ui/model/takeovers.ts"
+import type { Answering } from "../../../ui/model/takeovers.ts"
+import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
 const home = "metallb-system"
@@ -36,35 +36,35 @@ const session = (bgpStatus: string): JsonObject => ({
   status: { node: "node-1", peerName: "router", bgpStatus },
 })
 
-const rules = { cluster: "test", home, loadBalancerClass: "", atMs: 0, unread: [], subnets: new Map() }
+const rules = { cluster: "test", home, loadBalancerClass: "", atMs: 0, subnets: new Map() }
 
 function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Answering> = new Map()) {
   const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
-  return pictureOf(objectSet(all, home), { ...rules, answering }).services[0]
+  return buildViewModel(objectSet(all, home), { ...rules, answering }).services[0]
 }
 
-test("the picture says why a Service is not reached", (t) => {
+test("the model says why a Service is not reached", (t) => {
   const [up, down] = [speaker("node-1", true), speaker("node-1", false)]
   const layer2 = status("ServiceL2Status", { node: "node-1" })
   const bgp = status("ServiceBGPStatus", { node: "node-1", peers: ["router"] })
   const waits = { conditions: [{ type: "troupe.dev/AddressAssigned", status: "False", message: "the pool is full" }] }
   const problem = (...objects: readonly JsonObject[]) => seen(objects)?.problem
   t.is(problem(web(waits)), "the pool is full")
-  t.is(problem(up, addressed), "no node announces it")
+  t.is(problem(up, addressed), "not announced by any node")
   t.is(problem(up, addressed, layer2), undefined)
-  t.is(problem(down, addressed, layer2), "node-1 announced it last, and its speaker is not ready")
+  t.is(problem(down, addressed, layer2), "last announced by node-1, whose speaker is not ready")
   t.is(problem(up, addressed, bgp, session("Established")), undefined)
-  t.is(problem(up, addressed, bgp, session("Active")), "no router has a BGP session with a node that announces it")
+  t.is(problem(up, addressed, bgp, session("Active")), "all BGP sessions of the announcing nodes are down")
   // Where nobody writes down how sessions are, nothing is known to be wrong.
   t.is(problem(up, addressed, bgp), undefined)
 })
 
 test("an address that was taken over is seen there before that is written down", (t) => {
-  const moves = new ChangedHands(() => undefined)
+  const moves = new Takeovers(() => undefined)
   const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
   const by = { component: "speaker", by: "node-2" } as const
   moves.happened([{ ...by, atMs: 1, what: "taken-over", ips: ["192.0.2.200"], from: "node-1", because: "it died" }])
-  t.like(seen(objects, moves.answering), { layer2: ["node-2"], takenOverBecause: "it died", problem: undefined })
+  t.like(seen(objects, moves.answering), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
   moves.happened([{ ...by, atMs: 2, what: "given-back", ips: ["192.0.2.200"], to: "node-1" }])
   t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])
   moves.written(["192.0.2.200"])
@@ -88,7 +88,7 @@ test("nodes with their address in one subnet are on one segment, whatever other 
     ["node-3", ["10.0.2.0/24"]],
     ["node-4", ["10.0.3.1/32"]],
   ])
-  const { nodes } = pictureOf(objectSet(objects, home), { ...rules, answering: new Map(), subnets })
+  const { nodes } = buildViewModel(objectSet(objects, home), { ...rules, answering: new Map(), subnets })
   t.deepEqual(
     nodes.map(({ segment }) => segment),
     ["10.0.1.0/24", "10.0.1.0/24", "10.0.2.0/24", undefined],
@@ -115,7 +115,7 @@ test("a node without power is seen to be gone while Kubernetes still calls it re
   const names = ["node-1", "node-2", "node-3"]
   const cluster = names.flatMap((name) => [node(name), speaker(name, true)])
   const speakers = (...reports: readonly JsonObject[]) =>
-    pictureOf(objectSet([...cluster, ...reports], home), { ...rules, answering: new Map() }).nodes.map(
+    buildViewModel(objectSet([...cluster, ...reports], home), { ...rules, answering: new Map() }).nodes.map(
       (one) => one.speaker,
     )
   // The last report of node-1 is from before it lost its power, and does not count.

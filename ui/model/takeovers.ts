@@ -13,7 +13,7 @@ export interface Answering {
  * Addresses that have changed hands on the wire. Speakers say so at once. Into the status of a Service they write who leads,
  * and gossip agrees on that some 5 s later.
  */
-export class ChangedHands {
+export class Takeovers {
   readonly #answering = new Map<string, Answering>()
   readonly #changed: () => void
 

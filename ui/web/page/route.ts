@@ -1,18 +1,18 @@
 import { useEffect, useState } from "preact/hooks"
 
 /** Where one is on the page: `#/services/default/web`, `#/services?node-1`. */
-export interface Place {
+export interface Route {
   readonly view: string
   /** `namespace/name` of the Service that is open. */
   readonly service?: string
   readonly search?: string
 }
 
-export function addressOf({ view, service, search }: Place): string {
+export function hrefOf({ view, service, search }: Route): string {
   return `#/${view}${service === undefined ? "" : `/${service}`}${search ? `?${encodeURIComponent(search)}` : ""}`
 }
 
-function read(): Place {
+function read(): Route {
   const [path = "", search] = location.hash.replace(/^#\//, "").split("?")
   const [view = "", ...rest] = path.split("/")
   return {
@@ -22,7 +22,7 @@ function read(): Place {
   }
 }
 
-export function usePlace(): Place {
+export function useRoute(): Route {
   const [place, setPlace] = useState(read)
   useEffect(() => {
     const changed = () => setPlace(read())

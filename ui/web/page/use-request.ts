@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks"
-import { ask, NoAnswer } from "./ask.ts"
+import { request, RequestError } from "./api.ts"
 
 interface Options {
   /** Asks again and again while the answer is shown. */
@@ -11,7 +11,7 @@ interface Options {
 }
 
 /** Both absent: there is no answer yet, or no question. */
-interface Asked<T> {
+interface RequestState<T> {
   readonly answer?: T
   /** Why there is no answer. */
   readonly failure?: string
@@ -20,9 +20,9 @@ interface Asked<T> {
 const nothing = {}
 
 /** What the dashboard answers to a question. */
-export function useAsked<T>(path: string | undefined, options: Options = {}): Asked<T> {
+export function useRequest<T>(path: string | undefined, options: Options = {}): RequestState<T> {
   const { everyMs, state, isSteady = false } = options
-  const [known, setKnown] = useState<Asked<T> & { readonly path?: string }>(nothing)
+  const [known, setKnown] = useState<RequestState<T> & { readonly path?: string }>(nothing)
   useEffect(() => {
     if (path === undefined) return undefined
     let timer: number | undefined
@@ -42,11 +42,11 @@ export function useAsked<T>(path: string | undefined, options: Options = {}): As
   return path !== undefined && (isSteady || known.path === path) ? known : nothing
 }
 
-async function answerTo<T>(path: string): Promise<Asked<T>> {
+async function answerTo<T>(path: string): Promise<RequestState<T>> {
   try {
-    const answer = await ask<T>(path)
+    const answer = await request<T>(path)
     return answer === undefined ? {} : { answer }
   } catch (thrown) {
-    return { failure: thrown instanceof NoAnswer ? thrown.message : "the answer could not be read" }
+    return { failure: thrown instanceof RequestError ? thrown.message : "the answer could not be read" }
   }
 }

@@ -13,17 +13,24 @@ import { heardSilentNodes } from "../../kubernetes/client/silent-node-reports.ts
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { bitsOf, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Answering } from "./answering.ts"
-import type { Picture, SeenNode, SeenPool, SeenRouter, SeenService, SeenSession } from "./picture.ts"
-import { poolsSeen } from "./pools.ts"
+import type { Answering } from "./takeovers.ts"
+import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
+import { poolModels } from "./pools.ts"
+import { assessHealth } from "./health.ts"
+import { ingressAddresses } from "../../admin/connect/select-services.ts"
 
-export interface PictureOptions {
+export interface ViewModelOptions {
   readonly cluster: string
   /** Where Troupe's resources live. */
   readonly home: string
   readonly loadBalancerClass: string
   readonly atMs: number
-  readonly unread: readonly string[]
+  /** By kind, the error of each collection that cannot be read or may be out of date. */
+  readonly readErrors?: ReadonlyMap<string, string>
+  /** Selects the Services to show. Pools count all Services. */
+  readonly isInScope?: (service: JsonObject) => boolean
+  /** A lab's controller has no Pod. */
+  readonly isLab?: boolean
   /** Addresses for which another node answers than their Service's status says. */
   readonly answering: ReadonlyMap<string, Answering>
   /** By node, the subnets of its interfaces, as far as they are known. */
@@ -31,8 +38,8 @@ export interface PictureOptions {
 }
 
 /** The cluster as its objects show it. */
-export function pictureOf(objects: ObjectSet, options: PictureOptions): Picture {
-  const { cluster, home, atMs, unread } = options
+export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
+  const { cluster, home, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => textOf(kind))
   const of = (kind: string) => kinds.get(kind) ?? []
   // Without Services and what is written about each: they are many, and the configuration does not depend on them.
@@ -40,39 +47,60 @@ export function pictureOf(objects: ObjectSet, options: PictureOptions): Picture 
   const configuration = configuring.flatMap(of)
   const facts = clusterFacts(objectSet(configuration, home), home)
   const silent = silentIn(of("SilentNodeReport"), atMs)
-  const nodes = nodesSeen(facts, of("Pod"), silent, options.subnets)
-  const ready = new Set(nodes.flatMap(({ name, speaker }) => (speaker === "ready" ? [name] : [])))
+  const isMissing = (kind: string) => readErrors.has(kind) && of(kind).length === 0
+  const speakers = readinessOf(of("Pod"), "speaker")
+  const stateOf = (node: string): NodeModel["speaker"] => {
+    if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
+    return silent.has(node) ? "silent" : speakers.get(node) === true ? "ready" : "not-ready"
+  }
+  const mayRun = (node: string) => stateOf(node) === "ready" || stateOf(node) === "not-known"
+  const nodes = isMissing("Node")
+    ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: stateOf(name) }))
+    : nodeModels(facts, stateOf, options.subnets)
   const sessions = of("BGPSessionState")
-    .map((object) => sessionSeen(object, ready))
+    .map((object) => sessionModel(object, mayRun))
     .sort(byName(sessionName))
   const { announced } = saidIn([...of("ServiceL2Status"), ...of("ServiceBGPStatus")])
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [sessionName(session)])))
-  const around: Around = { answering: options.answering, ready, down, text: JSON.stringify([[...ready], [...down]]) }
-  const services = of("Service")
-    .map(ownOf)
-    .filter((own) => own.isLoadBalancer && own.loadBalancerClass === options.loadBalancerClass)
-    .map((own) => serviceDrawn(own, announced.get(own.key) ?? nobody, around))
-    .sort(byName(({ key }) => key))
+  const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
+  const text = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
+  const around: ServiceContext = { answering: options.answering, mayRun, down, hasStatuses, text }
+  const modelsOf = (some: readonly JsonObject[]) =>
+    some
+      .map(fieldsOf)
+      .filter((own) => own.isLoadBalancer && own.loadBalancerClass === options.loadBalancerClass)
+      .map((own) => cachedServiceModel(own, announced.get(own.key) ?? nobody, around))
+      .sort(byName(({ key }) => key))
+  const all = modelsOf(of("Service"))
+  const services = isInScope === undefined ? all : modelsOf(of("Service").filter(isInScope))
+  const parts = { nodes, services, routers: routerModels(facts), sessions }
   return {
     cluster,
     atMs,
-    nodes,
-    services,
-    pools: filled(objects, [...configuration, ...services.map(({ addresses }) => addresses)], () =>
-      poolsSeen(facts.configuration, services),
+    ...parts,
+    pools: filled(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
+      poolModels(facts.configuration, all),
     ),
-    routers: routersSeen(facts),
-    sessions,
-    unread,
+    health: assessHealth({
+      ...parts,
+      hasReadyController:
+        options.isLab === true || isMissing("Pod")
+          ? undefined
+          : [...readinessOf(of("Pod"), "controller").values()].includes(true),
+      configurationErrors: of("ConfigurationState").flatMap(
+        (one) => textOf(objectAt(one, "status")["errorSummary"]) || [],
+      ),
+      readErrors: [...readErrors.values()],
+    }),
   }
 }
 
 interface Filled {
   readonly from: readonly unknown[]
-  readonly pools: readonly SeenPool[]
+  readonly pools: readonly PoolModel[]
 }
 
-/** The pools of each cluster, as they are in its newest picture. */
+/** The pools of each cluster, as they are in its newest view model. */
 const pools = new WeakMap<ObjectSet, Filled>()
 
 /** Gives the same pools as before if nothing has changed that they are made from. */
@@ -89,28 +117,31 @@ const byName =
   (a: T, b: T): number =>
     nameOf(a) < nameOf(b) ? -1 : 1
 
-const sessionName = ({ node, router }: Pick<SeenSession, "node" | "router">): string => `${node} ${router}`
+const sessionName = ({ node, router }: Pick<SessionModel, "node" | "router">): string => `${node} ${router}`
 
-function nodesSeen(
-  { nodes }: ClusterFacts,
-  pods: readonly JsonObject[],
-  silent: ReadonlySet<string>,
-  subnets: PictureOptions["subnets"],
-): readonly SeenNode[] {
-  const speakers = new Map<string, boolean>()
+/** Returns, for each node with a Pod of the component, whether one is ready. */
+function readinessOf(pods: readonly JsonObject[], component: "speaker" | "controller"): ReadonlyMap<string, boolean> {
+  const nodes = new Map<string, boolean>()
   for (const pod of pods) {
     const [ours] = ourPods([pod])
-    if (ours?.component === "speaker") speakers.set(ours.node, (speakers.get(ours.node) ?? false) || isReady(pod))
+    if (ours?.component === component) nodes.set(ours.node, nodes.get(ours.node) === true || isReady(pod))
   }
+  return nodes
+}
+
+function nodeModels(
+  { nodes }: ClusterFacts,
+  stateOf: (node: string) => NodeModel["speaker"],
+  subnets: ViewModelOptions["subnets"],
+): readonly NodeModel[] {
   const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
   return [...nodes.values()]
-    .map(({ name, internalIPs }): SeenNode => {
-      const speaker = speakers.get(name)
+    .map(({ name, internalIPs }): NodeModel => {
       const fault = nodeFault(view, name)
       return omitUndefined({
         name,
         addresses: internalIPs,
-        speaker: speaker === undefined ? "none" : silent.has(name) ? "silent" : speaker ? "ready" : "not-ready",
+        speaker: stateOf(name),
         fault: fault && describeNodeFault(fault),
         segment: segmentOf(internalIPs, subnets.get(name) ?? []),
       })
@@ -153,44 +184,51 @@ const conditionOf = (object: JsonObject, wanted: string): JsonObject | undefined
 const isReady = (pod: JsonObject): boolean => conditionOf(pod, "Ready")?.["status"] === "True"
 
 /** What a Service says of itself. */
-interface Own {
+interface ServiceFields {
   readonly isLoadBalancer: boolean
   readonly loadBalancerClass: string
   readonly key: ServiceKey
   readonly addresses: readonly string[]
   readonly pool?: string
+  readonly ports: readonly string[]
+  readonly createdMs?: number
   /** Why it has no address, as the controller has written. */
-  readonly waitsBecause: string
+  readonly pendingReason: string
 }
 
-/** Of ten thousand Services few have changed since the last picture. */
-const known = new WeakMap<JsonObject, Own>()
+/** Of ten thousand Services few have changed since the last view model. */
+const known = new WeakMap<JsonObject, ServiceFields>()
 
-function ownOf(object: JsonObject): Own {
+function fieldsOf(object: JsonObject): ServiceFields {
   const before = known.get(object)
   if (before !== undefined) return before
-  const { namespace, name, annotations } = objectAt(object, "metadata")
-  const { type, loadBalancerClass } = objectAt(object, "spec")
-  const { ingress } = objectAt(object, "status", "loadBalancer")
-  const own = omitUndefined<Own>({
+  const { namespace, name, annotations, creationTimestamp } = objectAt(object, "metadata")
+  const { type, loadBalancerClass, ports } = objectAt(object, "spec")
+  const own = omitUndefined<ServiceFields>({
     isLoadBalancer: type === "LoadBalancer",
     loadBalancerClass: textOf(loadBalancerClass),
     key: `${textOf(namespace)}/${textOf(name)}`,
-    addresses: listOf(ingress).flatMap((one) => textOf(objectAt(one)["ip"]) || []),
+    addresses: ingressAddresses(object),
+    ports: listOf(ports)
+      .filter(isObject)
+      .map(({ port, protocol }) => `${Number(port)}/${textOf(protocol) || "TCP"}`),
+    createdMs: Date.parse(textOf(creationTimestamp)) || undefined,
     pool: textOf(objectAt(annotations)[poolAnnotation]) || undefined,
-    waitsBecause: textOf(conditionOf(object, addressAssigned)?.["message"]) || "it has no address yet",
+    pendingReason: textOf(conditionOf(object, addressAssigned)?.["message"]) || "no address assigned yet",
   })
   known.set(object, own)
   return own
 }
 
-interface Around {
+interface ServiceContext {
   readonly answering: ReadonlyMap<string, Answering>
-  /** Nodes whose speaker is ready. */
-  readonly ready: ReadonlySet<string>
+  /** Returns false if the node's speaker is known to be down. */
+  readonly mayRun: (node: string) => boolean
+  /** False if the speakers' status objects cannot be read. */
+  readonly hasStatuses: boolean
   /** Names of sessions. */
   readonly down: ReadonlySet<string>
-  /** `ready` and `down` as text: two pictures compare it to find out whether anything has changed. */
+  /** The rest as text: two view models compare it to find out whether anything has changed. */
   readonly text: string
 }
 
@@ -199,36 +237,42 @@ const nobody: SaidAnnouncements = { layer2: [], bgp: [] }
 interface Drawn {
   readonly said: SaidAnnouncements
   readonly around: string
-  readonly seen: SeenService
+  readonly seen: ServiceModel
 }
 
-const drawn = new WeakMap<Own, Drawn>()
+const drawn = new WeakMap<ServiceFields, Drawn>()
 
-/** A Service of which nothing has changed is the same object as in the picture before. */
-function serviceDrawn(own: Own, said: SaidAnnouncements, around: Around): SeenService {
-  if (own.addresses.some((ip) => around.answering.has(ip))) return serviceSeen(own, said, around)
+/** A Service of which nothing has changed is the same object as in the view model before. */
+function cachedServiceModel(own: ServiceFields, said: SaidAnnouncements, around: ServiceContext): ServiceModel {
+  if (own.addresses.some((ip) => around.answering.has(ip))) return serviceModel(own, said, around)
   const before = drawn.get(own)
   if (before !== undefined && before.said === said && before.around === around.text) return before.seen
-  const seen = serviceSeen(own, said, around)
+  const seen = serviceModel(own, said, around)
   drawn.set(own, { said, around: around.text, seen })
   return seen
 }
 
-function serviceSeen(own: Own, { layer2: written, bgp }: SaidAnnouncements, around: Around): SeenService {
-  const { key, addresses, pool, waitsBecause } = own
-  const { answering, ready, down } = around
+function serviceModel(
+  own: ServiceFields,
+  { layer2: written, bgp }: SaidAnnouncements,
+  around: ServiceContext,
+): ServiceModel {
+  const { key, addresses, pool, ports, createdMs, pendingReason } = own
+  const { answering, down } = around
   // The addresses of a Service move together, and are told one by one.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
-  const takenOverBecause = moved[0]?.because
+  const takeoverReason = moved[0]?.because
   const told = bgp.filter(({ node, peers }) => peers.some((router) => !down.has(sessionName({ node, router }))))
-  const problem = addresses.length === 0 ? waitsBecause : unreached(layer2, bgp.length, told.length, ready)
+  const problem = addresses.length === 0 ? pendingReason : unreached(layer2, bgp.length, told.length, around)
   return {
     key,
     addresses,
     ...(pool !== undefined && { pool }),
+    ports,
+    ...(createdMs !== undefined && { createdMs }),
     layer2,
-    ...(takenOverBecause !== undefined && { takenOverBecause }),
+    ...(takeoverReason !== undefined && { takeoverReason }),
     bgp: told.map(({ node }) => node).sort(),
     ...(told.length > 0 && { routers: [...new Set(told.flatMap(({ peers }) => peers))].sort() }),
     ...(problem !== undefined && { problem }),
@@ -240,15 +284,15 @@ function unreached(
   layer2: readonly string[],
   bgp: number,
   told: number,
-  ready: ReadonlySet<string>,
+  { mayRun, hasStatuses }: ServiceContext,
 ): string | undefined {
-  if (told > 0 || layer2.some((node) => ready.has(node))) return undefined
+  if (!hasStatuses || told > 0 || layer2.some(mayRun)) return undefined
   const [node] = layer2
-  if (node !== undefined) return `${node} announced it last, and its speaker is not ready`
-  return bgp > 0 ? "no router has a BGP session with a node that announces it" : "no node announces it"
+  if (node !== undefined) return `last announced by ${node}, whose speaker is not ready`
+  return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"
 }
 
-const routersSeen = ({ configuration: { peers } }: ClusterFacts): readonly SeenRouter[] =>
+const routerModels = ({ configuration: { peers } }: ClusterFacts): readonly RouterModel[] =>
   peers
     .map(({ name, spec }) => ({
       name,
@@ -257,9 +301,9 @@ const routersSeen = ({ configuration: { peers } }: ClusterFacts): readonly SeenR
     }))
     .sort(byName(({ name }) => name))
 
-function sessionSeen(object: JsonObject, ready: ReadonlySet<string>): SeenSession {
+function sessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): SessionModel {
   const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = sessionStateIn(object)
-  const runs = ready.has(node)
+  const runs = mayRun(node)
   const up = runs && isUp(bgpStatus)
   const sinceMs = Date.parse(establishedSince)
   return omitUndefined({

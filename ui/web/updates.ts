@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
-import type { Picture, SeenService, Update } from "../model/picture.ts"
+import type { ViewModel, ServiceModel, Update } from "../model/view-model.ts"
 
-/** The newest picture, for those who wait for a newer one than they have. */
-export interface Pictures {
+/** The newest view model, for those who wait for a newer one than they have. */
+export interface Updates {
   /** Something may have changed. */
   readonly touch: () => void
   /**
@@ -13,11 +13,11 @@ export interface Pictures {
   readonly stop: () => void
 }
 
-/** Changes come in crowds. One picture for all that come within this time. */
+/** Changes come in crowds. One view model for all that come within this time. */
 const gatherMs = 20
 const patienceMs = 20_000
 
-export function startPictures(draw: () => Picture): Pictures {
+export function startUpdates(draw: () => ViewModel): Updates {
   const waiting = new Set<() => void>()
   let version = 0
   let newest: Drawn | undefined
@@ -80,22 +80,22 @@ export function startPictures(draw: () => Picture): Pictures {
   }
 }
 
-/** A picture in parts that can be compared. */
+/** A view model in parts that can be compared. */
 interface Drawn {
   readonly atMs: number
-  readonly services: ReadonlyMap<string, SeenService>
+  readonly services: ReadonlyMap<string, ServiceModel>
   /** All else, by the name of the part. */
   readonly parts: ReadonlyMap<string, unknown>
 }
 
-function drawnFrom({ atMs, services, ...rest }: Picture): Drawn {
+function drawnFrom({ atMs, services, ...rest }: ViewModel): Drawn {
   return { atMs, services: new Map(services.map((one) => [one.key, one])), parts: new Map(Object.entries(rest)) }
 }
 
-type Changes = Pick<Update, "picture" | "services" | "gone">
+type Changes = Pick<Update, "model" | "services" | "gone">
 
 const everythingIn = ({ atMs, services, parts }: Drawn): Changes => ({
-  picture: { atMs, ...Object.fromEntries(parts) },
+  model: { atMs, ...Object.fromEntries(parts) },
   services: [...services.values()],
   gone: [],
 })
@@ -108,11 +108,11 @@ function changesSince(before: Drawn | undefined, now: Drawn): Changes | undefine
   const parts = [...now.parts].filter(([name, value]) => !isDeepStrictEqual(value, before.parts.get(name)))
   if (services.length + gone.length + parts.length === 0) return undefined
   return {
-    picture: { atMs: now.atMs, ...Object.fromEntries(parts) },
+    model: { atMs: now.atMs, ...Object.fromEntries(parts) },
     services,
     gone,
   }
 }
 
-/** Most Services are the same object in both pictures: see `picture-of.ts`. */
-const isSame = (a: SeenService, b: SeenService | undefined): boolean => a === b || isDeepStrictEqual(a, b)
+/** Most Services are the same object in both view models: see `build-view-model.ts`. */
+const isSame = (a: ServiceModel, b: ServiceModel | undefined): boolean => a === b || isDeepStrictEqual(a, b)

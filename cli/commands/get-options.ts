@@ -1,0 +1,24 @@
+import type { TroupeCommand } from "../command.ts"
+import { installationOptions, loadBalancerClass, output, serviceOptions } from "../connect-options.ts"
+
+/** Adds `troupe get`. */
+export function addGetCommand(program: TroupeCommand, exit: (code: number) => void): void {
+  serviceOptions(installationOptions(program.command("get <type> [name]")))
+    .description("List services, pools, peers or nodes")
+    .addOption(loadBalancerClass())
+    .option("--no-headers", "Omit the header line")
+    .addOption(output())
+    .notes(`
+  troupe get services -A -l team=payments
+  troupe get svc/web -n shop -o yaml
+  troupe get 192.0.2.200
+  troupe get peers -o wide
+
+As in kubectl, Services are those of the current namespace unless you use -n or -A. Reads only the cluster's objects. A value
+that your rights do not allow is <unknown>, and a warning names the missing right.
+
+Exit code: 0 the list was printed; 1 it could not be read, or the name was not found.`)
+    .action(async (type: string, name: string | undefined, options) =>
+      exit(await (await import("./get.ts")).getCommand(name === undefined ? [type] : [type, name], options)),
+    )
+}

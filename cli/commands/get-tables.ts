@@ -1,0 +1,120 @@
+import type { ResourceType } from "../../admin/connect/target.ts"
+import type { SessionModel, ViewModel } from "../../ui/model/view-model.ts"
+import { ageOf, announcersOf, statusOf } from "../../ui/terminal/service-text.ts"
+
+/** Values by column title. Undefined is printed as `<unknown>`, an empty string as `<none>`. */
+type Cells = Readonly<Record<string, string | number | undefined>>
+
+interface Row {
+  /** For JSON and YAML, where unknown fields are left out. */
+  readonly item: { readonly name: string; readonly [field: string]: unknown }
+  readonly columns: Cells
+  readonly wide: Cells
+}
+
+type Listing = (model: ViewModel, couldRead: (...kinds: readonly string[]) => boolean) => readonly Row[]
+
+const services: Listing = (model, couldRead) =>
+  model.services.map((service) => {
+    const { key, addresses, pool, ports, problem } = service
+    const [namespace, name = ""] = key.split("/")
+    const status = statusOf(service)
+    const known = couldRead("ServiceL2Status", "ServiceBGPStatus") ? service : undefined
+    return {
+      item: {
+        namespace,
+        name,
+        status,
+        addresses,
+        pool,
+        ports,
+        layer2Nodes: known?.layer2,
+        bgpNodes: known?.bgp,
+        problem,
+      },
+      columns: {
+        NAMESPACE: namespace,
+        NAME: name,
+        STATUS: status,
+        ADDRESS: addresses.join(),
+        VIA: known && announcersOf(known),
+        PORTS: ports?.join(),
+        AGE: ageOf(service, model.atMs),
+      },
+      wide: { POOL: pool ?? "", PEERS: known && (known.routers ?? []).join(), PROBLEM: problem ?? (known && "") },
+    }
+  })
+
+const pools: Listing = (model, couldRead) =>
+  model.pools.map(({ name, autoAssign, ranges, usage: counted }) => {
+    const usage = couldRead("Service") ? counted : undefined
+    const addresses = ranges.map(({ text }) => text)
+    return {
+      item: { name, autoAssign, addresses, usage },
+      columns: {
+        NAME: name,
+        FAMILY: counted.map(({ family }) => family).join(),
+        ASSIGNED: usage?.map(({ assigned }) => assigned).join(),
+        FREE: usage
+          ?.map(({ size, assigned }) => (size < 1e9 ? Math.max(0, size - assigned) : size.toExponential(1)))
+          .join(),
+        "AUTO-ASSIGN": String(autoAssign),
+      },
+      wide: { ADDRESSES: addresses.join() },
+    }
+  })
+
+const peers: Listing = (model, couldRead) =>
+  model.routers.map(({ name, address, asn }) => {
+    const sessions = couldRead("BGPSessionState") ? model.sessions.filter(({ router }) => router === name) : undefined
+    const down = sessions?.filter(({ up }) => !up)
+    return {
+      item: { name, address, asn, sessions },
+      columns: { NAME: name, ADDRESS: address, ASN: asn, "SESSIONS-UP": sessions && upOfAll(sessions) },
+      wide: {
+        "DOWN-ON": down?.map(({ node }) => node).join(),
+        "LAST-ERROR": down && (down.find((one) => one.lastError)?.lastError ?? ""),
+      },
+    }
+  })
+
+const speakerStates = {
+  ready: "Ready",
+  "not-ready": "NotReady",
+  silent: "Unreachable",
+  none: "None",
+  "not-known": "Unknown",
+}
+
+const nodes: Listing = (model, couldRead) =>
+  model.nodes.map(({ name, addresses, speaker: state, fault }) => {
+    const speaker = speakerStates[state]
+    const sessions = couldRead("BGPSessionState") ? model.sessions.filter(({ node }) => node === name) : undefined
+    const count = (protocol: "layer2" | "bgp", kind: string) =>
+      couldRead("Service", kind)
+        ? model.services.filter((service) => service[protocol].includes(name)).length
+        : undefined
+    const [layer2Services, bgpServices] = [count("layer2", "ServiceL2Status"), count("bgp", "ServiceBGPStatus")]
+    return {
+      item: { name, addresses, speaker, ineligibleReason: fault, layer2Services, bgpServices, sessions },
+      columns: {
+        NAME: name,
+        SPEAKER: fault === undefined ? speaker : `${speaker},Ineligible`,
+        "L2-SERVICES": layer2Services,
+        "BGP-SERVICES": bgpServices,
+        "SESSIONS-UP": sessions && upOfAll(sessions),
+      },
+      wide: { ADDRESS: addresses.join(), REASON: fault ?? "" },
+    }
+  })
+
+const upOfAll = (sessions: readonly SessionModel[]): string =>
+  `${sessions.filter(({ up }) => up).length}/${sessions.length}`
+
+/** The rows of `troupe get`, by resource type. */
+export const listings: Readonly<Record<ResourceType, Listing>> = {
+  service: services,
+  pool: pools,
+  peer: peers,
+  node: nodes,
+}

@@ -1,0 +1,108 @@
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { fetchServices, type ServiceScope, scopeFilter } from "../../admin/connect/select-services.ts"
+import { parseTarget, type ResourceType, unknownType } from "../../admin/connect/target.ts"
+import { list } from "../../admin/manifests/cluster.ts"
+import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
+import { objectSet } from "../../admin/manifests/objects.ts"
+import { saidCollections } from "../../admin/manifests/said.ts"
+import { table } from "../../admin/status/table.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { complain, print } from "../../common/output.ts"
+import { UserError } from "../../common/user-error.ts"
+import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import { type Collection, nodes, pods, services, silentNodeCollection } from "../../kubernetes/client/collections.ts"
+import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
+import type { JsonObject } from "../../kubernetes/client/json.ts"
+import { parseIp } from "../../protocols/ip.ts"
+import { buildViewModel } from "../../ui/model/build-view-model.ts"
+import type { Output } from "../connect-options.ts"
+import { isStructured, printStructured } from "../output.ts"
+import { listings } from "./get-tables.ts"
+
+export interface GetOptions extends ClusterOptions, ServiceScope {
+  readonly troupeNamespace: string
+  readonly lbClass?: string
+  readonly headers: boolean
+  readonly output: Output
+}
+
+const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
+
+/** Prints a list of resources. Returns the exit code. */
+export function getCommand(words: readonly string[], options: GetOptions): Promise<number> {
+  const { troupeNamespace: home, output } = options
+  const { type: named, name } = parseTarget(words, types)
+  const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)
+  if (named === undefined && !isQualified) throw unknownType(name ?? "", types)
+  const type = named ?? "service"
+  return withCluster(options, async (cluster) => {
+    const spansNamespaces = options.allNamespaces === true || isQualified
+    const scope = spansNamespaces
+      ? options
+      : { ...options, namespace: options.namespace ?? cluster.namespace ?? "default" }
+    const { objects, readErrors } = await read(cluster, type, name, scope)
+    const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects, home)
+    const context = { cluster: "", home, loadBalancerClass, atMs: Date.now(), answering: new Map(), subnets: new Map() }
+    const model = buildViewModel(objectSet(objects, home), { ...context, readErrors })
+    const rows = listings[type](model, (...kinds) => !kinds.some((kind) => readErrors.has(kind))).filter(
+      ({ item }) => type === "service" || name === undefined || item.name === name,
+    )
+    for (const error of readErrors.values()) complain(`Warning: ${error}`)
+    if (name !== undefined && rows.length === 0)
+      throw new UserError(
+        type === "service" ? `Troupe does not manage the Service ${name}.` : `No ${type} is named ${name}.`,
+      )
+    const items = rows.map(({ item }) => item)
+    if (isStructured(output)) printStructured(output, name !== undefined && items.length === 1 ? items[0] : { items })
+    else if (rows.length === 0)
+      complain(
+        type === "service" && !spansNamespaces
+          ? `No LoadBalancer Services found in namespace ${scope.namespace}. Use -A for all namespaces.`
+          : `No ${type}s found.`,
+      )
+    else {
+      const cells = rows.map(({ columns, wide }) =>
+        Object.entries({ ...columns, ...(output === "wide" && wide) }).filter(
+          ([title]) => spansNamespaces || title !== "NAMESPACE",
+        ),
+      )
+      const head = options.headers ? cells.slice(0, 1).map((row) => row.map(([title]) => title)) : []
+      print(
+        table([
+          ...head,
+          ...cells.map((row) =>
+            row.map(([, value]) => String(value ?? "<unknown>").replaceAll(/\s+/g, " ") || "<none>"),
+          ),
+        ]),
+      )
+    }
+    return exitCode.fine
+  })
+}
+
+/** Reads the resources to list, which is required, and the related ones, which is not. `readErrors` is by kind. */
+async function read(cluster: Cluster, type: ResourceType, name: string | undefined, options: GetOptions) {
+  const { troupeNamespace: home, selector = "" } = options
+  const { pools, peers } = configurationCollections(home)
+  const statuses = [pods(home, ""), silentNodeCollection(home), ...saidCollections(home)]
+  const related = {
+    service: statuses,
+    pool: [services, pods(home, "")],
+    peer: statuses,
+    node: [services, ...statuses],
+  }[type]
+  const readErrors = new Map<string, string>()
+  async function listOne(collection: Collection): Promise<readonly JsonObject[]> {
+    const listed = await list(cluster, collection)
+    if ("objects" in listed) return listed.objects
+    const error = `cannot list ${listed.resource}: ${listed.failure}`
+    if (!related.includes(collection)) throw new UserError(error)
+    readErrors.set(collection.kind, error)
+    return []
+  }
+  const listed =
+    type === "service"
+      ? await fetchServices(cluster, name, options)
+      : (await listOne({ pool: pools, peer: peers, node: nodes }[type])).filter(scopeFilter({ selector }))
+  return { objects: [...listed, ...(await Promise.all(related.map(listOne))).flat()], readErrors }
+}

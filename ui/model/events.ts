@@ -1,0 +1,95 @@
+import type { Told } from "../../actors/history/merge.ts"
+import { describeEntry, tellerOf } from "../../actors/history/words.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { list, plural } from "../../diagnosis/words.ts"
+import type { TimelineEvent } from "./view-model.ts"
+
+/** Entries of the same kind within this time are one event. */
+const groupWithinMs = 2_000
+const maxDetails = 50
+
+/** Everything else is neither. */
+const good = new Set<Told["what"]>([
+  "address-given",
+  "announcement-begun",
+  "session-up",
+  "path-up",
+  "configuration-adopted",
+])
+const bad = new Set<Told["what"]>([
+  "address-refused",
+  "conflict",
+  "split-brain",
+  "session-down",
+  "path-down",
+  "configuration-refused",
+  "actor-crashed",
+])
+
+type Group = [Told, ...Told[]]
+
+/** Turns history entries into events, both oldest first. A fail-over is one event, however many addresses and nodes it involves. */
+export function toEvents(entries: readonly Told[]): readonly TimelineEvent[] {
+  const groups: Group[] = []
+  const open = new Map<string, Group>()
+  for (const entry of entries) {
+    const key = [
+      entry.what,
+      "from" in entry && entry.from,
+      "peer" in entry && entry.peer,
+      "protocol" in entry && entry.protocol,
+    ].join()
+    const group = open.get(key)
+    if (group !== undefined && entry.atMs - group[0].atMs <= groupWithinMs) group.push(entry)
+    else {
+      const next: Group = [entry]
+      groups.push(next)
+      open.set(key, next)
+    }
+  }
+  return groups.map(toEvent).sort((a, b) => a.atMs - b.atMs)
+}
+
+function toEvent(group: Group): TimelineEvent {
+  const [first] = group
+  const isSingle = group.length === 1
+  return omitUndefined({
+    // The map at this time shows the result of the whole group.
+    atMs: (group.at(-1) ?? first).atMs,
+    severity:
+      first.what === "taken-over" ? "warn" : good.has(first.what) ? "good" : bad.has(first.what) ? "bad" : "plain",
+    text: isSingle && first.what !== "taken-over" ? describe({ ...first, because: "" }) : describeGroup(group),
+    reason: (group.every(({ because }) => because === first.because) && first.because) || undefined,
+    details: isSingle ? undefined : group.slice(0, maxDetails).map(describe),
+    service: isSingle && "service" in first ? first.service : undefined,
+  })
+}
+
+const describe = (entry: Told): string => `${tellerOf(entry)} ${describeEntry(entry)}`
+
+function describeGroup(group: Group): string {
+  const [first] = group
+  const sources = list([...new Set(group.map(tellerOf))].sort(), 2)
+  const ips = [...new Set(group.flatMap((entry) => ("ips" in entry ? entry.ips : [])))]
+  const addresses = ips.length === 1 ? ips.join() : `${ips.length} addresses`
+  const keys = [...new Set(group.flatMap((entry) => ("service" in entry ? entry.service : [])))]
+  const services = keys.length === 1 ? keys.join() : plural(keys.length, "Service")
+  const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
+  const peer = "peer" in first ? first.peer : ""
+  const texts: Partial<Record<Told["what"], string>> = {
+    "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
+    "given-back": `${sources} returned ${addresses}`,
+    "handed-over": `${sources} handed over ${addresses}`,
+    "announcement-begun": `${sources} began to announce ${services} by ${protocol}`,
+    "announcement-ended": `${sources} stopped announcing ${services} by ${protocol}`,
+    "address-given": `${addresses} assigned to ${services}`,
+    "address-kept": `${addresses} kept by ${services}`,
+    "address-freed": `${addresses} released by ${services}`,
+    "session-up": `BGP session to ${peer} came up on ${sources}`,
+    "session-down": `BGP session to ${peer} went down on ${sources}`,
+    "routes-sent": `${sources} sent routes to ${peer}`,
+    "configuration-adopted": `${sources} loaded the configuration`,
+    started: `${sources} started`,
+  }
+  return texts[first.what] ?? `${describe({ ...first, because: "" })} (and ${group.length - 1} similar)`
+}

@@ -1,0 +1,107 @@
+import { type Check, summarize } from "../../diagnosis/summary.ts"
+import { list, plural } from "../../diagnosis/words.ts"
+import type { Health, HealthItem, NodeModel, ViewModel } from "./view-model.ts"
+
+export interface HealthInput extends Pick<ViewModel, "nodes" | "services" | "routers" | "sessions"> {
+  /** Undefined if it is not known from Pods. */
+  readonly hasReadyController: boolean | undefined
+  readonly configurationErrors: readonly string[]
+  /** Errors of the collections that cannot be read. */
+  readonly readErrors: readonly string[]
+}
+
+type LinkedCheck = Check & Pick<HealthItem, "view" | "service">
+
+const severities = { works: "good", broken: "bad", unknown: "warn" } as const
+const maxProblems = 200
+
+/** Computes the verdict with `summarize`, as `status` and `diagnose` do. A cause that several objects share is one problem. */
+export function assessHealth(input: HealthInput): Health {
+  const checks = [...clusterChecks(input), ...sessionChecks(input), ...serviceChecks(input)]
+  const { state, failed } = summarize(checks)
+  const itemsOf = (wanted: Check["result"], severity: HealthItem["severity"]) =>
+    checks.flatMap(({ result, message, ...link }) => (result === wanted ? [{ text: message, severity, ...link }] : []))
+  return {
+    headline: { works: "No problems found", broken: plural(failed.length, "problem"), unknown: "Not fully checked" }[
+      state
+    ],
+    severity: severities[state],
+    counts: countsOf(input),
+    problems: [...itemsOf("failed", "bad").slice(0, maxProblems), ...itemsOf("unknown", "warn")],
+  }
+}
+
+function countsOf({ services, nodes, sessions }: HealthInput): readonly HealthItem[] {
+  const count = <T>(
+    view: HealthItem["view"],
+    label: string,
+    all: readonly T[],
+    isGood: (one: T) => boolean,
+  ): HealthItem[] => {
+    const good = all.filter(isGood).length
+    const text = `${good.toLocaleString("en")}/${all.length.toLocaleString("en")} ${label}`
+    return all.length === 0 ? [] : [{ view, text, severity: good === all.length ? "plain" : "bad" }]
+  }
+  const known = services.filter(({ problem, layer2, bgp }) => problem !== undefined || layer2.length + bgp.length > 0)
+  const speakers = nodes.filter(({ speaker }) => speaker !== "none" && speaker !== "not-known")
+  return [
+    ...count(
+      "services",
+      "Services announced",
+      known.length === services.length ? services : [],
+      ({ problem }) => problem === undefined,
+    ),
+    ...count("map", "speakers ready", speakers, ({ speaker }) => speaker === "ready"),
+    ...count("sessions", "BGP sessions up", sessions, ({ up }) => up),
+  ]
+}
+
+function* clusterChecks({
+  nodes,
+  hasReadyController,
+  configurationErrors,
+  readErrors,
+}: HealthInput): Iterable<LinkedCheck> {
+  const failed = (message: string): LinkedCheck => ({ result: "failed", message, view: "map" })
+  const named = (state: NodeModel["speaker"]) =>
+    list(nodes.flatMap(({ name, speaker }) => (speaker === state ? name : [])))
+  if (hasReadyController === false) yield failed("No controller is ready")
+  for (const error of new Set(configurationErrors))
+    yield { ...failed(`The configuration is invalid: ${error}`), view: "pools" }
+  if (named("silent") !== "") yield failed(`Other nodes get no response from ${named("silent")}`)
+  if (named("not-ready") !== "") yield failed(`The speaker on ${named("not-ready")} is not ready`)
+  if (named("ready") !== "") yield { result: "passed", message: "Speakers are ready", view: "map" }
+  if (readErrors.length === 0 && nodes.every(({ speaker }) => speaker === "none")) yield failed("No speaker is running")
+  for (const error of new Set(readErrors)) yield { result: "unknown", message: `Cannot read ${error}`, view: "map" }
+}
+
+function* sessionChecks({ routers, sessions, nodes, readErrors }: HealthInput): Iterable<LinkedCheck> {
+  // A speaker that is down is reported once, and not again for each of its sessions.
+  const running = new Set(
+    nodes.flatMap(({ name, speaker }) => (speaker === "ready" || speaker === "not-known" ? name : [])),
+  )
+  for (const [router, down] of Map.groupBy(
+    sessions.filter(({ up, node }) => !up && running.has(node)),
+    (one) => one.router,
+  )) {
+    const states = [...new Set(down.map(({ state }) => state))].join(", ")
+    const message = `BGP session to ${router} is down on ${list(down.map(({ node }) => node))} (state ${states})`
+    yield { result: "failed", message, view: "sessions" }
+  }
+  for (const { name } of readErrors.length === 0 ? routers : [])
+    if (!sessions.some(({ router }) => router === name))
+      yield { result: "unknown", message: `No speaker reports a BGP session to ${name}`, view: "sessions" }
+}
+
+function* serviceChecks({ services }: HealthInput): Iterable<LinkedCheck> {
+  const broken = services.filter(({ problem }) => problem !== undefined)
+  for (const [problem, all] of Map.groupBy(broken, (service) => service.problem)) {
+    const keys = all.map(({ key }) => key)
+    yield {
+      result: "failed",
+      message: `${list(keys, 1)}: ${problem}`,
+      view: "services",
+      ...(keys.length === 1 && { service: keys.join() }),
+    }
+  }
+}

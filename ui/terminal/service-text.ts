@@ -1,0 +1,21 @@
+import { elapsed } from "../../common/elapsed.ts"
+import type { ServiceModel } from "../model/view-model.ts"
+
+/** Returns `Unknown` if the speakers' status objects cannot be read. */
+export function statusOf({
+  addresses,
+  problem,
+  layer2,
+  bgp,
+}: ServiceModel): "Announced" | "Pending" | "Unannounced" | "Unknown" {
+  if (problem !== undefined) return addresses.length === 0 ? "Pending" : "Unannounced"
+  return layer2.length + bgp.length > 0 ? "Announced" : "Unknown"
+}
+
+/** Returns the layer 2 node and the number of BGP nodes, such as `node-1` or `BGP(3)`. Empty if there are none. */
+export const announcersOf = ({ layer2, bgp }: ServiceModel): string =>
+  [...layer2, ...(bgp.length > 0 ? [`BGP(${bgp.length})`] : [])].join()
+
+/** Returns the age in its largest unit, such as `41d`. */
+export const ageOf = ({ createdMs }: ServiceModel, nowMs: number): string | undefined =>
+  createdMs === undefined ? undefined : /^\d+\D/.exec(elapsed(nowMs - createdMs))?.[0]

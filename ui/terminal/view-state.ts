@@ -1,0 +1,53 @@
+/** The part of the screen's state that keys change. */
+export interface ViewState {
+  /** Empty: everything. */
+  readonly filter: string
+  /** Keys go into the filter. */
+  readonly isTyping: boolean
+  readonly onlyProblems: boolean
+  readonly isHelpShown: boolean
+  /** Index of the first visible row. */
+  readonly from: number
+}
+
+export const initialState: ViewState = { filter: "", isTyping: false, onlyProblems: false, isHelpShown: false, from: 0 }
+
+export const matches = ({ filter }: ViewState, text: string): boolean =>
+  text.toLowerCase().includes(filter.toLowerCase())
+
+const page = 10
+const longestFilter = 60
+
+/** What a key changes. Undefined: it is none of the screen's keys. */
+export function press(state: ViewState, key: string): ViewState | undefined {
+  if (state.isTyping) return typed(state, key)
+  const scroll = (by: number): ViewState => ({ ...state, from: Math.max(0, state.from + by) })
+  switch (key) {
+    case "/":
+      return { ...state, isTyping: true, isHelpShown: false }
+    case "p":
+      return { ...state, onlyProblems: !state.onlyProblems, from: 0 }
+    case "?":
+      return { ...state, isHelpShown: !state.isHelpShown }
+    case "escape":
+      return initialState
+    case "up":
+      return scroll(-1)
+    case "down":
+      return scroll(1)
+    case "page-up":
+      return scroll(-page)
+    case "page-down":
+      return scroll(page)
+    default:
+      return undefined
+  }
+}
+
+function typed(state: ViewState, key: string): ViewState {
+  if (key === "escape") return { ...state, filter: "", isTyping: false, from: 0 }
+  if (key === "enter") return { ...state, isTyping: false }
+  if (key === "backspace") return { ...state, filter: state.filter.slice(0, -1), from: 0 }
+  if (key.length > 1 || state.filter.length >= longestFilter) return state
+  return { ...state, filter: state.filter + key, from: 0 }
+}

@@ -1,0 +1,47 @@
+import { html } from "htm/preact"
+import type { TimelineEvent } from "../../model/view-model.ts"
+import { clock, date } from "./format.ts"
+import { hrefOf } from "./route.ts"
+
+const maxShown = 30
+
+interface EventItemProps {
+  readonly event: TimelineEvent
+  /** The view in which the event's Service opens. Absent: the text is not a link. */
+  readonly view?: string
+  /** Makes the time a button. */
+  readonly onSelect?: (atMs: number) => void
+  readonly isDimmed?: boolean
+}
+
+/** Shows one event. An event that stands for several unfolds to list them. */
+export function EventItem({
+  event: { atMs, severity, text, reason, details, service },
+  view,
+  onSelect,
+  isDimmed,
+}: EventItemProps) {
+  const time = html`<time class="mono" title=${date(atMs)}>${clock(atMs)}</time>`
+  const title = service && view ? html`<a href=${hrefOf({ view, service })}>${text}</a>` : text
+  return html`
+    <li class=${isDimmed === true ? "muted" : ""}>
+      ${onSelect ? html`<button type="button" aria-label=${`Show the map at ${clock(atMs)}`} onClick=${() => onSelect(atMs)}>${time}</button>` : time}
+      <i class=${`mark ${severity}`}></i>
+      <div>
+        ${details ? html`<details><summary>${text}</summary>${details.map((line) => html`<small>${line}</small>`)}</details>` : title}
+        <small>${reason}</small>
+      </div>
+    </li>
+  `
+}
+
+/** Lists the changes since the page was opened. */
+export const RecentEvents = ({ changes }: { readonly changes: readonly TimelineEvent[] }) => html`
+  <section class="card events" aria-label="Events">
+    <h3>Events</h3>
+    ${changes.length === 0 && html`<p class="muted">None since this page was opened. The <a href="#/timeline">timeline</a> has earlier ones.</p>`}
+    <ol aria-live="polite">
+      ${changes.slice(0, maxShown).map((event) => html`<${EventItem} event=${event} view="map" />`)}
+    </ol>
+  </section>
+`

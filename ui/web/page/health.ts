@@ -1,0 +1,39 @@
+import { html } from "htm/preact"
+import { useState } from "preact/hooks"
+import type { Health, HealthItem } from "../../model/view-model.ts"
+import { hrefOf } from "./route.ts"
+import { problems as onlyProblems } from "./services.ts"
+
+const maxCollapsed = 5
+
+function linkOf({ view, service, severity }: HealthItem): string {
+  if (service !== undefined) return hrefOf({ view: "map", service })
+  return hrefOf(view === "services" && severity === "bad" ? { view, search: onlyProblems } : { view })
+}
+
+/** The verdict and the counts, for the header. */
+export const HealthSummary = ({ health }: { readonly health: Health }) => html`
+  <a class=${`headline ${health.severity}`} href="#/map">${health.headline}</a>
+  <span class="counts">${health.counts.map((one) => html`<a class=${one.severity} href=${linkOf(one)}>${one.text}</a>`)}</span>
+`
+
+/** Lists failed and incomplete checks, each with a link to its details. */
+export function Problems({ problems }: Pick<Health, "problems">) {
+  const [isExpanded, setExpanded] = useState(false)
+  if (problems.length === 0) return null
+  return html`
+    <section class="card problems" aria-label="Problems">
+      <ul>
+        ${(isExpanded ? problems : problems.slice(0, maxCollapsed)).map(
+          (one) => html`<li><i class=${`mark ${one.severity}`}></i><a href=${linkOf(one)}>${one.text}</a></li>`,
+        )}
+      </ul>
+      ${
+        problems.length > maxCollapsed &&
+        html`<button type="button" class="plain" aria-expanded=${isExpanded} onClick=${() => setExpanded(!isExpanded)}>
+          ${problems.length - maxCollapsed} more
+        </button>`
+      }
+    </section>
+  `
+}
