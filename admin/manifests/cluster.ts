@@ -66,11 +66,15 @@ export async function listObjects(
   const useful = [...usual, ...more]
   const all = (collections: readonly Collection[]) => Promise.all(collections.map((one) => list(cluster, one)))
   const [needed, others] = await Promise.all([all(essential), all(useful)])
-  const objects: JsonObject[] = []
-  for (const found of needed) {
-    if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
-    objects.push(...found.objects)
-  }
+  const failed = needed.filter((found) => "failure" in found)
+  const forbidden = failed.filter(({ failure }) => failure.startsWith("forbidden"))
+  // Name every missing right at once. Other failures usually share one cause.
+  const errors = (forbidden.length > 0 ? forbidden : failed.slice(0, 1)).map(
+    ({ resource, failure }) => `cannot list ${resource}: ${failure}`,
+  )
+  if (forbidden.length > 0) errors.push("`troupe get services` works with fewer rights.")
+  if (errors.length > 0) throw new UserError(errors.join("\n"))
+  const objects = needed.flatMap((found) => ("objects" in found ? found.objects : []))
   const warnings: string[] = []
   for (const found of others)
     if ("failure" in found) warnings.push(`cannot list ${found.resource}: ${found.failure}`)

@@ -1,8 +1,9 @@
-import { ReduceDataOptionsBuilder } from "@grafana/grafana-foundation-sdk/common"
+import { BigValueTextMode, ReduceDataOptionsBuilder } from "@grafana/grafana-foundation-sdk/common"
 import {
   type Dashboard,
   DashboardBuilder,
   DatasourceVariableBuilder,
+  MappingType,
   QueryVariableBuilder,
   RowBuilder,
   ThresholdsConfigBuilder,
@@ -21,7 +22,7 @@ const metric = /\b(?:troupe|metallb|process|nodejs|workqueue|controller_runtime|
 /** Restricts each metric of a query to what is chosen above the dashboard: the cluster, and the Pod where it matters. */
 export function chosen(expr: string, { ofCluster = false }: Pick<PanelFacts, "ofCluster"> = {}): string {
   const labels = ofCluster ? 'cluster=~"$cluster"' : 'cluster=~"$cluster", instance=~"$instance"'
-  return expr.replaceAll(metric, (name) => `${name}{${labels}}`)
+  return expr.replaceAll(metric, (name) => `${name}{${labels}}`).replaceAll("}{", ", ")
 }
 
 /** The dashboard as Grafana imports it. */
@@ -55,8 +56,8 @@ const variable = (label: string, title: string) =>
     .current({ selected: true, text: "All", value: "$__all" })
 
 function panelOf(facts: PanelFacts) {
-  const { title, about, unit = "short" } = facts
-  const panel = builderOf(facts).title(title).description(about).datasource(source).unit(unit)
+  const { title, about, unit = "short", emptyText = "Nothing reported" } = facts
+  const panel = builderOf(facts).title(title).description(about).datasource(source).unit(unit).noValue(emptyText)
   for (const [i, { expr, legend }] of facts.queries.entries()) {
     const query = new DataqueryBuilder()
       .refId("AB"[i] ?? "")
@@ -69,23 +70,28 @@ function panelOf(facts: PanelFacts) {
   return panel
 }
 
-function builderOf({ shows, redFrom, redBelow }: PanelFacts) {
+function builderOf({ shows, redFrom, redBelow, valueNames, width = 8 }: PanelFacts) {
   if (shows === "graph") return new GraphBuilder().span(12).height(8).min(0)
   if (shows === "table") {
     const hidden = { excludeByName: { Time: true, Value: true } }
     return new TableBuilder().span(24).height(9).withTransformation({ id: "organize", options: hidden })
   }
   const stat = new StatBuilder()
-    .span(8)
+    .span(width)
+    .textMode(BigValueTextMode.ValueAndName)
     .height(6)
     .reduceOptions(new ReduceDataOptionsBuilder().calcs(["lastNotNull"]))
-  if (redFrom !== undefined) stat.thresholds(steps("green", redFrom, "red"))
-  if (redBelow !== undefined) stat.thresholds(steps("red", redBelow, "green"))
-  return stat
+  if (valueNames !== undefined) {
+    const options = Object.fromEntries(valueNames.map((text, index) => [index, { text, index }]))
+    stat.mappings([{ type: MappingType.ValueToText, options }])
+  }
+  // An empty tile has the base color. Without thresholds, Grafana would turn any number from 80 red.
+  if (redFrom !== undefined) return stat.thresholds(steps([0, "green"], [redFrom, "red"]))
+  if (redBelow !== undefined) return stat.thresholds(steps([0, "red"], [redBelow, "green"]))
+  return stat.thresholds(steps())
 }
 
-const steps = (below: string, from: number, above: string) =>
-  new ThresholdsConfigBuilder().mode(ThresholdsMode.Absolute).steps([
-    { value: null, color: below },
-    { value: from, color: above },
-  ])
+const steps = (...colors: readonly (readonly [from: number, color: string])[]) =>
+  new ThresholdsConfigBuilder()
+    .mode(ThresholdsMode.Absolute)
+    .steps([{ value: null, color: "text" }, ...colors.map(([value, color]) => ({ value, color }))])

@@ -23,6 +23,12 @@ export interface PanelFacts {
   readonly redFrom?: number
   /** Below this value the number is red. */
   readonly redBelow?: number
+  /** Names of the values 0, 1 and so on. */
+  readonly valueNames?: readonly string[]
+  /** Width of a `now` panel, in 24ths of the dashboard. Default: 8. */
+  readonly width?: number
+  /** Shown if the query returns no series. */
+  readonly emptyText?: string
 }
 
 export interface Row {
@@ -37,21 +43,33 @@ export const rows: readonly Row[] = [
     title: "Now",
     panels: [
       {
-        title: "Services",
-        about: "assigned: has its addresses. waiting: gets none; `troupe explain service NAMESPACE/NAME` says why.",
+        title: "Services with an address",
+        about: "LoadBalancer Services to which the controller has assigned addresses.",
         shows: "now",
-        queries: one("sum by (state) (troupe_services)", "{{state}}"),
+        queries: one('sum by () (troupe_services{state="assigned"})', "assigned"),
+        ofCluster: true,
+        emptyText: "No controller metrics",
+      },
+      {
+        title: "Services waiting for an address",
+        about: "Healthy: 0. `troupe diagnose` shows why a Service is pending.",
+        shows: "now",
+        queries: one('sum by () (troupe_services{state="waiting"})', "waiting"),
+        ofCluster: true,
+        redFrom: 1,
+        emptyText: "No controller metrics",
       },
       {
         title: "Addresses that no node announces",
         about: "Clients do not reach these addresses. Healthy: 0. `troupe explain service NAMESPACE/NAME` says why.",
         shows: "now",
         queries: one(
-          "count by () (troupe_assigned_address unless on (ip) metallb_speaker_announced) or vector(0)",
+          "count by () (troupe_assigned_address unless on (ip) metallb_speaker_announced) or 0 * count by () (troupe_services)",
           "addresses",
         ),
         ofCluster: true,
         redFrom: 1,
+        emptyText: "No controller metrics",
       },
       {
         title: "Pools, used",
@@ -60,26 +78,37 @@ export const rows: readonly Row[] = [
         queries: one("100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total", "{{pool}}"),
         unit: "percent",
         redFrom: 95,
+        ofCluster: true,
+        emptyText: "No pools reported",
+        width: 16,
+      },
+      {
+        title: "Drained nodes",
+        about: "These nodes hand over their addresses and take no new ones.",
+        shows: "now",
+        queries: one("sum by (instance, cause) (troupe_draining) > 0", "{{instance}}: {{cause}}"),
+        valueNames: ["Active", "Drained"],
+        emptyText: "None reported",
       },
       {
         title: "BGP sessions",
-        about: "1: established. `troupe status bgp PEER` shows the last error of a session that is down.",
+        about: "`troupe status bgp PEER` shows the last error of a session that is down.",
         shows: "now",
         queries: one("min by (instance, peer, vrf) (metallb_bgp_session_up)", "{{instance}} → {{peer}}"),
         redBelow: 1,
+        valueNames: ["Down", "Established"],
+        emptyText: "No BGP sessions reported",
+        width: 24,
       },
       {
         title: "BFD sessions",
-        about: "1: the path to the router works. Empty: no BGPPeer has a BFD profile.",
+        about: "Only BGPPeers with a BFD profile have sessions.",
         shows: "now",
         queries: one("min by (instance, peer) (metallb_bfd_session_up)", "{{instance}} → {{peer}}"),
         redBelow: 1,
-      },
-      {
-        title: "Nodes that are drained",
-        about: "These nodes hand over their addresses and take no new ones. Empty: none.",
-        shows: "now",
-        queries: one("sum by (instance, cause) (troupe_draining) > 0", "{{instance}}: {{cause}}"),
+        valueNames: ["Down", "Up"],
+        emptyText: "No BFD sessions reported",
+        width: 24,
       },
       {
         title: "Which node announces which address",
@@ -119,10 +148,10 @@ export const rows: readonly Row[] = [
         unit: "percent",
       },
       {
-        title: "ARP and NDP requests",
+        title: "ARP and NDP requests, top 10 addresses",
         about: "How often hosts ask for an address. The questions of the next node in line are counted, too.",
         shows: "graph",
-        queries: one("sum by (ip) (rate(metallb_layer2_requests_received[5m]))", "{{ip}}"),
+        queries: one("topk(10, sum by (ip) (rate(metallb_layer2_requests_received[5m])))", "{{ip}}"),
         unit: "reqps",
       },
       {

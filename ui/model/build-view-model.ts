@@ -310,7 +310,7 @@ function sessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): Ses
     node,
     router,
     up,
-    state: runs ? bgpStatus : "the speaker is not ready",
+    state: runs ? bgpStatus : "speaker not ready",
     bfd: bfdStatus,
     sinceMs: up && !Number.isNaN(sinceMs) ? sinceMs : undefined,
     lastError: lastError || undefined,

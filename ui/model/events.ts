@@ -69,7 +69,9 @@ const describe = (entry: Told): string => `${tellerOf(entry)} ${describeEntry(en
 
 function describeGroup(group: Group): string {
   const [first] = group
-  const sources = list([...new Set(group.map(tellerOf))].sort(), 2)
+  const names = [...new Set(group.map(tellerOf))].sort()
+  const sources =
+    names.length < 3 ? list(names) : plural(names.length, names.includes("controller") ? "daemon" : "node")
   const ips = [...new Set(group.flatMap((entry) => ("ips" in entry ? entry.ips : [])))]
   const addresses = ips.length === 1 ? ips.join() : `${ips.length} addresses`
   const keys = [...new Set(group.flatMap((entry) => ("service" in entry ? entry.service : [])))]

@@ -61,7 +61,8 @@ function filling({ text, blocks }: PoolDraft["entries"][number], { name, avoidBu
       text,
       first: block?.address ?? "",
       length: Number(last - first + 1n),
-      size: Number(capacity.ipv4 + capacity.ipv6),
+      // The IPv6 capacity is capped at the largest value of a status field.
+      size: Number(block?.family === "ipv6" ? last - first + 1n : capacity.ipv4),
       taken: [],
     },
   }

@@ -150,7 +150,10 @@ function serviceTable({ client }: ScreenContent, { services, atMs }: ViewModel, 
       (service.addresses.length === 0 ? ["<pending>"] : service.addresses).map((ip) => ({ service, ip })),
     )
   if (all.length === 0)
-    return { lines: [dim(services.length === 0 ? "No LoadBalancer Services." : "No Service matches.")], from: 0 }
+    return {
+      lines: [dim(services.length === 0 ? "No LoadBalancer Services to show." : "No Service matches.")],
+      from: 0,
+    }
   const { visible, from, position } = scroll(all, state.from, Math.max(2, size.rows - 1))
   const columns: readonly (Column & { readonly cell: (service: ServiceModel, ip: string) => string | undefined })[] = [
     {

@@ -132,29 +132,25 @@ export const productionModel = (objects: Iterable<JsonObject> = productionObject
 
 /** The history of its faults: three sessions are lost, and later nine addresses fail over. */
 export const productionHistory: readonly Told[] = [
-  ...nodes
-    .slice(9)
-    .map(
-      (by, i): Told => ({
-        atMs: Date.now() - 500_000 + i,
-        component: "speaker",
-        by,
-        what: "session-down",
-        peer: "tor-b",
-        address: "192.0.2.2",
-        because: "hold timer expired",
-      }),
-    ),
-  ...liveNodes
-    .slice(2)
-    .map(
-      (by, i): Told => ({
-        atMs: Date.now() - 90_000 + i,
-        component: "speaker",
-        by,
-        what: "taken-over",
-        from: deadNode,
-        ips: [`192.0.2.${100 + i}`],
-      }),
-    ),
+  ...nodes.slice(9).map(
+    (by, i): Told => ({
+      atMs: Date.now() - 500_000 + i,
+      component: "speaker",
+      by,
+      what: "session-down",
+      peer: "tor-b",
+      address: "192.0.2.2",
+      because: "hold timer expired",
+    }),
+  ),
+  ...liveNodes.slice(2).map(
+    (by, i): Told => ({
+      atMs: Date.now() - 90_000 + i,
+      component: "speaker",
+      by,
+      what: "taken-over",
+      from: deadNode,
+      ips: [`192.0.2.${100 + i}`],
+    }),
+  ),
 ]

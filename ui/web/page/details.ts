@@ -37,7 +37,7 @@ export function Details({ service, seen, view, explanation }: DetailsProps) {
       <a class="close" href=${hrefOf({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
       ${seen === undefined && html`<p class="muted">There is no Service of this name and of type LoadBalancer.</p>`}
-      ${seen && html`<${Facts} seen=${seen} next=${explanation?.order.slice(seen.layer2.length) ?? []} />`}
+      ${seen && html`<${Facts} seen=${seen} next=${explanation?.order.slice(seen.layer2.length)} />`}
       ${explanation && html`<${Why} explanation=${explanation} />`}
       ${seen && html`<${Works} service=${service} />`}
       <${Before} service=${service} />
@@ -45,7 +45,7 @@ export function Details({ service, seen, view, explanation }: DetailsProps) {
   `
 }
 
-function Facts({ seen, next }: { readonly seen: ServiceModel; readonly next: readonly string[] }) {
+function Facts({ seen, next }: { readonly seen: ServiceModel; readonly next?: readonly string[] }) {
   const { addresses, pool, layer2, bgp, problem } = seen
   return html`
     <p class="addresses mono">${addresses.length === 0 ? "no address" : addresses.map((ip) => html`<span>${ip}</span>`)}</p>
@@ -58,6 +58,7 @@ function Facts({ seen, next }: { readonly seen: ServiceModel; readonly next: rea
       <dd>${layer2.join(", ") || "none"}</dd>
       ${
         layer2.length > 0 &&
+        next !== undefined &&
         html`<dt>Standby</dt>
           <dd>${next.slice(0, 3).join(", ") || "none"}</dd>`
       }

@@ -46,6 +46,7 @@ export function MapView({ model, order = [], say, view, selected, marked }: MapP
   }
   return html`
     <div class=${isCompact ? "map compact" : "map"} ref=${root}>
+      ${isCompact && routers.length > 0 && html`<p class="caption">Routers</p>`}
       ${
         routers.length > 0 &&
         html`<section class="routers" aria-label="Routers">
@@ -55,6 +56,7 @@ export function MapView({ model, order = [], say, view, selected, marked }: MapP
         </section>`
       }
       ${!isCompact && html`<${Lines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
+      ${isCompact && html`<p class="caption">Nodes</p>`}
       <div class="segments">
         ${segments.map(
           ([segment, members]) => html`

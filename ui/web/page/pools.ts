@@ -12,7 +12,7 @@ export function PoolsView({ model }: { readonly model: ViewModel }) {
   const owners = new Map<string, readonly string[]>()
   for (const { key, addresses } of services)
     for (const ip of addresses) owners.set(ip, [...(owners.get(ip) ?? []), key])
-  if (pools.length === 0) return html`<p class="empty">There is no IPAddressPool.</p>`
+  if (pools.length === 0) return html`<p class="empty">No pools to show.</p>`
   return html`<div class="pools">${pools.map((pool) => html`<${Pool} key=${pool.name} ...${{ pool, owners }} fullInMs=${full?.[pool.name]} />`)}</div>`
 }
 

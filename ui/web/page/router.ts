@@ -15,7 +15,7 @@ interface RouterProps {
 export function RouterCard({ router: { name, address, asn }, sessions, services, focus }: RouterProps) {
   const own = sessions.filter(({ router }) => router === name)
   const up = own.filter((session) => session.up).length
-  const severity = own.length === 0 ? "idle" : up === own.length ? "good" : "bad"
+  const severity = own.length === 0 ? "idle" : up === own.length ? "good" : up > 0 ? "warn" : "bad"
   const routed = services.filter(({ bgp, routers }) => bgp.length > 0 && (routers ?? [name]).includes(name))
   return html`
     <article class=${`card router ${severity}`} data-router=${name}>

@@ -11,8 +11,7 @@ const shownMs = 86_400_000
 export function SessionsView({ model: { sessions, routers } }: { readonly model: ViewModel }) {
   const nowMs = useNow()
   const { answer: pasts } = useRequest<readonly SessionHistory[]>("sessions-past", { everyMs: 5_000 })
-  if (routers.length === 0)
-    return html`<p class="empty">There is no BGPPeer: all addresses are announced by ARP and NDP.</p>`
+  if (routers.length === 0) return html`<p class="empty">No BGP peers to show.</p>`
   const downCount = (name: string) => sessions.filter(({ router, up }) => router === name && !up).length
   const pastOf = ({ node, router }: SessionModel) => pasts?.find((one) => one.node === node && one.router === router)
   return html`
@@ -59,7 +58,7 @@ function Session({ session, past, nowMs }: SessionProps) {
           <i class=${`mark ${up ? "good" : "bad"}`}></i>${node}
         </button>
       </td>
-      <td class=${up ? "" : "problem"}>${state}</td>
+      <td class=${up ? "" : "problem"}>${up ? state : `Down (${state})`}</td>
       <td>${sinceMs === undefined ? "–" : duration(nowMs - sinceMs)}</td>
       <td>${bfd || "–"}</td>
       <td>${past && html`<${Flaps} ...${{ past, nowMs, isUp: up }} />`}</td>
