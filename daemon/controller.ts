@@ -3,6 +3,8 @@ import { type ControllerCommand, controllerActor } from "../actors/controller.ts
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { accessCheck } from "../kubernetes/client/access.ts"
+import { ChartResources } from "../kubernetes/client/chart-resources.ts"
+import { realTime } from "../kubernetes/client/time.ts"
 import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
 import { realEnvironment } from "../supervision/real-environment.ts"
@@ -95,6 +97,8 @@ export async function controllerMain(begun: Begun): Promise<number> {
   // Whoever assigns addresses reports what is valid; this one answers for the object.
   if (!assigning) api.keepConfigurationState()
   const webhooks = startWebhooks(mode, cluster.value, begun)
+  const secretName = flags.text("resources-secret")
+  const chartResources = secretName === "" ? undefined : new ChartResources({ cluster: cluster.value, namespace, secretName, isLeader: lead.leading, log, time: realTime })
   const allocator = refTo<AllocatorMessage>("/controller/allocator")
   const writer = refTo<WriterMessage>("/controller/writer")
   const allocatorMetrics = async () => {
@@ -170,6 +174,7 @@ export async function controllerMain(begun: Begun): Promise<number> {
     })
   } finally {
     gossipKey.stop()
+    await chartResources?.stop()
     await lead.stop()
     await webhooks?.stop()
     await api.stop()

@@ -17,6 +17,10 @@ spec:
       component: controller
   template:
     metadata:
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/scheme: https
+        prometheus.io/port: "9120"
       labels:
         app: metallb
         component: controller

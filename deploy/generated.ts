@@ -13,7 +13,7 @@ import {
 import pkg from "../package.json" with { type: "json" }
 import { placeholderRepository } from "./image/repository.ts"
 import { valuesPage } from "./values-page.ts"
-import { valuesSchema } from "./values-schema.ts"
+import { knownKeys, valuesSchema } from "./values-schema.ts"
 
 /** Every generated file, by its path from `deploy/`, with its text. */
 export function generated(): ReadonlyMap<string, string> {
@@ -28,7 +28,9 @@ export function generated(): ReadonlyMap<string, string> {
   files.set("chart/files/dashboard.json", `${JSON.stringify(dashboard(), null, 2)}\n`)
   files.set("chart/files/frr-reloader.sh", written("../daemon/frr/frr-reloader.sh"))
   files.set("chart/Chart.yaml", chart())
-  files.set("chart/values.schema.json", `${JSON.stringify(valuesSchema(written("chart/values.yaml")), null, 2)}\n`)
+  const schema = valuesSchema(written("chart/values.yaml"))
+  files.set("chart/values.schema.json", `${JSON.stringify(schema, null, 2)}\n`)
+  files.set("chart/files/known-keys.json", `${JSON.stringify(knownKeys(schema), null, 2)}\n`)
   files.set("../docs/values.md", valuesPage(written("chart/values.yaml")))
   files.set("chart/templates/roles.yaml", rolesTemplate(written("rbac.yaml")))
   files.set("chart/templates/fence-dead-nodes.yaml", fenceTemplate(written("fence-dead-nodes.yaml")))

@@ -20,6 +20,10 @@ spec:
       component: speaker
   template:
     metadata:
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/scheme: https
+        prometheus.io/port: "9120"
       labels:
         app: metallb
         component: speaker

@@ -1,10 +1,13 @@
 import { isMap, isScalar, isSeq, parseDocument, type YAMLMap } from "yaml"
+import { omitUndefined } from "../common/omit-undefined.ts"
+import type { Schema as CrdSchema } from "../config/resources/schema.ts"
+import { specs } from "../config/resources/specs.ts"
 
 type Schema = Readonly<Record<string, unknown>>
 
 /**
- * The schema of the chart's values: keys, types and descriptions are those of `values.yaml`. A key that is not there is an
- * error with the key's name, for a typing mistake is the commonest mistake.
+ * The schema of the chart's values: keys, types and descriptions are those of `values.yaml`. Other keys are allowed, as in
+ * MetalLB's chart, and `NOTES.txt` lists them.
  */
 export function valuesSchema(valuesYaml: string): Schema {
   const root = parseDocument(valuesYaml).contents
@@ -15,26 +18,68 @@ export function valuesSchema(valuesYaml: string): Schema {
     title: "Values of the chart",
     type: "object",
     properties,
-    // For anchors of YAML, and for whoever wraps this chart.
-    patternProperties: { "^x-": anything },
-    additionalProperties: false,
   }
+}
+
+/** Returns the keys of a schema as a tree with `true` as leaves. Templates cannot read values.schema.json itself. */
+export function knownKeys({ properties }: Schema): unknown {
+  if (properties === undefined) return true
+  return Object.fromEntries(Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, knownKeys(inner)]))
 }
 
 // People write `tag:` with nothing behind it, and mean the default.
 const nullable = (type: string): Schema => ({ type: [type, "null"] })
+// Values files often have `{}` for an empty list, or `[]` for an empty map.
+const collection = (type: "array" | "object"): Schema => ({
+  type: ["array", "object", "null"],
+  [type === "array" ? "maxProperties" : "maxItems"]: 0,
+})
 const anything: Schema = {}
 const text = nullable("string")
 const whole: Schema = { ...nullable("integer"), minimum: 0 }
 const port: Schema = { ...nullable("integer"), minimum: 1, maximum: 65_535 }
 const oneOf = (...values: string[]): Schema => ({ enum: [...values, null] })
-const resources: Schema = { type: "object", properties: { resources: anything }, additionalProperties: false }
+
+/** Converts a CRD schema to a JSON schema that rejects unknown fields, which the API server would silently drop. */
+function strictSchema({ type, properties, items, additionalProperties, required, minimum, maximum, enum: choices }: CrdSchema): Schema {
+  return omitUndefined({
+    type,
+    required,
+    minimum,
+    maximum,
+    enum: choices,
+    items: items && strictSchema(items),
+    properties: properties && Object.fromEntries(Object.entries(properties).map(([key, inner]) => [key, strictSchema(inner)])),
+    additionalProperties: additionalProperties ? strictSchema(additionalProperties) : properties && false,
+  })
+}
+
+function resourceList(spec: CrdSchema): Schema {
+  const textMap = { type: "object", additionalProperties: { type: "string" } }
+  const name = { type: "string", maxLength: 253, pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$" }
+  return {
+    ...nullable("array"),
+    items: {
+      type: "object",
+      properties: { name, labels: textMap, annotations: textMap, spec: strictSchema(spec) },
+      required: spec.required?.length ? ["name", "spec"] : ["name"],
+      additionalProperties: false,
+    },
+  }
+}
 
 /** What a default does not say: values of a choice, limits, forms. By the end of the key's path. */
 const narrower: Readonly<Record<string, Schema>> = {
+  addresses: { ...nullable("array"), items: { type: "string", pattern: "^[0-9a-fA-F.:]+(/[0-9]+| *- *[0-9a-fA-F.:]+)$" } },
+  ipAddressPools: resourceList(specs.IPAddressPool),
+  l2Advertisements: resourceList(specs.L2Advertisement),
+  bgpAdvertisements: resourceList(specs.BGPAdvertisement),
+  bgpPeers: resourceList(specs.BGPPeer),
+  bfdProfiles: resourceList(specs.BFDProfile),
+  communities: resourceList(specs.Community),
   logLevel: oneOf("all", "debug", "info", "warn", "error", "none", ""),
   pullPolicy: oneOf("Always", "IfNotPresent", "Never", ""),
-  "tls.minVersion": oneOf("VersionTLS12", "VersionTLS13", ""),
+  "tls.minVersion": oneOf("VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13", ""),
   "crds.validationFailurePolicy": oneOf("Fail", "Ignore"),
   "controller.webhookMode": oneOf("enabled", "disabled", "onlywebhook", ""),
   "controller.deadNodes": oneOf("report", "fence", ""),
@@ -59,7 +104,6 @@ const narrower: Readonly<Record<string, Schema>> = {
       type: "object",
       properties: { percent: { type: "integer", minimum: 1, maximum: 100 }, labels: { type: "object" } },
       required: ["percent"],
-      additionalProperties: false,
     },
   },
 }
@@ -67,17 +111,17 @@ const narrower: Readonly<Record<string, Schema>> = {
 /** Objects of Kubernetes or Prometheus whose default is not empty. They are handed on as they are. */
 const handedOn = new Set(["securityContext", "strategy", "updateStrategy", "tlsConfig", "labels"])
 
-/** Keys of MetalLB's chart that have nothing to do here, or are refused with a sentence: `templates/refusals/`, `NOTES.txt`. */
+/** Keys of MetalLB's chart that `values.yaml` omits, but that a template or Helm reads. */
 const ofMetalLB: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   "": {
     configInline: anything,
-    "frr-k8s": anything,
+    // The usual `condition` of a parent chart.
+    enabled: anything,
   },
   frrk8s: { enabled: { type: "boolean" } },
   // A chart of its own there, which Helm adds this key to.
   crds: { global: anything },
-  // There these two copy programs from MetalLB's image into FRR's.
-  "speaker.initContainers": { cpReloader: resources, cpMetrics: resources },
+  prometheus: { controllerMetricsTLSSecret: text, speakerMetricsTLSSecret: text },
   "controller.readinessProbe": { port },
   "speaker.readinessProbe": { port },
 }
@@ -92,7 +136,6 @@ function objectSchema(map: YAMLMap, path: readonly string[], besides: Readonly<R
   return {
     type: "object",
     properties: { ...properties, ...ofMetalLB[path.join(".")], ...besides },
-    additionalProperties: false,
   }
 }
 
@@ -101,10 +144,10 @@ function schemaOf(value: unknown, path: readonly string[]): Schema {
   const narrow = narrower[path.slice(-2).join(".")] ?? narrower[name]
   if (narrow) return narrow
   if (isMap(value))
-    return value.items.length === 0 || handedOn.has(name) ? { type: "object" } : objectSchema(value, path)
-  if (isSeq(value)) return { type: "array" }
+    return value.items.length === 0 || handedOn.has(name) ? collection("object") : objectSchema(value, path)
+  if (isSeq(value)) return collection("array")
   if (!isScalar(value)) throw new Error(`values.yaml: ${path.join(".")} has no default`)
-  if (typeof value.value === "boolean") return { type: "boolean" }
+  if (typeof value.value === "boolean") return nullable("boolean")
   return typeof value.value === "number" ? whole : text
 }
 

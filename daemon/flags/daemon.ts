@@ -110,6 +110,12 @@ export const controllerFlags: readonly Flag[] = [
     help: "name of the Deployment that owns the memberlist Secret",
   },
   {
+    name: "resources-secret",
+    kind: "text",
+    default: "",
+    help: "name of the Secret in which the Helm chart lists pools, advertisements and peers to create; empty: none. MetalLB has no such flag",
+  },
+  {
     name: "leader-elect",
     kind: "boolean",
     default: "true",

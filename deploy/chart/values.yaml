@@ -1,6 +1,21 @@
 # Every value of the chart, with its default. Keys that MetalLB's chart has too mean the same here, so a values file that was
 # written for MetalLB works. The last lines of `helm install` name the keys of such a file that have nothing to do here.
 
+# Address ranges or CIDRs for Services, announced by layer 2. Creates an IPAddressPool and an L2Advertisement named from-values.
+addresses: []
+# IPAddressPools to create. Each item of this list and of the next five has a name, and optionally a spec, labels and annotations.
+ipAddressPools: []
+# L2Advertisements to create.
+l2Advertisements: []
+# BGPAdvertisements to create.
+bgpAdvertisements: []
+# BGPPeers to create, with the spec of version v1beta2.
+bgpPeers: []
+# BFDProfiles to create.
+bfdProfiles: []
+# Community objects to create.
+communities: []
+
 # Secrets with the credentials of a private image registry: a list of objects with a name.
 imagePullSecrets: []
 # Replaces the name `metallb` in names and in the label app.kubernetes.io/name. Speakers of MetalLB are found by this label.

@@ -110,7 +110,7 @@ imagePullPolicy: {{ . }}
     - --{{ $flag }}={{ . }}
     {{- end }}
     {{- end }}
-    {{- if .Values.tls.speakerMetricsTLSSecret }}
+    {{- if include "troupe.metricsSecret" (dict "root" . "of" "speaker") }}
     - --metrics-cert-dir=/etc/metrics
     {{- end }}
   ports:
@@ -127,7 +127,7 @@ imagePullPolicy: {{ . }}
   volumeMounts:
     - name: frr-sockets
       mountPath: /var/run/frr
-    {{- if .Values.tls.speakerMetricsTLSSecret }}
+    {{- if include "troupe.metricsSecret" (dict "root" . "of" "speaker") }}
     - name: metrics-certs
       mountPath: /etc/metrics
       readOnly: true

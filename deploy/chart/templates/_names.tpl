@@ -1,11 +1,12 @@
 {{/* Names and labels are those of MetalLB's chart, so that `helm upgrade` replaces an installed MetalLB in place. */}}
 
+{{/* For a subchart with an alias, .Chart.Name is the alias. MetalLB's chart uses it in the same way. */}}
 {{- define "troupe.name" -}}
-{{ .Values.nameOverride | default "metallb" | trunc 63 | trimSuffix "-" }}
+{{ .Values.nameOverride | default (eq .Chart.Name "troupe" | ternary "metallb" .Chart.Name) | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
 {{- define "troupe.fullName" -}}
-{{- $name := .Values.nameOverride | default "metallb" -}}
+{{- $name := include "troupe.name" . -}}
 {{- $full := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) -}}
 {{ .Values.fullnameOverride | default $full | trunc 63 | trimSuffix "-" }}
 {{- end }}

@@ -6,7 +6,7 @@ or speaker. */}}
 {{- $image := (index .root.Values .of).image -}}
 {{- $repository := $image.repository | default "troupe.invalid/troupe" -}}
 {{- if eq $repository (printf "quay.io/metallb/%s" .of) -}}{{- $repository = "troupe.invalid/troupe" -}}{{- end -}}
-{{ $repository }}:{{ $image.tag | default .root.Chart.AppVersion }}
+{{ $repository }}:{{ empty (include "troupe.metallbTag" $image) | ternary $image.tag "" | default .root.Chart.AppVersion }}
 {{- end }}
 
 {{/* Annotations and labels of the Pod. */}}
@@ -43,7 +43,8 @@ imagePullSecrets:
 {{- end }}
 {{- with $own.securityContext }}
 securityContext:
-  {{- toYaml . | nindent 2 }}
+  {{- /* Helm merges the default runAsNonRoot into a context that asks for root, and kubelet would reject the Pod. */}}
+  {{- toYaml (eq (toString .runAsUser) "0" | ternary (omit . "runAsNonRoot") .) | nindent 2 }}
 {{- end }}
 nodeSelector:
   {{- toYaml (merge (dict) ($own.nodeSelector | default dict) (dict "kubernetes.io/os" "linux")) | nindent 2 }}
@@ -75,7 +76,7 @@ affinity:
 {{- with $values.tls.minVersion }}
 - --tls-min-version={{ . }}
 {{- end }}
-{{- if index $values.tls (printf "%sMetricsTLSSecret" .of) }}
+{{- if include "troupe.metricsSecret" . }}
 - --metrics-cert-dir=/etc/metrics
 {{- end }}
 {{- end }}

@@ -64,6 +64,9 @@ spec:
             {{- if eq .Values.controller.deadNodes "fence" }}
             - --dead-node-endpoints=fence
             {{- end }}
+            {{- if include "troupe.resources" . }}
+            - --resources-secret={{ $fullName }}-resources
+            {{- end }}
             {{- with .Values.controller.extraArgs }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -102,7 +105,7 @@ spec:
           volumeMounts:
             - name: history
               mountPath: /var/lib/troupe
-            {{- if .Values.tls.controllerMetricsTLSSecret }}
+            {{- if include "troupe.metricsSecret" $scope }}
             - name: metrics-certs
               mountPath: /etc/metrics
               readOnly: true
@@ -113,7 +116,7 @@ spec:
       volumes:
         - name: history
           emptyDir: {}
-        {{- with .Values.tls.controllerMetricsTLSSecret }}
+        {{- with include "troupe.metricsSecret" $scope }}
         - name: metrics-certs
           secret:
             secretName: {{ . }}

@@ -200,7 +200,7 @@ spec:
               readOnly: true
             - name: history
               mountPath: /var/lib/troupe
-            {{- if .Values.tls.speakerMetricsTLSSecret }}
+            {{- if include "troupe.metricsSecret" $scope }}
             - name: metrics-certs
               mountPath: /etc/metrics
               readOnly: true
@@ -246,7 +246,7 @@ spec:
           {{- else }}
           emptyDir: {}
           {{- end }}
-        {{- with .Values.tls.speakerMetricsTLSSecret }}
+        {{- with include "troupe.metricsSecret" $scope }}
         - name: metrics-certs
           secret:
             secretName: {{ . }}

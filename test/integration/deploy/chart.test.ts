@@ -20,9 +20,9 @@ const base = spawnSync("kubectl", ["kustomize", fileURLToPath(new URL("../../../
 })
 const withKubectl = requires(helmProgram, "kubectl")
 
-withKubectl("with its defaults the chart installs what the plain manifests install", async (t) => {
+withKubectl("with scrape annotations the chart installs what the plain manifests install", async (t) => {
   const plain = manifestsIn(base.stdout).filter(({ kind }) => kind !== "Namespace")
-  const chart = (await render()).map(plainNames)
+  const chart = (await render({ values: { prometheus: { scrapeAnnotations: true } } })).map(plainNames)
   t.is(chart.length, plain.length)
   t.deepEqual(differences(plain.map(withoutLabels), chart.map(withoutLabels)), [])
 })
@@ -90,6 +90,14 @@ test("a file with every key of MetalLB's chart renders, with our images beside F
   ])
 })
 
+test("values of MetalLB's older charts keep their effect, and its image tag is not used", async (t) => {
+  const speaker = { image: { tag: "v0.14.9" }, securityContext: { runAsUser: 0 }, tolerations: {} }
+  const objects = await render({ values: { speaker, prometheus: { speakerMetricsTLSSecret: "own" }, configInline: false } })
+  const daemonSet = JSON.stringify(objects.find(({ kind }) => kind === "DaemonSet"))
+  t.regex(daemonSet, /--metrics-cert-dir.*"secretName":"own"/)
+  t.notRegex(daemonSet, /v0\.14\.9|runAsNonRoot/)
+})
+
 const names: readonly (readonly [string, string, object, string])[] = [
   ["the release's name, where it contains metallb", "my-metallb", {}, "my-metallb-speaker"],
   ["else with -metallb behind it", "prod", {}, "prod-metallb-speaker"],
@@ -127,25 +135,19 @@ const readDefinitions = () =>
   )
 
 const refused: readonly (readonly [object, string])[] = [
-  [{ speakr: {} }, "Additional property speakr is not allowed"],
-  [{ speaker: { nodeSelectors: {} } }, "speaker: Additional property nodeSelectors is not allowed"],
+  [{ addresses: ["192.0.2.1"] }, "addresses.0: Does not match pattern"],
+  [{ bgpPeers: [{ name: "a", spec: { myASN: 1, peerAdress: "" } }] }, "Additional property peerAdress is not allowed"],
+  [{ l2Advertisements: [{ name: "a" }, { name: "a" }] }, "l2Advertisements: the name a is used twice."],
+  [{ addresses: ["192.0.2.0/24"], controller: { enabled: false } }, "Add --set controller.enabled=true"],
   [{ speaker: { logLevel: "verbose" } }, "speaker.logLevel: speaker.logLevel must be one of the following"],
   [{ configInline: { "address-pools": [] } }, "`troupe migrate configmap` writes them from your old configuration."],
   [
     { controller: { image: { repository: "registry.example/metallb/controller" } } },
-    "controller.image.repository: registry.example/metallb/controller is MetalLB's image. Leave it out, or name a mirror of Troupe's.",
+    "controller.image.repository: registry.example/metallb/controller is a mirror of MetalLB's image. Copy Troupe's image to your registry, and add --set controller.image.repository=REGISTRY/troupe.",
   ],
   [
     { speaker: { image: { repository: "registry.example/metallb/speaker" } } },
-    "speaker.image.repository: registry.example/metallb/speaker is MetalLB's image. Leave it out, or name a mirror of Troupe's.",
-  ],
-  [
-    { speaker: { image: { tag: "v0.14.9" } } },
-    "speaker.image.tag: v0.14.9 is a version of MetalLB's image. Leave it out, or name a version of Troupe's.",
-  ],
-  [
-    { speaker: { readinessProbe: { port: 17_473 } } },
-    "speaker.readinessProbe.port: the port of all probes is speaker.livenessProbe.port, which is 17472. Leave this one out, or set both.",
+    "speaker.image.repository: registry.example/metallb/speaker is a mirror of MetalLB's image. Copy Troupe's image to your registry, and add --set speaker.image.repository=REGISTRY/troupe.",
   ],
   [
     { speaker: { memberlist: { enabled: false }, nodeSelector: { zone: "a" } } },

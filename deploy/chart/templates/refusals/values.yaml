@@ -8,23 +8,19 @@ deeper folders first, and of those the last by name. So these sentences come bef
 {{- end }}
 
 {{- if .Values.configInline }}
-{{- fail "configInline: the configuration is read from custom resources. `troupe migrate configmap` writes them from your old configuration." }}
+{{- fail "configInline: the configuration is read from custom resources. `troupe migrate configmap` writes them from your old configuration. Then add --set configInline=false." }}
 {{- end }}
 
 {{- range $of := list "controller" "speaker" }}
 {{- $own := index $.Values $of }}
 {{- $repository := $own.image.repository | default "" }}
-{{- $metallb := printf "metallb/%s" $of }}
-{{- if and (hasSuffix $metallb $repository) (ne $repository (printf "quay.io/%s" $metallb)) }}
-{{- fail (printf "%s.image.repository: %s is MetalLB's image. Leave it out, or name a mirror of Troupe's." $of $repository) }}
+{{- if and (regexMatch (printf "metallb[/-]%s$" $of) $repository) (ne $repository (printf "quay.io/metallb/%s" $of)) }}
+{{- fail (printf "%s.image.repository: %s is a mirror of MetalLB's image. Copy Troupe's image to your registry, and add --set %s.image.repository=REGISTRY/troupe." $of $repository $of) }}
 {{- end }}
-{{- if regexMatch "^v[0-9]" ($own.image.tag | default "" | toString) }}
-{{- fail (printf "%s.image.tag: %s is a version of MetalLB's image. Leave it out, or name a version of Troupe's." $of $own.image.tag) }}
 {{- end }}
-{{- $port := $own.livenessProbe.port }}
-{{- if ne (int ($own.readinessProbe.port | default $port)) (int $port) }}
-{{- fail (printf "%s.readinessProbe.port: the port of all probes is %s.livenessProbe.port, which is %d. Leave this one out, or set both." $of $of (int $port)) }}
-{{- end }}
+
+{{- if and (include "troupe.resources" .) (or (not .Values.controller.enabled) (eq (toString .Values.controller.webhookMode) "onlywebhook")) }}
+{{- fail "The controller creates the pools, advertisements and peers of the values. Add --set controller.enabled=true,controller.webhookMode=enabled." }}
 {{- end }}
 
 {{- if and (not .Values.speaker.memberlist.enabled) .Values.speaker.nodeSelector }}

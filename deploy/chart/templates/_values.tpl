@@ -1,0 +1,41 @@
+{{/* The custom resources of the values, as a JSON list. Empty if there are none. Referenced kinds come first. */}}
+{{- define "troupe.resources" -}}
+{{- $items := list -}}
+{{- with .Values.addresses -}}
+{{- $items = append $items (dict "kind" "IPAddressPool" "name" "from-values" "spec" (dict "addresses" .)) -}}
+{{- $items = append $items (dict "kind" "L2Advertisement" "name" "from-values" "spec" (dict "ipAddressPools" (list "from-values"))) -}}
+{{- end -}}
+{{- $kinds := dict "bfdProfiles" "BFDProfile" "communities" "Community" "ipAddressPools" "IPAddressPool" "bgpPeers" "BGPPeer" "l2Advertisements" "L2Advertisement" "bgpAdvertisements" "BGPAdvertisement" -}}
+{{- range $key := list "bfdProfiles" "communities" "ipAddressPools" "bgpPeers" "l2Advertisements" "bgpAdvertisements" -}}
+{{- range $item := index $.Values $key -}}
+{{- range $items -}}
+{{- if and (eq .kind (get $kinds $key)) (eq .name $item.name) }}{{ fail (printf "%s: the name %s is used twice." $key .name) }}{{ end -}}
+{{- end -}}
+{{- $items = append $items (set (deepCopy $item) "kind" (get $kinds $key)) -}}
+{{- end -}}
+{{- end -}}
+{{- if $items }}{{ toJson $items }}{{ end -}}
+{{- end }}
+
+{{/* Name of the TLS Secret for the metrics port. Before 0.16, MetalLB had this key under `prometheus`. Takes `root` and `of`. */}}
+{{- define "troupe.metricsSecret" -}}
+{{- $key := printf "%sMetricsTLSSecret" .of -}}
+{{ index .root.Values.tls $key | default (index .root.Values.prometheus $key) | default "" }}
+{{- end }}
+
+{{/* Prints the tag of an `image` value if it belongs to MetalLB's image. */}}
+{{- define "troupe.metallbTag" -}}
+{{- $tag := .tag | default "" | toString -}}
+{{- if or (regexMatch "^v0\\.1[0-9]\\." $tag) (hasPrefix "quay.io/metallb/" (toString .repository)) }}{{ $tag }}{{ end -}}
+{{- end }}
+
+{{/* Prints the paths of the non-empty `values` that the tree `known` lacks, each after a space. `prefix` is the path so far. */}}
+{{- define "troupe.unknownKeys" -}}
+{{- range $key, $value := .values -}}
+{{- $known := index $.known $key -}}
+{{- if and (kindIs "map" $known) (kindIs "map" $value) -}}
+{{- include "troupe.unknownKeys" (dict "values" $value "known" $known "prefix" (printf "%s%s." $.prefix $key)) -}}
+{{- else if and (not $known) (or $value (kindIs "bool" $value)) (not (hasPrefix "x-" $key)) }} {{ $.prefix }}{{ $key }}
+{{- end -}}
+{{- end -}}
+{{- end }}

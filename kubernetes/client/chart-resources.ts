@@ -1,0 +1,219 @@
+import { apiGroup } from "../../common/api-group.ts"
+import { err, ok, type Result } from "../../common/result.ts"
+import { compile } from "../../config/compile.ts"
+import type { ConfigurationFacts } from "../../config/facts.ts"
+import type { ConfigurationKind } from "../../config/fault.ts"
+import type { ApiRequest, Cluster } from "./cluster.ts"
+import { type Collection, secrets } from "./collections.ts"
+import { configurationCollections } from "./facts/configuration.ts"
+import { resourceFacts } from "./facts/resource.ts"
+import type { ApiFailure } from "./failure.ts"
+import { type Feed, startFeed } from "./feed.ts"
+import { isObject, type JsonObject, listOf, objectAt, parseJson, textOf } from "./json.ts"
+import type { Log } from "./log.ts"
+import { uidOf, versionOf } from "./metadata.ts"
+import { failedBy, type Reconciled, type Reconciler, startReconciler } from "./reconciler.ts"
+import { type Time, timestamp } from "./time.ts"
+
+export interface ChartResourcesOptions {
+  readonly cluster: Cluster
+  readonly namespace: string
+  /** The Secret's key `resources.json` holds a list of `{kind, name, labels, annotations, spec}`. */
+  readonly secretName: string
+  /** Only the leading controller writes. */
+  readonly isLeader: () => boolean
+  readonly log: Log
+  readonly time: Time
+}
+
+interface Resource {
+  readonly collection: Collection<ConfigurationKind>
+  readonly name: string
+  readonly object: JsonObject
+}
+
+/** Resources by `Kind name`. */
+type Resources = ReadonlyMap<string, Resource>
+
+/** Marks a generated object. The value is `SECRET/NAME`, so a user's copy under another name is not taken for one. */
+const generatedAnnotation = `${apiGroup}/generated-as`
+const resyncMs = 30_000
+const leaderPollMs = 1_000
+
+/**
+ * Creates, updates and deletes the pools, advertisements and peers that the Helm values list. Helm cannot create them in the
+ * release that installs their CRDs and webhooks, so the chart passes them in a Secret. The Secret owns them, and Kubernetes
+ * deletes them with it. Other objects are never changed. Problems are reported in the log and as Events of the Secret.
+ */
+export class ChartResources {
+  readonly #options: ChartResourcesOptions
+  readonly #collections: ReturnType<typeof configurationCollections>
+  readonly #secret: Feed<JsonObject>
+  readonly #reconciler: Reconciler
+  /** The versions of the Secret and of each resource after our last write. */
+  readonly #writtenVersions = new Map<string, string>()
+  #lastReport = ""
+
+  constructor(options: ChartResourcesOptions) {
+    const { cluster, namespace, secretName, log, time } = options
+    this.#options = options
+    this.#collections = configurationCollections(namespace)
+    const reconcile = (_key: string, signal: AbortSignal) => this.#reconcile(signal)
+    this.#reconciler = startReconciler({ what: "resources of the Helm values", workers: 1, reconcile, log, time })
+    const collection = { ...secrets(namespace), fieldSelector: `metadata.name=${secretName}` }
+    this.#secret = startFeed({ cluster, collection, keep: (secret) => secret, log, time })
+    this.#secret.listen({ changed: () => this.#reconciler.want(secretName) })
+  }
+
+  async stop(): Promise<void> {
+    await this.#secret.stop()
+    await this.#reconciler.stop()
+  }
+
+  async #reconcile(signal: AbortSignal): Promise<Reconciled> {
+    const [secret] = this.#secret.values.values()
+    if (secret === undefined) return { kind: "done", wrote: false }
+    if (!this.#options.isLeader()) return { kind: "done", wrote: false, againMs: leaderPollMs }
+    const problems = await this.#sync(secret, signal)
+    if (!problems.ok) return failedBy(problems.error)
+    await this.#report(secret, problems.value, signal)
+    return { kind: "done", wrote: false, againMs: resyncMs }
+  }
+
+  /** Returns the problems that the user has to fix, or an API failure that is worth a retry. */
+  async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<readonly string[], ApiFailure>> {
+    const listed = this.#parse(secret)
+    if (listed === undefined) return ok(["The key resources.json is not a list of resources. Nothing was changed."])
+    const existing = await this.#list(signal)
+    if (!existing.ok) return existing
+    const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))
+    const desired = new Map([...listed].filter(([id]) => !foreign.has(id)))
+    const errors = this.#validate(desired, foreign)
+    if (errors.length > 0) return ok(["The values are invalid. Nothing was changed.", ...errors])
+
+    // Writes come first, so that a renamed advertisement leaves no gap. A renamed pool is rejected until the old one is gone.
+    let rejections = await this.#write(secret, desired, existing.value, signal)
+    if (!rejections.ok) return rejections
+    for (const [id, resource] of existing.value) {
+      if (desired.has(id) || foreign.has(id)) continue
+      const deleted = await this.#send("delete", resource, { preconditions: { uid: uidOf(resource.object) } }, signal)
+      if (!deleted.ok) return deleted
+      this.#writtenVersions.delete(id)
+    }
+    const rejected = rejections.value
+    rejections = await this.#write(secret, new Map([...desired].filter(([id]) => rejected.has(id))), existing.value, signal)
+    if (!rejections.ok) return rejections
+    const conflicts = [...listed.keys()].filter((id) => foreign.has(id))
+    return ok([
+      ...conflicts.map((id) => `${id} already exists and was not created from Helm values. It stays unchanged.`),
+      ...[...rejections.value].map(([id, message]) => `${id} was rejected: ${message}`),
+    ])
+  }
+
+  #isGenerated({ name, object }: Resource): boolean {
+    return objectAt(object, "metadata", "annotations")[generatedAnnotation] === `${this.#options.secretName}/${name}`
+  }
+
+  #parse(secret: JsonObject): Resources | undefined {
+    const { secretName } = this.#options
+    const items = parseJson(Buffer.from(textOf(objectAt(secret, "data")["resources.json"]), "base64").toString())
+    if (!Array.isArray(items)) return undefined
+    const resources = new Map<string, Resource>()
+    for (const item of items) {
+      const { kind, name, labels, annotations, spec } = objectAt(item)
+      const collection = Object.values(this.#collections).find((candidate) => candidate.kind === kind)
+      if (collection === undefined || typeof name !== "string") return undefined
+      const metadata = {
+        name,
+        labels: objectAt(labels),
+        annotations: { ...objectAt(annotations), [generatedAnnotation]: `${secretName}/${name}` },
+        ownerReferences: [{ apiVersion: "v1", kind: "Secret", name: secretName, uid: uidOf(secret) }],
+      }
+      const object = { apiVersion: collection.apiVersion, kind, metadata, spec: objectAt(spec) }
+      resources.set(`${collection.kind} ${name}`, { collection, name, object })
+    }
+    return resources
+  }
+
+  async #list(signal: AbortSignal): Promise<Result<Resources, ApiFailure>> {
+    const resources = new Map<string, Resource>()
+    for (const collection of Object.values(this.#collections)) {
+      const { path, resource, kind } = collection
+      const answer = await this.#options.cluster.request({ verb: "list", path, resource, signal })
+      if (!answer.ok) return answer
+      for (const object of listOf(objectAt(answer.value)["items"]).filter(isObject)) {
+        const name = textOf(objectAt(object, "metadata")["name"])
+        resources.set(`${kind} ${name}`, { collection, name, object })
+      }
+    }
+    return ok(resources)
+  }
+
+  /** Validates the end state before the first write, so that a typo cannot delete a working pool. */
+  #validate(desired: Resources, foreign: Resources): readonly string[] {
+    const errors: string[] = []
+    const lists = Object.entries(this.#collections).map(([list, { kind }]) => [
+      list,
+      [...foreign, ...desired].flatMap(([id, { collection, object }]) => {
+        if (collection.kind !== kind) return []
+        const facts = resourceFacts(object, kind)
+        if (!facts.ok && desired.has(id)) errors.push(...facts.error.map(({ path, rule }) => `${id}: ${path} ${rule}`))
+        return facts.ok ? [facts.value] : []
+      }),
+    ])
+    const compiled = compile({ ...Object.fromEntries(lists), nodes: [], namespaces: [] } as ConfigurationFacts)
+    for (const { object, other, text, transient } of compiled.ok ? [] : compiled.error)
+      if (transient !== true && [object.name, other].some((name) => desired.has(`${object.kind} ${name}`)))
+        errors.push(`${object.kind} ${object.name}: ${text}`)
+    return errors
+  }
+
+  /** Returns the API server's messages for the resources that it rejected. */
+  async #write(secret: JsonObject, desired: Resources, existing: Resources, signal: AbortSignal): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
+    const rejections = new Map<string, string>()
+    const versionsOf = (object: unknown) => `${versionOf(secret)} ${versionOf(objectAt(object))}`
+    for (const [id, resource] of desired) {
+      const current = existing.get(id)?.object
+      if (this.#writtenVersions.get(id) === versionsOf(current)) continue
+      const { resourceVersion, finalizers } = objectAt(current, "metadata")
+      const metadata = { ...objectAt(resource.object, "metadata"), resourceVersion, finalizers }
+      const answer = await this.#send(current ? "update" : "create", resource, { ...resource.object, metadata }, signal)
+      if (answer.ok) this.#writtenVersions.set(id, versionsOf(answer.value))
+      else if (isRejection(answer.error)) rejections.set(id, answer.error.message)
+      else return err(answer.error)
+    }
+    return ok(rejections)
+  }
+
+  #send(verb: ApiRequest["verb"], { collection, name }: Resource, body: JsonObject, signal: AbortSignal) {
+    const path = verb === "create" ? collection.path : `${collection.path}/${name}`
+    return this.#options.cluster.request({ verb, path, resource: collection.resource, body, signal })
+  }
+
+  async #report(secret: JsonObject, problems: readonly string[], signal: AbortSignal): Promise<void> {
+    const { cluster, namespace, secretName, log, time } = this.#options
+    const isApplied = problems.length === 0
+    const message = isApplied ? "All resources of the Helm values are applied." : problems.slice(0, 10).join("\n")
+    const report = `${versionOf(secret)} ${message}`
+    if (report === this.#lastReport) return
+    if (isApplied) log.info("applied the resources of the Helm values")
+    else log.error("failed to apply the resources of the Helm values", { error: message })
+    const now = timestamp(time.wallMs())
+    const body = {
+      apiVersion: "v1",
+      kind: "Event",
+      metadata: { generateName: `${secretName}-` },
+      involvedObject: { apiVersion: "v1", kind: "Secret", namespace, name: secretName, uid: uidOf(secret) },
+      type: isApplied ? "Normal" : "Warning",
+      reason: isApplied ? "Applied" : "ApplyFailed",
+      message,
+      source: { component: "metallb-controller" },
+      firstTimestamp: now,
+      lastTimestamp: now,
+    }
+    const path = `/api/v1/namespaces/${namespace}/events`
+    if ((await cluster.request({ verb: "create", path, resource: "events", body, signal })).ok) this.#lastReport = report
+  }
+}
+
+const isRejection = (failure: ApiFailure): boolean => failure.kind === "refused" && [400, 403, 422].includes(failure.status)

@@ -1,0 +1,59 @@
+import test, { type ExecutionContext } from "ava"
+import { ChartResources } from "../../../../kubernetes/client/chart-resources.ts"
+import { objectAt, textOf, textsOf } from "../../../../kubernetes/client/json.ts"
+import { pool } from "../../../support/cli/small-cluster.ts"
+import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
+import { hurried, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
+
+const apiVersion = "metallb.io/v1beta1"
+const item = (name: string, range: string) => ({ kind: "IPAddressPool", name, spec: { addresses: [range] } })
+
+async function start(t: ExecutionContext) {
+  const { server, client } = await embeddedCluster(t)
+  const { objects } = server
+  const { cluster } = await client()
+  const resources = new ChartResources({ cluster, namespace: ours, secretName: "values", isLeader: () => true, log: memoryLog(), time: hurried(100) })
+  t.teardown(() => resources.stop())
+  return {
+    objects,
+    pools: () => objects.list(apiVersion, "IPAddressPool").map((one) => `${one.metadata.name} ${textsOf(objectAt(one, "spec")["addresses"]).join()}`),
+    /** Writes the Secret, and returns the message of the resulting Event. */
+    async apply(items: unknown): Promise<string> {
+      for (const { metadata } of objects.list("v1", "Event")) objects.delete("v1", "Event", metadata.name, ours)
+      const data = { "resources.json": btoa(JSON.stringify(items)) }
+      objects.put({ apiVersion: "v1", kind: "Secret", metadata: { name: "values", namespace: ours }, data })
+      await until(() => objects.list("v1", "Event").length > 0, "an Event")
+      return textOf(objectAt(objects.list("v1", "Event")[0])["message"])
+    },
+  }
+}
+
+test("resources are created, updated, deleted and restored", async (t) => {
+  const { objects, apply, pools } = await start(t)
+  t.regex(await apply([item("a", "10.0.0.0/24"), item("b", "10.0.1.0/24")]), /are applied/)
+  t.deepEqual(pools(), ["a 10.0.0.0/24", "b 10.0.1.0/24"])
+  await apply([item("a", "10.0.0.0/23")])
+  t.deepEqual(pools(), ["a 10.0.0.0/23"])
+  objects.delete(apiVersion, "IPAddressPool", "a", ours)
+  await until(() => pools().length === 1, "the pool is back")
+})
+
+test("a user's object stays, even with a listed name or a copied annotation", async (t) => {
+  const { objects, apply, pools } = await start(t)
+  const annotations = { "troupe.dev/generated-as": "values/a" }
+  objects.put({ ...pool("mine", ["10.9.0.0/24"]), metadata: { name: "mine", namespace: ours, annotations } })
+  t.regex(await apply([item("a", "10.0.0.0/24"), item("mine", "10.0.1.0/24")]), /^IPAddressPool mine already exists/)
+  t.deepEqual(pools(), ["a 10.0.0.0/24", "mine 10.9.0.0/24"])
+  await apply([])
+  t.deepEqual(pools(), ["mine 10.9.0.0/24"])
+})
+
+test("invalid values change nothing", async (t) => {
+  const { objects, apply, pools } = await start(t)
+  objects.put(pool("mine", ["10.9.0.0/24"]))
+  await apply([item("a", "10.0.0.0/24")])
+  for (const items of [[item("b", "10.0.0.300/24")], [item("b", "10.9.0.0/25")], [{ kind: "Pod", name: "b" }], {}]) {
+    t.regex(await apply(items), /Nothing was changed/)
+    t.deepEqual(pools(), ["a 10.0.0.0/24", "mine 10.9.0.0/24"])
+  }
+})
