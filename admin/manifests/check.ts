@@ -8,6 +8,7 @@ import { checkObject } from "./check-object.ts"
 import { clusterFacts } from "./facts.ts"
 import { idOf, idText, isOurs, keyOfId, type ObjectId } from "./objects.ts"
 import type { Manifest, Parsed } from "./parse.ts"
+import type { Unrendered } from "./unrendered.ts"
 import { doubts } from "./doubts.ts"
 
 export interface Finding {
@@ -27,6 +28,8 @@ export interface CheckReport {
   readonly mode: Mode
   /** How many resources of `metallb.io` were checked. */
   readonly resources: number
+  /** How many patches and objects with variables could not be checked fully. */
+  readonly unrendered: number
   /** In the order of files and lines. */
   readonly findings: readonly Finding[]
 }
@@ -37,6 +40,8 @@ export interface CheckOptions {
   readonly home: string
   /** Secrets and everything else that resources may name is among the objects. */
   readonly complete: boolean
+  /** Documents that were left out. References may lead to them, so missing objects are not reported. */
+  readonly unrendered?: readonly Unrendered[]
 }
 
 /** A resource and where it was written down; what comes from the cluster has no file. */
@@ -49,9 +54,12 @@ export type Checked = Omit<Manifest, "file"> & { readonly file?: string }
 export function checkManifests(
   manifests: readonly Checked[],
   faults: Parsed["faults"],
-  { mode, home, complete }: CheckOptions,
+  { mode, home, complete, unrendered = [] }: CheckOptions,
 ): CheckReport {
   const findings: Finding[] = faults.map((fault) => ({ severity: "error", ...fault }))
+  for (const { errors, ...warning } of unrendered)
+    findings.push({ severity: "warning", ...warning }, ...errors.map((error): Finding => ({ severity: "error", ...error })))
+  const isPartial = unrendered.length > 0
   const known = new Map<string, Checked>()
   for (const manifest of manifests) {
     const id = idOf(manifest.object, home)
@@ -72,8 +80,8 @@ export function checkManifests(
   }
   const facts = clusterFacts(new Map([...known].map(([key, { object }]) => [key, object])), home, true).configuration
   const at = (id: ObjectId) => known.get(keyOfId(id))
-  for (const fault of configurationFaults(facts, mode, home)) findings.push(ofConfiguration(fault, at, home, complete))
-  for (const doubt of [...doubts(facts), ...modeNotes(mode, facts)]) {
+  for (const fault of configurationFaults(facts, mode, home)) if (!(isPartial && fault.transient)) findings.push(ofConfiguration(fault, at, home, complete))
+  for (const doubt of [...(isPartial ? [] : doubts(facts)), ...modeNotes(mode, facts)]) {
     const manifest = at({ ...doubt.object, namespace: home })
     findings.push(finding("warning", manifest, home, doubt.field, doubt.text, doubt.object, specPath(doubt.field)))
   }
@@ -87,6 +95,7 @@ export function checkManifests(
     valid: findings.every(({ severity }) => severity === "warning"),
     mode,
     resources: manifests.filter(({ object }) => isOurs(object)).length,
+    unrendered: unrendered.length,
     findings: findings.toSorted(inFileOrder),
   }
 }

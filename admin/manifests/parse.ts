@@ -34,6 +34,8 @@ export interface FileFault {
 export interface Parsed {
   readonly manifests: readonly Manifest[]
   readonly faults: readonly FileFault[]
+  /** Documents that are JSON patches (RFC 6902), as kustomize takes them. */
+  readonly jsonPatches: readonly Omit<FileFault, "text">[]
 }
 
 const maxObjects = 100_000
@@ -42,15 +44,19 @@ const maxObjects = 100_000
 export function parseManifests(sources: readonly Source[]): Parsed {
   const manifests: Manifest[] = []
   const faults: FileFault[] = []
-  for (const source of sources) parseSource(source, manifests, faults)
-  return { manifests, faults }
+  const jsonPatches: Omit<FileFault, "text">[] = []
+  for (const source of sources) parseSource(source, manifests, faults, jsonPatches)
+  return { manifests, faults, jsonPatches }
 }
 
 type Lines = (path: string) => number
 
-function parseSource({ name: file, text }: Source, manifests: Manifest[], faults: FileFault[]): void {
+function parseSource({ name: file, text }: Source, manifests: Manifest[], faults: FileFault[], jsonPatches: Omit<FileFault, "text">[]): void {
   const add = (value: unknown, lineOf: Lines) => {
-    if (manifests.length < maxObjects) addObject(file, value, lineOf, manifests, faults)
+    if (isJsonPatch(value)) jsonPatches.push({ file, line: lineOf("") })
+    else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
+      manifests.push({ file, object: { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", ...value }, lineOf })
+    else if (manifests.length < maxObjects) addObject(file, value, lineOf, manifests, faults)
     else if (manifests.length === maxObjects && faults.at(-1)?.file !== file)
       faults.push({ file, line: lineOf(""), text: `more than ${maxObjects} objects: the rest is not read` })
   }
@@ -63,6 +69,10 @@ function parseSource({ name: file, text }: Source, manifests: Manifest[], faults
   const counter = new LineCounter()
   // Without the excerpt of the source, which may hold a password.
   const documents = parseAllDocuments(text, { lineCounter: counter, prettyErrors: false, merge: true, customTags })
+  // `[${RANGE}]` is not YAML before its substitution. `[$(RANGE)]` is, and still reads as a variable.
+  const withoutBraces = text.replaceAll(/\$\{(\w[^{}\n]{0,200})\}/g, (_, inner: string) => `$(${inner})`)
+  if (withoutBraces !== text && documents.some(({ errors }) => errors.length > 0))
+    return parseSource({ name: file, text: withoutBraces }, manifests, faults, jsonPatches)
   for (const document of Array.isArray(documents) ? documents : []) {
     const [mistake] = document.errors
     if (mistake) {
@@ -78,6 +88,9 @@ function parseSource({ name: file, text }: Source, manifests: Manifest[], faults
     }
   }
 }
+
+const isJsonPatch = (value: unknown): boolean =>
+  Array.isArray(value) && value.length > 0 && value.every((item) => isObject(item) && "op" in item && "path" in item)
 
 const sentence = (message: string): string => message.split("\n")[0] ?? message
 

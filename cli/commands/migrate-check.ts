@@ -1,5 +1,5 @@
 import pkg from "../../package.json" with { type: "json" }
-import { type Collection, configMaps } from "../../kubernetes/client/collections.ts"
+import { type Collection, configMaps, custom } from "../../kubernetes/client/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { wantedObjects } from "../collect/what.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -45,7 +45,13 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
     const namespace = installedIn(objects)?.namespace ?? options.troupeNamespace
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
     await read(wantedObjects(namespace).filter(({ kind }) => !known.has(kind)))
-    const check = migrationCheck(objects, namespace, pkg.version)
+    const unreadable: string[] = []
+    for (const optional of [everywhere("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"), custom(namespace, "addresspools", "AddressPool")]) {
+      const found = await list(cluster, optional)
+      if ("failure" in found) unreadable.push(`Cannot list ${found.resource}: ${found.failure}`)
+      else objects.push(...found.objects)
+    }
+    const check = migrationCheck(objects, namespace, pkg.version, unreadable)
     if (isStructured(options.output)) printStructured(options.output, check)
     else print(describeMigration(check))
     return check.ready ? exitCode.fine : exitCode.wrong
@@ -57,6 +63,7 @@ const titles: Readonly<Record<Fate, string>> = {
   lost: "LOST",
   ignored: "IGNORED",
   different: "DIFFERENT",
+  unknown: "NOT COMPARED",
   same: "THE SAME",
 }
 
@@ -74,7 +81,7 @@ export function describeMigration({ installed, findings, ready, next }: Migratio
   lines.push(
     "",
     ready ? "Nothing was changed. The next command:" : "Nothing was changed. When that is settled:",
-    `  ${next}`,
+    next.replace(/^/gm, "  "),
   )
   return lines.join("\n")
 }

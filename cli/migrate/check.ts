@@ -6,7 +6,12 @@ import { idOf, idText, isOurs, objectSet } from "../../admin/manifests/objects.t
 import { plan } from "../../admin/planning/plan.ts"
 import { fates, finding, type MigrationFinding } from "./finding.ts"
 import { type Installed, installedIn } from "./installed.ts"
-import { releaseIn } from "./release.ts"
+import { clusterFacts } from "../../admin/manifests/facts.ts"
+import { behaviorFindings } from "./behavior.ts"
+import { deletionFindings } from "./deletions.ts"
+import { ruleFindings, scrapeFindings } from "./monitoring.ts"
+import { limitFindings, podFindings, readWorkloads, settingFindings } from "./workloads.ts"
+import { type Release, releaseIn } from "./release.ts"
 import { surroundings } from "./surroundings.ts"
 import { valueFindings } from "./values.ts"
 
@@ -16,80 +21,82 @@ export interface MigrationCheck {
   readonly findings: readonly MigrationFinding[]
   /** Something has to be done before, or would be lost. */
   readonly ready: boolean
-  /** The next command to run. */
+  /** The next command to run, or instructions in several lines. */
   readonly next: string
 }
 
 /**
  * What becomes of an installed MetalLB, of its configuration and of the Services' addresses when Troupe takes over.
- * `version`: of Troupe. Nothing is asked and nothing written: it is all in the objects.
+ * `version`: of Troupe. `unreadable`: errors of optional lists. Nothing is asked and nothing written: it is all in the objects.
  */
-export function migrationCheck(objects: readonly JsonObject[], namespace: string, version: string): MigrationCheck {
+export function migrationCheck(objects: readonly JsonObject[], namespace: string, version: string, unreadable: readonly string[] = []): MigrationCheck {
   const installed = installedIn(objects)
   const home = installed?.namespace ?? namespace
-  const kept = installed && keptFrr(installed, objects)
+  if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
+  const release = typeof installed?.by === "object" ? releaseIn(objects, installed.by.release) : undefined
+  const kept = keptFrr(release)
+  // The legacy kind has a finding of its own.
+  const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
+    ...unreadable.map((failure) => finding("unknown", "Cluster", failure)),
     ...surroundings(objects),
-    ...(installed === undefined ? [] : ofProgram(installed, kept, objects)),
+    ...(installed === undefined ? [] : ofInstallation(installed, release, objects)),
     ...(kept === undefined ? ofFrr(objects, installed) : []),
-    ...ofConfiguration(objects, home, kept ?? "native"),
-    ...ofServices(objects, home, installed?.loadBalancerClass ?? ""),
+    ...ofConfiguration(current, home, kept ?? "native"),
+    ...ofServices(current, home, installed?.loadBalancerClass ?? ""),
   ]
   const findings = found.toSorted((a, b) => fates.indexOf(a.fate) - fates.indexOf(b.fate))
   const ready = findings.every(({ fate }) => fate !== "first" && fate !== "lost")
-  return omitUndefined({ installed, findings, ready, next: nextStep(installed, home, version) })
+  return omitUndefined({ installed, findings, ready, next: nextStep(installed, release, home, version) })
 }
 
-function* ofProgram(
-  installed: Installed,
-  kept: KeptFrr | undefined,
-  objects: readonly JsonObject[],
-): Iterable<MigrationFinding> {
-  const { by, bgp, loadBalancerClass } = installed
-  if (typeof by === "object") {
-    const release = releaseIn(objects, by.release)
-    if (release === undefined)
-      yield finding(
-        "different",
-        `Helm release ${by.release}`,
-        "its values cannot be read: check them by `helm get values`",
-      )
-    else yield* valueFindings(release.values)
-  } else if (by === "chart")
-    yield finding(
-      "different",
-      "Helm values",
-      "they are not in the cluster, but where the chart is rendered. The new chart says which it refuses",
-    )
-  else if (by === "manifests" && loadBalancerClass !== "")
-    yield finding(
-      "first",
-      `flag --lb-class=${loadBalancerClass}`,
-      "the new manifests do not have it, and other Services would be served. Add it to controller and speaker",
-    )
+function* ofInstallation(installed: Installed, release: Release | undefined, objects: readonly JsonObject[]): Iterable<MigrationFinding> {
+  const { by, namespace } = installed
+  const kept = keptFrr(release)
+  if (release !== undefined) yield* [...deletionFindings(release, objects), ...valueFindings(release)]
+  else if (by !== "manifests" && by !== "operator")
+    yield finding("unknown", "Helm values and objects", "The release is not stored in this namespace. Render the new chart, and check that no pool is pruned.")
+  if (by === "manifests" && namespace !== "metallb-system")
+    yield finding("first", `Namespace ${namespace}`, "Troupe's manifests use metallb-system. Replace that name in them, or two load balancers would run.")
+  const facts = clusterFacts(objectSet(objects, namespace), namespace)
+  const serviceCount = objects.filter((object) => objectAt(object, "spec")["type"] === "LoadBalancer").length
+  for (const workload of readWorkloads(objects, installed, release)) {
+    yield* settingFindings(workload, release)
+    if (release !== undefined || by === "manifests") yield* podFindings(workload, release)
+    yield* limitFindings(workload, serviceCount, release)
+    yield* scrapeFindings(workload, installed, release)
+    if (workload.component === "speaker")
+      yield* behaviorFindings({ installed, objects, facts, speaker: workload, usesBuiltInBgp: kept === undefined })
+  }
+  yield* ruleFindings(objects, release, kept === "frr-k8s")
+  if (installed.bgp === "frr" && kept === undefined && release?.subchartPath.length)
+    yield finding("unknown", "value speaker.frr.enabled", "Helm does not record whether the parent chart sets it. If it does, FRR stays.")
+  yield* ofBgpBackend(installed, kept)
+}
+
+function* ofBgpBackend({ bgp }: Installed, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
   if (kept === "frr-k8s")
-    yield finding("same", "BGP", "your own frr-k8s goes on with its sessions, and is told the same")
+    yield finding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
     yield finding(
       "same",
-      "BGP",
-      "an FRR beside each speaker speaks it, and is told the same; each session restarts once, node by node",
+      "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.",
     )
   else if (bgp === "native")
-    yield finding("same", "BGP", "the speakers speak it themselves; each session restarts once, node by node")
+    yield finding("same", "BGP backend", "It stays built in. Each session restarts once.")
   else
     yield finding(
       "different",
-      "BGP",
-      `the speakers speak it themselves, without ${bgp}. A router takes one session from each node, so the new speaker waits until FRR there has ended: the routes of one node at a time can be missing for some seconds`,
+      "BGP backend",
+      `Built-in BGP replaces ${bgp}. A speaker connects after FRR on its node has stopped, so routes can be missing for some seconds (docs/from-metallb.md).`,
     )
 }
 
 type KeptFrr = "frr" | "frr-k8s"
 
 /** What speaks BGP after the upgrade, too, because the release says so. What MetalLB's chart has by default is not kept. */
-function keptFrr({ by }: Installed, objects: readonly JsonObject[]): KeptFrr | undefined {
-  const values = typeof by === "object" ? releaseIn(objects, by.release)?.values : undefined
+function keptFrr(release: Release | undefined): KeptFrr | undefined {
+  const values = release?.values
   if (objectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
   return objectAt(values, "speaker", "frr")["enabled"] === true ? "frr" : undefined
 }
@@ -137,7 +144,7 @@ function* ofFrr(objects: readonly JsonObject[], installed: Installed | undefined
 /** What our rules refuse, and MetalLB took. */
 function* ofConfiguration(objects: readonly JsonObject[], home: string, mode: Mode): Iterable<MigrationFinding> {
   const manifests = objects.map((object): Checked => ({ object, lineOf: () => 1 }))
-  const { findings } = checkManifests(manifests, [], { mode, home, complete: true })
+  const { findings, valid } = checkManifests(manifests, [], { mode, home, complete: true })
   for (const { severity, object = "configuration", field, text } of findings)
     if (severity === "error")
       yield finding("first", object, `not valid: ${field === undefined ? "" : `${field}: `}${text}`)
@@ -147,7 +154,7 @@ function* ofConfiguration(objects: readonly JsonObject[], home: string, mode: Mo
     ({ kind }) => textOf(kind),
   )
   const counts = [...counted].map(([kind, all]) => `${all.length} ${kind}${all.length === 1 ? "" : "s"}`).sort()
-  if (counts.length > 0) yield finding("same", "configuration", `${counts.join(", ")} stay as they are`)
+  if (counts.length > 0 && valid) yield finding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
 }
 
 /** Written by MetalLB itself. */
@@ -167,18 +174,26 @@ function* ofServices(
       `its address changes: ${addresses.before.join(", ") || "none"} → ${addresses.after.join(", ") || "none"}. ${addresses.because.join("; ")}`,
     )
   const staying = unchanged + services.length - moving.length
-  if (staying > 0) yield finding("same", "Services", `addresses stay as they are (${staying} looked at)`)
+  if (staying > 0) yield finding("same", "Services", `With this configuration they keep their addresses (${staying} compared).`)
 }
 
-function nextStep(installed: Installed | undefined, home: string, version: string): string {
+function nextStep(installed: Installed | undefined, release: Release | undefined, home: string, version: string): string {
   const chart = `troupe-${version}.tgz`
   if (installed === undefined) return `helm install metallb ${chart} --namespace ${home} --create-namespace --wait`
-  if (installed.isTroupe) return "troupe status"
   const { by } = installed
-  if (typeof by === "object") return `helm upgrade ${by.release} ${chart} -n ${home} --reset-then-reuse-values --wait`
+  const alias = release?.subchartPath.at(-1)
+  if (release !== undefined && alias === undefined)
+    return `helm upgrade ${release.name} ${chart} -n ${home} --reset-then-reuse-values --wait`
+  if (release !== undefined)
+    return [
+      `In Chart.yaml of ${release.subchartPath.at(-2) ?? release.chart}, replace MetalLB's dependency with:`,
+      `  - {name: troupe, alias: ${alias}, version: ${version}}`,
+      `Replace MetalLB's chart in charts/ with ${chart}.`,
+      "Then upgrade your own chart as usual.",
+    ].join("\n")
   // The manifests have other names: they would be a second load balancer beside the first.
-  if (by === "chart")
-    return `put chart ${chart} in place of MetalLB's, where it is rendered, with the same release name`
+  if (by === "chart" || typeof by === "object")
+    return `Replace MetalLB's chart with ${chart} where it is rendered.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"
     ? "set two images of the operator: docs/from-metallb.md"
     : `kubectl apply -f troupe-${version}.yaml`

@@ -2,9 +2,9 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
  * What becomes of one thing when Troupe takes over. `first`: something is lost or fails unless somebody acts before.
- * The order is the one in which people read them.
+ * `unknown`: it could not be compared. The order is the one in which people read them.
  */
-export const fates = ["first", "lost", "ignored", "different", "same"] as const
+export const fates = ["first", "lost", "ignored", "different", "unknown", "same"] as const
 export type Fate = (typeof fates)[number]
 
 export interface MigrationFinding {

@@ -1,6 +1,9 @@
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 
+export const components = ["controller", "speaker"] as const
+export type Component = (typeof components)[number]
+
 /** The load balancer of the kind that Troupe replaces, as its workloads show it. */
 export interface Installed {
   readonly namespace: string
@@ -16,11 +19,9 @@ export interface Installed {
 
 /** By the DaemonSet of the speakers, wherever it is. Undefined: there is none. */
 export function installedIn(objects: readonly JsonObject[]): Installed | undefined {
-  const speaker = objects.find(
-    (object) => object["kind"] === "DaemonSet" && containerOf(object, "speaker") !== undefined,
-  )
+  const speaker = objects.find((object) => daemonContainer(object, "speaker") !== undefined)
   if (speaker === undefined) return undefined
-  const container = containerOf(speaker, "speaker") ?? {}
+  const container = daemonContainer(speaker, "speaker") ?? {}
   const metadata = objectAt(speaker, "metadata")
   const namespace = textOf(metadata["namespace"])
   const image = textOf(container["image"])
@@ -38,11 +39,21 @@ export function installedIn(objects: readonly JsonObject[]): Installed | undefin
   }
 }
 
-const containersOf = (workload: JsonObject | undefined): readonly JsonObject[] =>
+/** Returns the containers of a workload's Pod template. */
+export const containersOf = (workload: JsonObject | undefined): readonly JsonObject[] =>
   listOf(objectAt(workload, "spec", "template", "spec")["containers"]).filter(isObject)
 
-const containerOf = (workload: JsonObject | undefined, name: string): JsonObject | undefined =>
-  containersOf(workload).find((container) => container["name"] === name)
+/** Returns the container of this daemon, or undefined if the object is not its Deployment or DaemonSet. */
+export const daemonContainer = (workload: JsonObject, component: Component): JsonObject | undefined =>
+  workload["kind"] === (component === "speaker" ? "DaemonSet" : "Deployment")
+    ? containersOf(workload).find(({ name }) => name === component || name === `metallb-${component}`)
+    : undefined
+
+/** Compares the installed version with one such as `0.14.9`. Returns false if the image's tag is not a version. */
+export function isOlderThan({ version }: Installed, other: string): boolean {
+  const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
+  return number !== undefined && number.localeCompare(other, "en", { numeric: true }) < 0
+}
 
 function bgpOf(speaker: JsonObject, container: JsonObject): Installed["bgp"] {
   const type = listOf(container["env"]).find((one) => objectAt(one)["name"] === "METALLB_BGP_TYPE")

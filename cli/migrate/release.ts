@@ -1,38 +1,78 @@
 import { gunzipSync } from "node:zlib"
+import { parseManifests } from "../../admin/manifests/parse.ts"
 import { isObject, type JsonObject, objectAt, parseJson, textMap, textOf } from "../../kubernetes/client/json.ts"
+import { daemonContainer } from "./installed.ts"
 
-/** A release of Helm, as its Secret has it. */
+/** MetalLB's part of a Helm release. */
 export interface Release {
   readonly name: string
+  /** Name of the top-level chart. */
   readonly chart: string
-  readonly version: string
-  /** The values that somebody set, without the chart's defaults. */
+  /** Names or aliases of the subcharts that lead to MetalLB's chart. Empty if it is the top-level chart. */
+  readonly subchartPath: readonly string[]
+  /** The values that Troupe's chart would get. For a subchart they may include defaults of MetalLB's chart. */
   readonly values: JsonObject
+  /** Objects that MetalLB's chart rendered. `template` is relative to that chart. */
+  readonly objects: readonly { readonly template: string; readonly object: JsonObject }[]
+  /** Objects of the parent chart and of its other subcharts. */
+  readonly parentObjects: readonly JsonObject[]
 }
 
 // A Secret holds at most 1 MiB; what unpacks to far more is no release.
 const maxBytes = 64 * 1024 * 1024
 
-/** The newest revision that is installed, of the release with this name. Undefined: there is none that can be read. */
+/** Reads the newest deployed revision from Helm's Secrets. Returns undefined if it is missing or has no speaker. */
 export function releaseIn(secrets: readonly JsonObject[], name: string): Release | undefined {
-  const revisions = secrets
+  const [newest] = secrets
     .filter(({ type }) => type === "helm.sh/release.v1")
     .map((secret) => ({ secret, labels: textMap(objectAt(secret, "metadata")["labels"]) }))
     .filter(({ labels }) => labels["name"] === name && labels["status"] === "deployed")
     .sort((a, b) => Number(b.labels["version"]) - Number(a.labels["version"]))
-  const [newest] = revisions
-  return newest === undefined ? undefined : decoded(name, textOf(objectAt(newest.secret, "data")["release"]))
+  const record = decodeRecord(textOf(objectAt(newest?.secret, "data")["release"]))
+  const rendered = parseManifests(
+    textOf(record["manifest"])
+      .split(/^# Source: /m)
+      .map((part) => ({ name: part.slice(0, part.indexOf("\n")), text: `#${part}` })),
+  ).manifests
+  const speaker = rendered.find(({ object }) => daemonContainer(object, "speaker") !== undefined)
+  if (speaker === undefined) return undefined
+  const [directory = ""] = speaker.file.split("/templates/")
+  const [chart = "", ...subchartPath] = directory.split("/charts/")
+  const { own = [], parent = [] } = Object.groupBy(rendered, ({ file }) => (file.startsWith(`${directory}/`) ? "own" : "parent"))
+  const inherited = subchartPath.length === 0 ? {} : withoutChangedDefaults(objectAt(record, "chart", "values", ...subchartPath))
+  return {
+    name,
+    chart,
+    subchartPath,
+    values: mergeValues(inherited, objectAt(record, "config", ...subchartPath)),
+    objects: own.map(({ file, object }) => ({ template: file.slice(directory.length + 1), object })),
+    parentObjects: parent.map(({ object }) => object),
+  }
 }
 
-/** Helm packs JSON by gzip and writes it in base64; the Secret adds base64 of its own. */
-function decoded(name: string, data: string): Release | undefined {
+/** Helm stores gzipped JSON in base64, and the Secret adds its own base64. */
+function decodeRecord(data: string): JsonObject {
   try {
     const packed = Buffer.from(Buffer.from(data, "base64").toString("latin1"), "base64")
-    const release = parseJson(gunzipSync(packed, { maxOutputLength: maxBytes }).toString("utf8"))
-    const { name: chart, version } = objectAt(release, "chart", "metadata")
-    const values = objectAt(release)["config"]
-    return { name, chart: textOf(chart), version: textOf(version), values: isObject(values) ? values : {} }
+    return objectAt(parseJson(gunzipSync(packed, { maxOutputLength: maxBytes }).toString("utf8")))
   } catch {
-    return undefined
+    return {}
   }
+}
+
+/**
+ * Helm stores a parent's values merged with the defaults of its subcharts, so the two cannot be told apart. Where Troupe's
+ * default differs, assume that the parent does not set the key. That reports a change too many rather than too few.
+ */
+function withoutChangedDefaults(values: JsonObject): JsonObject {
+  const { metricsPort } = objectAt(values, "prometheus")
+  return mergeValues(values, {
+    speaker: { frr: { enabled: false } },
+    prometheus: metricsPort === 7472 ? { metricsPort: null } : {},
+  })
+}
+
+function mergeValues(base: JsonObject, overrides: JsonObject): JsonObject {
+  const merged = Object.entries(overrides).map(([key, value]) => [key, isObject(value) ? mergeValues(objectAt(base, key), value) : value] as const)
+  return { ...base, ...Object.fromEntries(merged) }
 }

@@ -1,71 +1,51 @@
-import { Compile, type Validator } from "typebox/schema"
+import { Compile } from "typebox/schema"
 import schema from "../../deploy/chart/values.schema.json" with { type: "json" }
 import { isObject, type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { finding, type MigrationFinding } from "./finding.ts"
+import { components } from "./installed.ts"
+import type { Release } from "./release.ts"
 
-let validator: Validator | undefined
+/** Returns the Helm option that sets a value of Troupe's chart in this release. */
+export const setOption = ({ subchartPath }: Release, key: string, value: string): string =>
+  `--set ${[...subchartPath, key].join(".")}=${value}`
 
-/** What our chart does with the values that somebody set for MetalLB's. It says the same itself, when it is too late to plan. */
-export function valueFindings(values: JsonObject): readonly MigrationFinding[] {
-  const found = [...refused(values), ...ignored(values), ...unknown(values)]
-  const rest = Object.keys(values).length
-  if (rest === 0 || found.some(({ fate }) => fate === "first")) return found
-  return [...found, finding("same", "Helm values", "all others mean what they mean in MetalLB's chart")]
-}
+/** Lists the values that Troupe's chart rejects or ignores, by the rules of its `refusals/values.yaml` and `NOTES.txt`. */
+export function* valueFindings(release: Release): Iterable<MigrationFinding> {
+  const { values } = release
+  const rejected = (key: string, text: string, replacement: string) =>
+    finding("first", `value ${key}`, `${text} Then add this option to the upgrade:`, setOption(release, key, replacement))
+  const ignored = (key: string, text: string) => finding("ignored", `value ${key}`, text)
 
-function* refused(values: JsonObject): Iterable<MigrationFinding> {
-  const first = (key: string, text: string) => finding("first", `value ${key}`, text)
-  if (values["configInline"] !== undefined)
-    yield first(
-      "configInline",
-      "the chart refuses it: write the configuration as resources, by troupe migrate configmap",
-    )
-  for (const part of ["controller", "speaker"]) {
-    const image = objectAt(values, part, "image")
-    const [repository, tag] = [textOf(image["repository"]), textOf(image["tag"])]
-    if (repository.endsWith(`metallb/${part}`) && repository !== `quay.io/metallb/${part}`)
-      yield first(
-        `${part}.image.repository`,
-        `the chart refuses it: ${repository} is MetalLB's image. Set a mirror of Troupe's`,
-      )
-    if (/^v\d/.test(tag))
-      yield first(`${part}.image.tag`, `the chart refuses it: ${tag} is a version of MetalLB's. Leave it out`)
-  }
-}
-
-const isSet = (value: unknown): boolean =>
-  value !== undefined &&
-  value !== null &&
-  value !== false &&
-  value !== "" &&
-  !(isObject(value) && Object.keys(value).length === 0)
-
-function* ignored(values: JsonObject): Iterable<MigrationFinding> {
+  if (values["configInline"] && isSet(values["configInline"]))
+    yield rejected("configInline", "Convert it to resources with troupe migrate configmap.", "false")
   const { frr, bgpDebounceTimeout } = objectAt(values, "speaker")
   const { enabled, external } = objectAt(values, "frrk8s")
-  const beside = objectAt(frr)["enabled"] === true
-  if (enabled === true && external !== true)
-    yield finding("ignored", "value frrk8s.enabled", "the speaker itself speaks BGP, with all that frr-k8s adds")
-  if (isSet(bgpDebounceTimeout) && !beside)
-    yield finding("ignored", "value speaker.bgpDebounceTimeout", "there is no reload of FRR to wait for")
-  for (const part of ["controller", "speaker"])
-    if (textOf(objectAt(values, part, "image")["repository"]) === `quay.io/metallb/${part}`)
-      yield finding("ignored", `value ${part}.image.repository`, "it names MetalLB's image, and Troupe's is taken")
+  if (enabled === true && external !== true) yield ignored("frrk8s.enabled", "The speakers have BGP built in.")
+  if (isSet(bgpDebounceTimeout) && objectAt(frr)["enabled"] !== true)
+    yield ignored("speaker.bgpDebounceTimeout", "There is no FRR to reload.")
+  for (const component of components) {
+    const image = objectAt(values, component, "image")
+    const [repository, tag] = [textOf(image["repository"]), textOf(image["tag"])]
+    const isUpstream = repository === `quay.io/metallb/${component}`
+    if (isUpstream) yield ignored(`${component}.image`, "Troupe's image is used instead.")
+    else if (/^v0\.1\d\./.test(tag)) yield ignored(`${component}.image.tag`, `${tag} is a tag of MetalLB's image.`)
+    if (!isUpstream && /metallb[/-](controller|speaker)$/.test(repository))
+      yield rejected(`${component}.image.repository`, `${repository} is a mirror of MetalLB's image. Copy Troupe's image to your registry.`, "REGISTRY/troupe")
+  }
+  for (const key of unknownKeys(values, schema)) yield ignored(key, "Troupe's chart has no such value.")
+  const [, errors] = Compile(schema as object).Errors(values)
+  for (const { instancePath, message } of errors)
+    yield finding("first", `value ${instancePath.slice(1).replaceAll("/", ".")}`, `It ${message}.`)
 }
 
-/** The chart stops at these: by its schema. */
-function unknown(values: JsonObject): readonly MigrationFinding[] {
-  // `configInline` has a sentence of its own.
-  const { configInline: _, ...checked } = values
-  validator ??= Compile(schema as object)
-  const [valid, errors] = validator.Errors(checked)
-  if (valid) return []
-  return errors
-    .filter(({ keyword }) => keyword !== "additionalProperties")
-    .map(({ keyword, instancePath, message }) => {
-      const key = instancePath.slice(1).replaceAll("/", ".")
-      const text =
-        keyword === "boolean" ? "the chart refuses it: there is no such value" : `the chart refuses it: ${message}`
-      return finding("first", `value ${key}`, text)
-    })
+/** Returns false for an absent value, and for an empty text, list or map. */
+export const isSet = (value: unknown): boolean =>
+  typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value !== undefined && value !== ""
+
+function unknownKeys(values: unknown, { properties }: JsonObject): readonly string[] {
+  if (!isObject(values) || !isObject(properties)) return []
+  return Object.entries(values).flatMap(([key, value]) => {
+    if (Object.hasOwn(properties, key)) return unknownKeys(value, objectAt(properties, key)).map((inner) => `${key}.${inner}`)
+    return isSet(value) && !key.startsWith("x-") ? [key] : []
+  })
 }

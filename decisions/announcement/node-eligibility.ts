@@ -4,7 +4,7 @@ import type { ClusterView } from "./cluster-view.ts"
 import type { Withdrawal } from "./withdrawal.ts"
 
 /** Kubernetes' well-known label: its presence counts, whatever its value, `false` and empty included. */
-const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
+export const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 
 /** Of Kubernetes: the node is known to be down, whatever the taint's value and effect. */
 const outOfServiceTaint = "node.kubernetes.io/out-of-service"

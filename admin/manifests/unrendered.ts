@@ -1,0 +1,81 @@
+import path from "node:path"
+import { apiGroup } from "../../common/api-group.ts"
+import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
+import { checkObject, type ObjectFault } from "./check-object.ts"
+import { isOurs, metallbGroup } from "./objects.ts"
+import type { FileFault, Manifest, Parsed } from "./parse.ts"
+
+/** A document that kustomize or a variable substitution has to process before Kubernetes sees it. `text` says how. */
+export interface Unrendered extends FileFault {
+  /** Schema errors that rendering cannot repair. */
+  readonly errors: readonly FileFault[]
+}
+
+/** Manifests, split into complete objects and input for other tools. */
+export interface Classified {
+  readonly manifests: readonly Manifest[]
+  readonly unrendered: readonly Unrendered[]
+  /** The namespace of the MetalLB resources. Undefined if no file names one. */
+  readonly namespace: string | undefined
+}
+
+const patchText = "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
+const variablePattern = /\$[{(](\w+)/
+
+/** Separates patches and objects with `${VARIABLE}` from the others. `nearby` are kustomizations from the same directories. */
+export function classifyManifests({ manifests, jsonPatches }: Parsed, nearby: readonly Manifest[] = []): Classified {
+  const kustomizations = [...manifests, ...nearby].filter(isKustomization)
+  const patchFiles = new Set(kustomizations.flatMap((one) => listedFiles(one, "patches", "patchesStrategicMerge")))
+  const complete: Manifest[] = []
+  const unrendered: Unrendered[] = jsonPatches.map((place) => ({ ...place, text: patchText, errors: [] }))
+  for (const manifest of manifests) {
+    const { file, object, lineOf } = manifest
+    const faults = checkObject(object).faults
+    const skip = (field: string, text: string, isRepaired: (fault: ObjectFault) => boolean) => {
+      const errors = faults.filter((fault) => !isRepaired(fault)).map((fault) => ({ file, line: lineOf(fault.path), text: `${fault.path}: ${fault.text}` }))
+      unrendered.push({ file, line: lineOf(field), text, errors })
+    }
+    const isPatch = patchFiles.has(path.resolve(file)) || "$patch" in object || (/patch/i.test(path.basename(file)) && faults.some(({ text }) => text.startsWith("Required value")))
+    const variables = variablesIn(object)
+    const [first] = variables
+    if (isKustomization(manifest)) {
+      if (listOf(object["patches"]).some((patch) => "patch" in objectAt(patch))) skip("patches", patchText, () => true)
+    } else if (isPatch) skip("", patchText, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
+    else if (first !== undefined) {
+      const text = `The variable \${${first.name}} has no value here. Substitute it, for example with envsubst, and pass the output with \`-f -\`.`
+      skip(first.field, text, (fault) => variables.some(({ field }) => field.startsWith(fault.path)))
+    } else complete.push(withKustomizedNamespace(manifest, kustomizations))
+  }
+  const namespaces = complete.filter(({ object }) => isOurs(object)).map(({ object }) => textOf(objectAt(object, "metadata")["namespace"]))
+  const namespace = namespaces.includes("metallb-system") ? "metallb-system" : namespaces.find((name) => name !== "")
+  return { manifests: complete, unrendered, namespace }
+}
+
+const isKustomization = ({ object }: Manifest): boolean => textOf(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")
+
+/** Returns the absolute paths in these lists of a kustomization. */
+const listedFiles = ({ file, object }: Manifest, ...lists: readonly string[]): readonly string[] =>
+  textsOf(lists.flatMap((list) => listOf(object[list])).map((item) => (isObject(item) ? item["path"] : item))).map((name) => path.resolve(path.dirname(file), name))
+
+/** A kustomization's namespace overrides that of its resources. */
+function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Manifest[]): Manifest {
+  const parent = kustomizations.find((one) => listedFiles(one, "resources").includes(path.resolve(manifest.file)))
+  const namespace = textOf(parent?.object["namespace"])
+  if (namespace === "" || variablePattern.test(namespace)) return manifest
+  return { ...manifest, object: { ...manifest.object, metadata: { ...objectAt(manifest.object, "metadata"), namespace } } }
+}
+
+/** Finds variables in the fields that the load balancer reads. A password may contain any characters, and is skipped. */
+function variablesIn(object: JsonObject): readonly { readonly field: string; readonly name: string }[] {
+  if (!isOurs(object) && objectAt(object, "spec")["type"] !== "LoadBalancer") return []
+  const { name, namespace, annotations } = objectAt(object, "metadata")
+  const prefixes = [apiGroup, metallbGroup, "metallb.universe.tf"]
+  const ownAnnotations = Object.entries(objectAt(annotations)).filter(([key]) => prefixes.some((prefix) => key.startsWith(prefix)))
+  function search(value: unknown, field: string): ReturnType<typeof variablesIn> {
+    if (Array.isArray(value)) return value.flatMap((item, index) => search(item, `${field}[${index}]`))
+    if (isObject(value)) return Object.entries(value).flatMap(([key, inner]) => search(inner, `${field}.${key}`))
+    const variable = variablePattern.exec(textOf(value))?.[1]
+    return variable === undefined || field === "spec.password" ? [] : [{ field, name: variable }]
+  }
+  return [...search({ name, namespace, annotations: Object.fromEntries(ownAnnotations) }, "metadata"), ...search(object["spec"], "spec")]
+}

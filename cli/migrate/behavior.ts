@@ -1,0 +1,141 @@
+import type { ClusterFacts } from "../../admin/manifests/facts.ts"
+import { announced, inForce } from "../../admin/planning/announcements.ts"
+import type { BGPPeerSpec } from "../../config/facts.ts"
+import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
+import type { Announced } from "../../diagnosis/known.ts"
+import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { type Fate, finding, type MigrationFinding } from "./finding.ts"
+import { type Installed, isOlderThan } from "./installed.ts"
+import type { Settings } from "./settings.ts"
+import type { Workload } from "./workloads.ts"
+
+/** The cluster as the comparison of behavior needs it. */
+export interface BehaviorInput {
+  readonly installed: Installed
+  readonly objects: readonly JsonObject[]
+  readonly facts: ClusterFacts
+  readonly speaker: Workload
+  /** The speakers take over BGP, and no FRR remains. */
+  readonly usesBuiltInBgp: boolean
+}
+
+/** A rule of the installed MetalLB that Troupe does not have. The versions are from MetalLB's release notes. */
+interface BehaviorChange {
+  readonly applies: boolean
+  readonly fate: Fate
+  readonly kind: string
+  /** The objects that the change affects. */
+  readonly names: readonly string[]
+  readonly text: string
+}
+
+/** Lists the changes of behavior that affect objects of this cluster, and the Services that lose their announcement. */
+export function* behaviorFindings(input: BehaviorInput): Iterable<MigrationFinding> {
+  const { installed, speaker } = input
+  if (!isOlderThan(installed, "0.17.0") || isOlderThan(installed, "0.13.0"))
+    yield finding("unknown", `MetalLB ${installed.version}`, "Changes of behavior are known only for 0.13 to 0.16.")
+  const ignoredLabel = isOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
+  const settingsAfter = speaker.after ?? speaker.before
+  const before = announcements(input, speaker.before, ignoredLabel)
+  const after = announcements(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
+  for (const { applies, fate, kind, names, text } of behaviorChanges(input, before, ignoredLabel && !ignoresExcludeLabel(settingsAfter)))
+    if (applies && names.length > 0) yield finding(fate, `${kind} ${names.join(", ")}`, text)
+  for (const service of before.keys())
+    if (!after.has(service)) yield finding("lost", `Service ${service}`, "No node would announce it.")
+}
+
+const ignoresExcludeLabel = (settings: Settings): boolean => /^(1|t|true)$/i.test(settings.get("--ignore-exclude-lb") ?? "")
+
+/** Returns the Services that at least one node announces with these settings. */
+function announcements({ facts, installed }: BehaviorInput, settings: Settings, ignoresLabel: boolean): ReadonlyMap<string, Announced> {
+  const configuration = inForce(facts, installed.namespace)
+  const nodes = new Map(
+    [...facts.nodes].map(([name, node]) => {
+      const { [excludeLabel]: _, ...labels } = node.labels
+      return [name, ignoresLabel ? { ...node, labels } : node]
+    }),
+  )
+  const watching = { nodes, speakers: facts.speakers, loadBalancerClass: settings.get("--lb-class") ?? "" }
+  return new Map(
+    [...facts.services]
+      .map(([key, service]) => [key, announced(service, facts.endpoints.get(key), configuration, watching)] as const)
+      .filter(([, { layer2, bgp }]) => layer2 !== undefined || bgp.length > 0),
+  )
+}
+
+function behaviorChanges(input: BehaviorInput, announcedBefore: ReadonlyMap<string, Announced>, startsExcluding: boolean): readonly BehaviorChange[] {
+  const { installed, objects, facts, usesBuiltInBgp } = input
+  const { nodes, peers, pools, bgpAdvertisements } = facts.configuration
+  const namesOf = <T extends { readonly name: string }>(all: readonly T[], matches: (one: T) => boolean) => all.filter(matches).map(({ name }) => name)
+  const objectNames = (kind: string, matches: (spec: JsonObject) => boolean) =>
+    objects.filter((object) => object["kind"] === kind && matches(objectAt(object, "spec"))).map((object) => textOf(objectAt(object, "metadata")["name"]))
+  const routes = [...announcedBefore.values()].flatMap(({ bgp }) => bgp)
+  const getsOtherFamily = (name: string, { peerAddress = "" }: BGPPeerSpec) =>
+    routes.some((route) => route.peers.includes(name) && route.prefix.includes(":") !== peerAddress.includes(":"))
+  const usedFrr = installed.bgp !== "native"
+  return [
+    {
+      applies: startsExcluding,
+      fate: "first",
+      kind: "Node",
+      names: namesOf(nodes, ({ labels }) => excludeLabel in labels),
+      text: `Your MetalLB ignores the label ${excludeLabel}, and Troupe would not. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
+    },
+    {
+      applies: isOlderThan(installed, "0.13.10"),
+      fate: "first",
+      kind: "Node",
+      names: namesOf(nodes, ({ networkUnavailable }) => networkUnavailable),
+      text: "A node with the condition NetworkUnavailable stops announcing, as since MetalLB 0.13.10.",
+    },
+    {
+      applies: isOlderThan(installed, "0.13.10"),
+      fate: "different",
+      kind: "L2Advertisement",
+      names: objectNames("L2Advertisement", () => true),
+      text: "Virtual interfaces that the ConfigMap metallb-excludel2 lists stop announcing, as since MetalLB 0.13.10.",
+    },
+    {
+      applies: isOlderThan(installed, "0.14.0"),
+      fate: "first",
+      kind: "AddressPool",
+      names: objectNames("AddressPool", () => true),
+      text: "This kind is not read, as since MetalLB 0.14. Replace it with an IPAddressPool and an advertisement.",
+    },
+    {
+      applies: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
+      fate: "different",
+      kind: "Node",
+      names: objectNames("Node", ({ unschedulable }) => unschedulable === true),
+      text: "A cordoned node announces again, as since MetalLB 0.15. Use troupe drain to take a node out.",
+    },
+    {
+      applies: usedFrr && isOlderThan(installed, "0.15.0"),
+      fate: "lost",
+      kind: "BGPPeer",
+      names: namesOf(peers, ({ name, spec }) => !spec.disableMP && !spec.dualStackAddressFamily && getsOtherFamily(name, spec)),
+      text: "A session carries only the family of its address, as since MetalLB 0.15. To keep the other routes, set dualStackAddressFamily: true as soon as the new CRDs are installed.",
+    },
+    {
+      applies: isOlderThan(installed, "0.15.0"),
+      fate: "different",
+      kind: "IPAddressPool",
+      names: namesOf(pools, ({ spec }) => Object.keys(spec.serviceAllocation ?? {}).join() === "priority"),
+      text: "A serviceAllocation without selectors matches every Service, as since MetalLB 0.15.",
+    },
+    {
+      applies: !usedFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),
+      fate: "different",
+      kind: "BGPPeer",
+      names: namesOf(peers, ({ spec }) => spec.myASN === spec.peerASN),
+      text: "Routes without localPref get LOCAL_PREF 100 instead of 0, as in FRR mode. The router prefers upgraded nodes during the rollout.",
+    },
+    {
+      applies: usedFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),
+      fate: "different",
+      kind: "BGPPeer",
+      names: namesOf(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),
+      text: "The default hold time is 90 s instead of 180 s.",
+    },
+  ]
+}

@@ -1,0 +1,68 @@
+import { idOf, idText, isOurs } from "../../admin/manifests/objects.ts"
+import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
+import { definitions } from "../../kubernetes/resources/definitions.ts"
+import { finding, type MigrationFinding } from "./finding.ts"
+import type { Release } from "./release.ts"
+
+const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
+
+/** Names of the objects of MetalLB's chart that Troupe's chart renders too, by kind. */
+const replacedNames: Readonly<Record<string, RegExp>> = {
+  ClusterRole: roles,
+  ClusterRoleBinding: roles,
+  ConfigMap: /^metallb-excludel2$/,
+  DaemonSet: /-speaker$/,
+  Deployment: /-controller$/,
+  NetworkPolicy: /^(controller|default-deny)$/,
+  PodMonitor: /-(controller|speaker)$/,
+  PrometheusRule: /./,
+  Role: roles,
+  RoleBinding: roles,
+  Secret: /^metallb-webhook-cert$|-metrics-token$/,
+  Service: /^metallb-webhook-service$|-(controller|speaker)-monitor-service$/,
+  ServiceAccount: /./,
+  ServiceMonitor: /-(controller|speaker)-monitor$/,
+  ValidatingWebhookConfiguration: /^metallb-webhook-configuration$/,
+}
+
+/** The templates of MetalLB's charts 0.13 to 0.16. Any other one was added to a copy of the chart. */
+const upstreamTemplates =
+  /^charts\/(crds|frr-k8s)\/|^templates\/(controller|exclude-l2-config|networkpolicy|podmonitor|prometheusrules|psp|rbac|service-accounts|servicemonitor|speaker|webhooks)\.yaml$/
+
+/** Lists the objects that Helm deletes when Troupe's chart replaces MetalLB's. `liveObjects` may carry a keep policy. */
+export function* deletionFindings(release: Release, liveObjects: readonly JsonObject[]): Iterable<MigrationFinding> {
+  const { name, chart, subchartPath, objects, parentObjects } = release
+  const kept = new Set([...liveObjects, ...parentObjects, ...objects.map(({ object }) => object)].filter(hasKeepPolicy).map(describe))
+  const deletable = (all: readonly JsonObject[]) => all.map(describe).filter((id) => !kept.has(id)).join(", ")
+
+  if (subchartPath.length > 0) {
+    const endangered = deletable(parentObjects)
+    yield finding(
+      "first",
+      `Helm release ${name}`,
+      `MetalLB is a subchart of the chart ${chart}. Change that dependency. Do not upgrade the release to Troupe's chart itself, ` +
+        `because Helm would drop the values under "${subchartPath.join(".")}"${endangered && ` and delete ${endangered}`}.`,
+    )
+  }
+  const { added = [], upstream = [] } = Object.groupBy(
+    objects.filter((rendered) => !isReplaced(rendered, release)),
+    ({ template, object }) => (upstreamTemplates.test(template) && !isOurs(object) ? "upstream" : "added"),
+  )
+  const [lost, obsolete] = [added, upstream].map((group) => deletable(group.map(({ object }) => object)))
+  if (lost)
+    yield finding("first", `Objects of the chart ${chart}`, `Helm would delete ${lost}. Annotate them with helm.sh/resource-policy=keep.`)
+  if (obsolete) yield finding("different", "Objects that only MetalLB needs", `Helm deletes ${obsolete}.`)
+}
+
+function isReplaced({ template, object }: Release["objects"][number], { values }: Release): boolean {
+  const { kind, name } = idOf(object, "")
+  if (kind === "CustomResourceDefinition")
+    return name.endsWith(".frrk8s.metallb.io") || definitions.some(({ metadata }) => metadata.name === name)
+  if (template.startsWith("charts/") || !upstreamTemplates.test(template)) return false
+  if (name.endsWith("-frr-startup")) return objectAt(values, "speaker", "frr")["enabled"] === true
+  return replacedNames[kind]?.test(name) === true
+}
+
+const hasKeepPolicy = (object: JsonObject): boolean => objectAt(object, "metadata", "annotations")["helm.sh/resource-policy"] === "keep"
+
+const describe = (object: JsonObject): string => idText({ ...idOf(object, ""), namespace: "" })

@@ -1,0 +1,70 @@
+import { idOf, idText } from "../../admin/manifests/objects.ts"
+import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { finding, type MigrationFinding } from "./finding.ts"
+import { type Installed, isOlderThan } from "./installed.ts"
+import type { Release } from "./release.ts"
+import { effectiveValue } from "./settings.ts"
+import type { Workload } from "./workloads.ts"
+
+/** Compares the metrics endpoint and the scrape annotations of a daemon. */
+export function* scrapeFindings(workload: Workload, installed: Installed, release: Release | undefined): Iterable<MigrationFinding> {
+  const { component, live, before, after } = workload
+  const wasHttp = isOlderThan(installed, "0.16.0")
+  const oldPort = before.get("--port") ?? (wasHttp ? "7472" : "9120")
+  const port = after && effectiveValue(component, after, "--port")
+  if (wasHttp)
+    yield finding(
+      "different",
+      `${component} metrics`,
+      `HTTP port ${oldPort} becomes HTTPS port ${port ?? "9120 by default"}, named metricshttps, and needs a token. Update your own scrape configuration (docs/monitoring.md).`,
+    )
+  const annotations = objectAt(live, "spec", "template", "metadata", "annotations")
+  if (annotations["prometheus.io/scrape"] !== "true" || port === undefined) return
+  const isGenerated = installed.by === "manifests" || objectAt(release?.values, "prometheus")["scrapeAnnotations"] === true
+  const next: JsonObject = {
+    ...annotations,
+    ...(isGenerated && { "prometheus.io/port": port, "prometheus.io/scheme": "https" }),
+    ...objectAt(release?.values, component, "podAnnotations"),
+  }
+  const endpointOf = (all: JsonObject) => `${textOf(all["prometheus.io/scheme"]) || "http"} port ${textOf(all["prometheus.io/port"])}`
+  const [from, to, served] = [endpointOf(annotations), endpointOf(next), `https port ${port}`]
+  const what = `${component} scrape annotations`
+  if (to !== served) yield finding("first", what, `They point to ${to}. Change them to ${served}.`)
+  else if (from === to) yield finding("same", what, `They point to ${to}.`)
+  else yield finding("different", what, `They change from ${from} to ${to}.`)
+}
+
+/** The `metallb_` metrics that Troupe exports. */
+const exportedMetrics = [
+  /^metallb_allocator_((ipv[46]_)?addresses(_in_use)?|services_allocated)_total$/,
+  /^metallb_bfd_((control|echo)_packet_(in|out)put|session_up|session_(up|down)_events|zebra_notifications)$/,
+  /^metallb_bgp_((announced|pending|received)_prefixes_total|session_up|updates_total(_received)?)$/,
+  /^metallb_bgp_((keepalives|opens|total)_(sent|received)|(notifications|route_refresh)_sent)$/,
+  /^metallb_k8s_client_(config_(loaded|stale)_bool|update_errors_total|updates_total)$/,
+  /^metallb_(layer2_(gratuitous_sent|requests_received|responses_sent)|speaker_announced)$/,
+]
+
+/** Checks the metric names in the user's PrometheusRules. `keepsFrrK8s`: an external frr-k8s goes on exporting its own. */
+export function* ruleFindings(objects: readonly JsonObject[], release: Release | undefined, keepsFrrK8s: boolean): Iterable<MigrationFinding> {
+  const isOfChart = (object: JsonObject) =>
+    release?.objects.some((rendered) => rendered.object["kind"] === object["kind"] && idOf(rendered.object, "").name === idOf(object, "").name) === true
+  const rulesBySource = new Map(
+    objects
+      .filter((object) => object["kind"] === "PrometheusRule" && !isOfChart(object))
+      .map((object) => [idText(idOf(object, "")), listOf(objectAt(object, "spec")["groups"]).flatMap((group) => listOf(objectAt(group)["rules"]))]),
+  ).set("value prometheus.prometheusRule.extraAlerts", [...listOf(objectAt(release?.values, "prometheus", "prometheusRule")["extraAlerts"])])
+  const recorded = new Set([...rulesBySource.values()].flat().map((rule) => objectAt(rule)["record"]))
+  const isAvailable = (name: string) =>
+    recorded.has(name) || (keepsFrrK8s && name.startsWith("frrk8s_")) || exportedMetrics.some((pattern) => pattern.test(name))
+  for (const [source, rules] of rulesBySource) {
+    const names = [...new Set(rules.flatMap((rule) => metricNames(textOf(objectAt(rule)["expr"]))))]
+    const missing = names.filter((name) => !isAvailable(name))
+    const hint = missing.some((name) => name.startsWith("frrk8s_")) ? " Replace the prefix frrk8s_ with metallb_." : ""
+    if (missing.length > 0) yield finding("lost", source, `Troupe does not export ${missing.join(", ")}.${hint}`)
+    else if (names.length > 0) yield finding("same", source, `The metric names stay (${names.length} compared).`)
+  }
+}
+
+/** Returns MetalLB's metrics in a PromQL expression. A metric of the Go runtime counts if its selector mentions MetalLB. */
+const metricNames = (expression: string): readonly string[] =>
+  expression.match(/(?<![\w:"])((metallb|frrk8s)_[\w:]+|(go|certwatcher)_\w+(?=\s*\{[^}]*metallb))/g) ?? []

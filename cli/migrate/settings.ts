@@ -1,0 +1,116 @@
+import { controllerFlags, speakerFlags } from "../../daemon/flags/daemon.ts"
+import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
+import type { Component } from "./installed.ts"
+
+/**
+ * Flags (`--log-level`) and environment variables (`GOGC`) of a daemon, with their values. A variable that stands for a flag
+ * is listed as that flag. A value from the downward API is its field path.
+ */
+export type Settings = ReadonlyMap<string, string>
+
+const flags = { controller: controllerFlags, speaker: speakerFlags }
+
+/** Returns the definition of a setting, or undefined if it is not a flag of Troupe. */
+export const findFlag = (component: Component, setting: string) =>
+  flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(setting))
+
+/** Reads the settings from a container's `command`, `args` and `env`. */
+export function readSettings(component: Component, container: JsonObject): Settings {
+  const settings = new Map<string, string>()
+  function set(setting: string, value: string): void {
+    const flag = findFlag(component, setting)
+    settings.set(flag === undefined ? setting : `--${flag.name}`, value)
+  }
+  for (const { name, value, valueFrom } of listOf(container["env"]).filter(isObject))
+    set(textOf(name), isObject(valueFrom) ? textOf(objectAt(valueFrom, "fieldRef")["fieldPath"]) || JSON.stringify(valueFrom) : textOf(value))
+  const words = [...textsOf(container["command"]), ...textsOf(container["args"])]
+  for (const [index, word] of words.entries()) {
+    const [, name, value] = /^--?([^=]+)(?:=(.*))?$/s.exec(word) ?? []
+    const next = words[index + 1]
+    if (name !== undefined) set(`--${name}`, value ?? (next === undefined || next.startsWith("-") ? "true" : next))
+  }
+  return settings
+}
+
+/** Returns the chart values that set one flag each, by flag. */
+export const valueKeys = (component: Component): Readonly<Record<string, string>> => ({
+  "--port": "prometheus.metricsPort",
+  "--health-probe-port": `${component}.livenessProbe.port`,
+  "--log-level": `${component}.logLevel`,
+  "--lb-class": "loadBalancerClass",
+  "--tls-cipher-suites": "tls.cipherSuites",
+  "--tls-curve-preferences": "tls.curvePreferences",
+  "--tls-min-version": "tls.minVersion",
+  ...(component === "controller"
+    ? { "--webhook-mode": "controller.webhookMode" }
+    : {
+        "--ignore-exclude-lb": "speaker.ignoreExcludeLB",
+        "--ml-wan-config": "speaker.wanConfig",
+        "--ml-bindaddr": "speaker.memberlist.mlBindAddrOverride",
+        "--ml-bindport": "speaker.memberlist.mlBindPort",
+        "--ml-secret-key-path": "speaker.memberlist.mlSecretKeyPath",
+        "--bgp-debounce-timeout": "speaker.bgpDebounceTimeout",
+        "--frrk8s-namespace": "frrk8s.namespace",
+        "--frrk8s-secret-passthrough": "frrk8s.secretPassthrough",
+      }),
+})
+
+/** The input of Troupe's chart. */
+export interface ChartInput {
+  readonly releaseName: string
+  /** `metallb`, or the alias of the subchart. */
+  readonly chartName: string
+  readonly values: JsonObject
+}
+
+/**
+ * Predicts the settings that Troupe's chart gives a daemon for MetalLB's values. Without `chart`, returns those of the plain
+ * manifests. A test compares the result with Helm's output.
+ */
+export function predictSettings(component: Component, chart?: ChartInput): Settings {
+  const value = (key: string): string => {
+    const found = key.split(".").reduce<unknown>((at, name) => objectAt(at)[name], chart?.values)
+    return typeof found === "number" || found === true ? String(found) : textOf(found)
+  }
+  const { prefix, labels } = namesOf(chart)
+  const own = objectAt(chart?.values, component)
+  const hasGossip = objectAt(chart?.values, "speaker", "memberlist")["enabled"] !== false
+  const secretKey = `${component}MetricsTLSSecret`
+  const defaults = {
+    "--pod-name": "metadata.name",
+    "--history-dir": "/var/lib/troupe",
+    "--ml-secret-name": value("speaker.secretName") || `${prefix}memberlist`,
+    "--metrics-cert-dir": (value(`tls.${secretKey}`) || value(`prometheus.${secretKey}`)) && "/etc/metrics",
+    METALLB_BGP_TYPE: value("speaker.frr.enabled") ? "frr" : value("frrk8s.external") && "frr-k8s",
+    ...(component === "controller"
+      ? { "--deployment": `${prefix}controller` }
+      : {
+          "--node-name": "spec.nodeName",
+          "--host": "status.hostIP",
+          "--ml-bindaddr": "status.podIP",
+          "--ml-bindport": "7946",
+          "--ml-labels": labels,
+          "--ml-secret-key-path": "/etc/ml_secret_key",
+        }),
+  }
+  const fromValues = Object.entries(valueKeys(component)).map(([flag, key]) => [flag, value(key)] as const)
+  const isRendered = (setting: string) =>
+    setting === "--bgp-debounce-timeout" ? defaults.METALLB_BGP_TYPE === "frr" : hasGossip || !/^--(ml-(?!wan)|deployment)/.test(setting)
+  return new Map([
+    ...[...Object.entries(defaults), ...fromValues].filter(([setting, text]) => text !== "" && isRendered(setting)),
+    ...readSettings(component, { args: own["extraArgs"], env: component === "speaker" ? own["extraEnv"] : [] }),
+  ])
+}
+
+/** Follows `templates/_names.tpl`. */
+function namesOf(chart: ChartInput | undefined): { readonly prefix: string; readonly labels: string } {
+  if (chart === undefined) return { prefix: "", labels: "app=metallb,component=speaker" }
+  const { releaseName, chartName, values } = chart
+  const name = textOf(values["nameOverride"]) || chartName
+  const fullName = textOf(values["fullnameOverride"]) || (releaseName.includes(name) ? releaseName : `${releaseName}-${name}`)
+  return { prefix: `${fullName}-`, labels: `app.kubernetes.io/name=${name},app.kubernetes.io/component=speaker` }
+}
+
+/** Returns the value that a setting has, or its default. */
+export const effectiveValue = (component: Component, settings: Settings, setting: string): string | undefined =>
+  settings.get(setting) ?? findFlag(component, setting)?.default
