@@ -34,9 +34,10 @@ export interface FileFault {
 export interface Parsed {
   readonly manifests: readonly Manifest[]
   readonly faults: readonly FileFault[]
-  /** Documents that are JSON patches (RFC 6902), as kustomize takes them. */
-  readonly jsonPatches: readonly Omit<FileFault, "text">[]
 }
+
+/** The message for a patch, which is not an object by itself. */
+export const patchText = "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
 
 const maxObjects = 100_000
 
@@ -44,16 +45,15 @@ const maxObjects = 100_000
 export function parseManifests(sources: readonly Source[]): Parsed {
   const manifests: Manifest[] = []
   const faults: FileFault[] = []
-  const jsonPatches: Omit<FileFault, "text">[] = []
-  for (const source of sources) parseSource(source, manifests, faults, jsonPatches)
-  return { manifests, faults, jsonPatches }
+  for (const source of sources) parseSource(source, manifests, faults)
+  return { manifests, faults }
 }
 
 type Lines = (path: string) => number
 
-function parseSource({ name: file, text }: Source, manifests: Manifest[], faults: FileFault[], jsonPatches: Omit<FileFault, "text">[]): void {
+function parseSource({ name: file, text }: Source, manifests: Manifest[], faults: FileFault[]): void {
   const add = (value: unknown, lineOf: Lines) => {
-    if (isJsonPatch(value)) jsonPatches.push({ file, line: lineOf("") })
+    if (isJsonPatch(value)) faults.push({ file, line: lineOf(""), text: patchText })
     else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
       manifests.push({ file, object: { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", ...value }, lineOf })
     else if (manifests.length < maxObjects) addObject(file, value, lineOf, manifests, faults)
@@ -72,7 +72,7 @@ function parseSource({ name: file, text }: Source, manifests: Manifest[], faults
   // `[${RANGE}]` is not YAML before its substitution. `[$(RANGE)]` is, and still reads as a variable.
   const withoutBraces = text.replaceAll(/\$\{(\w[^{}\n]{0,200})\}/g, (_, inner: string) => `$(${inner})`)
   if (withoutBraces !== text && documents.some(({ errors }) => errors.length > 0))
-    return parseSource({ name: file, text: withoutBraces }, manifests, faults, jsonPatches)
+    return parseSource({ name: file, text: withoutBraces }, manifests, faults)
   for (const document of Array.isArray(documents) ? documents : []) {
     const [mistake] = document.errors
     if (mistake) {

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { UserError } from "../../common/user-error.ts"
 import { reasonOf } from "../../common/output.ts"
-import { type Parsed, parseManifests, type Source } from "./parse.ts"
+import { parseManifests, type Source } from "./parse.ts"
 import { type Classified, classifyManifests } from "./unrendered.ts"
 
 const maxBytes = 64 * 1024 * 1024
@@ -30,14 +30,13 @@ export async function readSources(paths: readonly string[], recursive: boolean):
  * Reads, parses and classifies manifests. A kustomization in a file's directory or its parent shows whether the file is a patch.
  * @throws {UserError} if a file cannot be read.
  */
-export async function loadManifests(paths: readonly string[], recursive: boolean): Promise<Classified & Pick<Parsed, "faults">> {
+export async function loadManifests(paths: readonly string[], recursive: boolean): Promise<Classified> {
   const sources = await readSources(paths, recursive)
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) => path.join(path.dirname(name), file)),
   )
   const nearby = await readSources([...new Set(candidates)].filter((file) => fs.existsSync(file)), false)
-  const parsed = parseManifests(sources)
-  return { ...classifyManifests(parsed, parseManifests(nearby).manifests), faults: parsed.faults }
+  return classifyManifests(parseManifests(sources), parseManifests(nearby).manifests)
 }
 
 /**

@@ -3,7 +3,7 @@ import { apiGroup } from "../../common/api-group.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
 import { checkObject, type ObjectFault } from "./check-object.ts"
 import { isOurs, metallbGroup } from "./objects.ts"
-import type { FileFault, Manifest, Parsed } from "./parse.ts"
+import { type FileFault, type Manifest, type Parsed, patchText } from "./parse.ts"
 
 /** A document that kustomize or a variable substitution has to process before Kubernetes sees it. `text` says how. */
 export interface Unrendered extends FileFault {
@@ -12,22 +12,20 @@ export interface Unrendered extends FileFault {
 }
 
 /** Manifests, split into complete objects and input for other tools. */
-export interface Classified {
-  readonly manifests: readonly Manifest[]
+export interface Classified extends Parsed {
   readonly unrendered: readonly Unrendered[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
 }
 
-const patchText = "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
 const variablePattern = /\$[{(](\w+)/
 
 /** Separates patches and objects with `${VARIABLE}` from the others. `nearby` are kustomizations from the same directories. */
-export function classifyManifests({ manifests, jsonPatches }: Parsed, nearby: readonly Manifest[] = []): Classified {
+export function classifyManifests({ manifests, faults: parseErrors }: Parsed, nearby: readonly Manifest[] = []): Classified {
   const kustomizations = [...manifests, ...nearby].filter(isKustomization)
   const patchFiles = new Set(kustomizations.flatMap((one) => listedFiles(one, "patches", "patchesStrategicMerge")))
   const complete: Manifest[] = []
-  const unrendered: Unrendered[] = jsonPatches.map((place) => ({ ...place, text: patchText, errors: [] }))
+  const unrendered: Unrendered[] = parseErrors.filter(({ text }) => text === patchText).map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, lineOf } = manifest
     const faults = checkObject(object).faults
@@ -48,7 +46,7 @@ export function classifyManifests({ manifests, jsonPatches }: Parsed, nearby: re
   }
   const namespaces = complete.filter(({ object }) => isOurs(object)).map(({ object }) => textOf(objectAt(object, "metadata")["namespace"]))
   const namespace = namespaces.includes("metallb-system") ? "metallb-system" : namespaces.find((name) => name !== "")
-  return { manifests: complete, unrendered, namespace }
+  return { manifests: complete, faults: parseErrors.filter(({ text }) => text !== patchText), unrendered, namespace }
 }
 
 const isKustomization = ({ object }: Manifest): boolean => textOf(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")

@@ -6,8 +6,10 @@ import { components } from "./installed.ts"
 import type { Release } from "./release.ts"
 
 /** Returns the Helm option that sets a value of Troupe's chart in this release. */
-export const setOption = ({ subchartPath }: Release, key: string, value: string): string =>
-  `--set ${[...subchartPath, key].join(".")}=${value}`
+export function setOption({ subchartPath }: Release, key: string, value: string): string {
+  const assignment = `${[...subchartPath, key].join(".")}=${value.replaceAll(",", "\\,")}`
+  return `--set ${/^[\w./=-]+$/.test(assignment) ? assignment : `'${assignment.replaceAll("'", "'\\''")}'`}`
+}
 
 /** Lists the values that Troupe's chart rejects or ignores, by the rules of its `refusals/values.yaml` and `NOTES.txt`. */
 export function* valueFindings(release: Release): Iterable<MigrationFinding> {

@@ -53,6 +53,7 @@ export function* settingFindings({ component, before, after }: Workload, release
     return yield finding("unknown", subject, `Compare them with the output of helm template. The Pods have ${flags}.`)
   }
   let unchanged = 0
+  let extraArgs = listOf(objectAt(release?.values, component)["extraArgs"]).length
   for (const [setting, value] of before) {
     const next = effectiveValue(component, after, setting)
     const isFlag = setting.startsWith("--")
@@ -66,8 +67,7 @@ export function* settingFindings({ component, before, after }: Workload, release
     else if (!isFlag) yield finding("first", what, `${change} Set it again after the upgrade.`)
     else {
       const key = valueKeys(component)[setting]
-      const escaped = value.replaceAll(",", "\\,")
-      const option = key === undefined ? setOption(release, `${component}.extraArgs`, `'{${setting}=${escaped}}'`) : setOption(release, key, escaped === value ? value : `'${escaped}'`)
+      const option = key === undefined ? setOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`) : setOption(release, key, value)
       yield finding("first", what, `${change} To keep it, add this option to the upgrade:`, option)
     }
   }

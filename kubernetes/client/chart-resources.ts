@@ -37,7 +37,7 @@ type Resources = ReadonlyMap<string, Resource>
 
 /** Marks a generated object. The value is `SECRET/NAME`, so a user's copy under another name is not taken for one. */
 const generatedAnnotation = `${apiGroup}/generated-as`
-const resyncMs = 30_000
+const resyncMs = 20_000
 const leaderPollMs = 1_000
 
 /**

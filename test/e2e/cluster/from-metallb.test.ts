@@ -1,17 +1,21 @@
-import { cpSync, mkdtempSync, rmSync } from "node:fs"
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import ava, { type ExecutionContext } from "ava"
 import { imageName } from "../../../deploy/image/image.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { until } from "../../../lab/wait.ts"
+import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type Cluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import { answeredByAll } from "../../../dev-cluster/demo.ts"
 import { clusterMissing } from "../../../dev-cluster/needs.ts"
 import { steadyClient } from "../../../dev-cluster/steady-client.ts"
-import { addService, application, configure } from "../../../dev-cluster/troupe.ts"
+import { addService, application, configure, speakersReady } from "../../../dev-cluster/troupe.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
+import { kubernetesVersion } from "../../../dev-cluster/programs/build.ts"
+import { pool } from "../../support/cli/small-cluster.ts"
+import { troupe } from "../../support/lab/support.ts"
 
 // The Helm chart over an installed MetalLB, and back. One cluster for all tests, in this order.
 
@@ -24,6 +28,11 @@ const kept = "ipaddresspools,l2advertisements,bgppeers,bgpadvertisements,frrconf
 
 const missing = await clusterMissing()
 const withCluster = requires(namespaces, kubernetesBuild, () => missing)
+const metallbImage = "metallb.invalid/speaker:v0.16.1"
+const scratch = mkdtempSync(path.join(tmpdir(), "troupe-installed-metallb-"))
+const metallb = `${scratch}/metallb`
+process.once("exit", () => rmSync(scratch, { recursive: true }))
+
 let cluster: Cluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let objects: string
@@ -66,11 +75,12 @@ async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>):
 
 test("a release with MetalLB's names, labels, selectors and definitions is installed", async (t) => {
   cluster = await startCluster({ name: `from${process.pid}`, nodes: 2, said: (line) => t.log(line) })
-  const metallb = mkdtempSync(path.join(tmpdir(), "troupe-installed-metallb-"))
-  t.teardown(() => rmSync(metallb, { recursive: true }))
+  // migrate check tells MetalLB from Troupe by the image's name.
+  for (const { name } of cluster.layout.nodes)
+    await cluster.inNode(name, "ctr", ["--namespace=k8s.io", "images", "tag", imageName(), metallbImage])
   cpSync(new URL("installed-metallb", import.meta.url), metallb, { recursive: true })
   cpSync(`${deploy}crds`, `${metallb}/templates/crds`, { recursive: true })
-  await helm("install", metallb, "--create-namespace", "--set", `x-image=${imageName()}`, ...waiting)
+  await helm("install", metallb, "--create-namespace", "--set", `x-image=${metallbImage}`, ...waiting)
   await cluster.apply([
     application(2),
     {
@@ -103,11 +113,104 @@ test("helm rollback puts it back: no request and no object is lost", async (t) =
   await nothingIsLost(t, () => helm("rollback", ...waiting))
 })
 
+/** Writes a chart that has a pool of its own, and `subchart` as a dependency with the alias metallb. */
+function parentChart(name: string, subchart: string): string {
+  const directory = `${scratch}/parent-of-${name}`
+  cpSync(new URL("parent-chart", import.meta.url), directory, { recursive: true })
+  cpSync(subchart, `${directory}/charts/${name}`, { recursive: true })
+  const dependencies = [{ name, alias: "metallb", version: "*", condition: "metallb.enabled" }]
+  writeFileSync(`${directory}/Chart.yaml`, JSON.stringify({ apiVersion: "v2", name: "network", version: "1.0.0", dependencies }))
+  return directory
+}
+
+const addressesOfServices = () => cluster.kubectl(["get", "services", "--output=jsonpath={..ingress[*].ip}"])
+
+test("as a subchart: migrate check says to change the dependency, and nothing is lost there and back", async (t) => {
+  const before = { web, objects }
+  await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
+  web = await addService(cluster, "of-parent", "parent")
+  for (const ip of [web.ipv4, web.ipv6]) await answeredByAll(cluster, ip)
+  objects = await objectsOfTheUser()
+  const addresses = await addressesOfServices()
+
+  const { code, out } = await troupe(["migrate", "check", `--kubeconfig=${cluster.kubeconfig}`]).ended
+  t.is(code, 2, out)
+  t.regex(out.replaceAll(/\s+/g, " "), /delete IPAddressPool parent, L2Advertisement parent\..*name: troupe, alias: metallb/)
+  t.regex(out, /value controller\.tlsMinVersion/)
+  t.notRegex(out, /helm upgrade/)
+
+  await nothingIsLost(t, async () => {
+    await helm("upgrade", parentChart("troupe", chart), ...waiting)
+    await speakersReady(cluster)
+    t.regex(await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]), /--ignore-exclude-lb/)
+    await helm("rollback", ...waiting)
+  })
+  t.is(await addressesOfServices(), addresses)
+  await cluster.kubectl(["delete", "service", "of-parent"])
+  web = before.web
+  objects = before.objects
+})
+
 test("helm uninstall leaves definitions and objects; helm install takes them over", async (t) => {
-  await helm("upgrade", chart, "--reset-then-reuse-values", ...waiting)
+  await helm("upgrade", chart, "--reset-values")
   await helm("uninstall", "--wait")
   t.is(await objectsOfTheUser(), objects)
   await helm("install", chart, ...waiting)
   for (const ip of [web.ipv4, web.ipv6]) await answeredByAll(cluster, ip)
   t.is(await objectsOfTheUser(), objects)
+})
+
+const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", systemNamespace, ...args])
+const addressesOption = ["--set", "addresses={192.0.2.240-192.0.2.250,2001:db8:1::240/124}"]
+
+async function removeReleaseAndCrds(): Promise<void> {
+  await helm("uninstall", "--wait")
+  await cluster.kubectl(["delete", "crd", "--selector=app.kubernetes.io/part-of=metallb"])
+  await cluster.kubectl(["delete", "service", "web"])
+}
+
+async function expectWorkingService(t: ExecutionContext): Promise<void> {
+  await until("the pool", 60_000, () => succeeds(inSystem("get", "ipaddresspool", "from-values")))
+  const { ipv4 } = await addService(cluster, "web")
+  t.is(ipv4, "192.0.2.240")
+  await answeredByAll(cluster, ipv4)
+}
+
+test("helm install with addresses gives a working load balancer on a cluster without the CRDs", async (t) => {
+  await removeReleaseAndCrds()
+  await helm("install", chart, ...addressesOption)
+  await expectWorkingService(t)
+})
+
+test("upgrade and rollback change the resources of the values, and leave a user's own", async (t) => {
+  const expectNames = (names: string) =>
+    until(`the resources ${names}`, 60_000, async () => (await inSystem("get", "ipaddresspools,bgppeers,bfdprofiles", "--output=jsonpath={.items[*].metadata.name}")) === names)
+  const upgrade = (values: object) => cluster.helm(["upgrade", ...release, chart, ...addressesOption, "--values=-"], { input: JSON.stringify(values) })
+  await cluster.apply([pool("mine", ["10.9.0.0/24"])])
+  const mine = () => inSystem("get", "ipaddresspool", "mine", "--output=jsonpath={.metadata.uid} {.metadata.ownerReferences} {.spec}")
+  const [before, addresses] = [await mine(), await addressesOfServices()]
+  const spec = { addresses: ["10.8.0.0/24"] }
+  await upgrade({
+    ipAddressPools: [{ name: "mine", spec: { addresses: ["10.7.0.0/24"] } }, { name: "old", spec }],
+    bgpPeers: [{ name: "tor", spec: { myASN: 4_200_000_000, peerASN: 1, peerAddress: "192.0.2.99", bfdProfile: "fast" } }],
+    bfdProfiles: [{ name: "fast" }],
+    bgpAdvertisements: [{ name: "all" }],
+  })
+  await expectNames("from-values mine old tor fast")
+  await until("the Event", 10_000, async () => (await inSystem("events", "--for=secret/metallb-resources")).includes("mine already exists"))
+  await upgrade({ ipAddressPools: [{ name: "renamed", spec }] })
+  await expectNames("from-values mine renamed")
+  await helm("rollback", "1")
+  await expectNames("from-values mine")
+  t.is(await addressesOfServices(), addresses)
+  await helm("upgrade", chart, "--reset-values")
+  await expectNames("mine")
+  t.is(await mine(), before)
+})
+
+test("helm template with addresses works with one kubectl apply on a cluster without the CRDs", async (t) => {
+  await removeReleaseAndCrds()
+  const input = await helm("template", chart, ...addressesOption, `--kube-version=${kubernetesVersion}`)
+  await cluster.kubectl(["apply", "--filename=-"], { input })
+  await expectWorkingService(t)
 })

@@ -2,6 +2,8 @@ import { spawnSync } from "node:child_process"
 import { readFileSync, rmSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { parse } from "yaml"
+import { components, daemonContainer } from "../../../cli/migrate/installed.ts"
+import { effectiveValue, predictSettings, readSettings } from "../../../cli/migrate/settings.ts"
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../daemon/flags/parse.ts"
 import { listOf, objectAt, textOf, textsOf } from "../../../kubernetes/client/json.ts"
@@ -209,6 +211,24 @@ for (const [title, values] of all) {
     }
   })
 }
+
+test("migrate check predicts the flags and variables of the chart and of the manifests", async (t) => {
+  const inputs = [
+    {},
+    objectAt(metallbValues),
+    { nameOverride: "lb", frrk8s: { external: true, namespace: "frr", secretPassthrough: true }, speaker: { extraArgs: ["--capture=false"] } },
+    { speaker: { memberlist: { enabled: false }, bgpDebounceTimeout: 5 }, prometheus: { speakerMetricsTLSSecret: "own" } },
+  ]
+  for (const values of [undefined, ...inputs]) {
+    const objects = values ? await render({ release: "prod", values }) : components.flatMap((name) => manifestsIn(read(`../../../deploy/${name}.yaml`)))
+    for (const component of components) {
+      const actual = readSettings(component, objects.map((object) => daemonContainer(object, component)).find(Boolean) ?? {})
+      const predicted = predictSettings(component, values && { releaseName: "prod", chartName: "metallb", values })
+      for (const setting of [...actual.keys(), ...predicted.keys()])
+        t.is(effectiveValue(component, predicted, setting), effectiveValue(component, actual, setting), setting)
+    }
+  }
+})
 
 const containersOf = (object: Manifest) =>
   listOf(objectAt(object, "spec", "template", "spec")["containers"]).map((container) => objectAt(container))

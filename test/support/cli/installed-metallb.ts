@@ -11,22 +11,31 @@ interface Ways {
   readonly values?: JsonObject
   /** By MetalLB's chart, and not by Helm. */
   readonly rendered?: boolean
+  readonly version?: string
+  /** Fields of the speaker's container. */
+  readonly speaker?: JsonObject
+  /** Fields of the speaker's Pod spec. */
+  readonly pod?: JsonObject
+  /** MetalLB is the subchart of a chart with these values. */
+  readonly parentValues?: JsonObject
+  /** Further objects of the release, by their template's path. */
+  readonly templates?: Readonly<Record<string, JsonObject>>
   readonly controllerArgs?: readonly string[]
 }
 
-const workload = (kind: string, container: JsonObject, metadata: JsonObject): JsonObject => ({
+const workload = (kind: string, container: JsonObject, metadata: JsonObject, pod: JsonObject = {}): JsonObject => ({
   apiVersion: "apps/v1",
   kind,
-  metadata: { name: String(container["name"]), namespace: home, ...metadata },
+  metadata: { name: `metallb-${String(container["name"])}`, namespace: home, ...metadata },
   spec: {
     selector: { matchLabels: { component: container["name"] } },
-    template: { metadata: { labels: { component: container["name"] } }, spec: { containers: [container] } },
+    template: { metadata: { labels: { component: container["name"] } }, spec: { containers: [container], ...pod } },
   },
 })
 
 /** As Helm stores it: JSON, gzip, base64, and the base64 of every Secret. */
-export function helmRelease(name: string, version: number, status: string, config: JsonObject): JsonObject {
-  const release = { name, version, config, chart: { metadata: { name: "metallb", version: "0.16.1" }, values: {} } }
+function helmRelease(name: string, version: number, status: string, record: JsonObject): JsonObject {
+  const release = { name, version, ...record }
   const text = gzipSync(JSON.stringify(release)).toString("base64")
   return {
     apiVersion: "v1",
@@ -45,30 +54,35 @@ export function installedMetalLB({
   bgp,
   values,
   rendered = false,
-  controllerArgs = [],
+  controllerArgs = [], version = "v0.16.1", speaker, pod, parentValues, templates,
 }: Ways = {}): readonly JsonObject[] {
   const metadata = {
     annotations: values === undefined ? {} : { "meta.helm.sh/release-name": "lb" },
     labels: values === undefined && !rendered ? {} : { "helm.sh/chart": "metallb-0.16.1" },
   }
-  return [
-    workload(
+  const daemonSet = workload(
       "DaemonSet",
       {
         name: "speaker",
-        image: "quay.io/metallb/speaker:v0.16.1",
+        image: `quay.io/metallb/speaker:${version}`,
+        command: ["/speaker", `--ml-labels=${values ? "app.kubernetes.io/name=metallb,app.kubernetes.io/" : "app=metallb,"}component=speaker`],
         env: bgp === undefined ? [] : [{ name: "METALLB_BGP_TYPE", value: bgp }],
-      },
-      metadata,
-    ),
+...speaker }, metadata, pod)
+  const directory = parentValues === undefined ? "metallb" : "network/charts/metallb"
+  const manifest = Object.entries({ [`${directory}/templates/speaker.yaml`]: daemonSet, ...templates })
+    .map(([source, object]) => `---\n# Source: ${source}\n${JSON.stringify(object)}\n`)
+    .join("")
+  const record = { config: values, chart: { values: parentValues }, manifest }
+  return [
+    daemonSet,
     workload(
       "Deployment",
-      { name: "controller", image: "quay.io/metallb/controller:v0.16.1", args: ["--port=7472", ...controllerArgs] },
+      { name: "controller", image: `quay.io/metallb/controller:${version}`, args: ["--log-level=info", ...controllerArgs] },
       metadata,
     ),
     ...(values === undefined
       ? []
-      : [helmRelease("lb", 1, "superseded", { gone: true }), helmRelease("lb", 2, "deployed", values)]),
+      : [helmRelease("lb", 1, "superseded", { ...record, config: { gone: true } }), helmRelease("lb", 2, "deployed", record)]),
     ...machines,
     pool("a", ["10.0.0.0/24"]),
     resource("L2Advertisement", "l2"),

@@ -4,12 +4,12 @@ import path from "node:path"
 import test from "ava"
 import { describeMigration } from "../../../cli/commands/migrate-check.ts"
 import { migrationCheck } from "../../../cli/migrate/check.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { type JsonObject, objectAt } from "../../../kubernetes/client/json.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { frrConfiguration, frrDefinition, installedMetalLB } from "../../support/cli/installed-metallb.ts"
-import { home, pool, service } from "../../support/cli/small-cluster.ts"
+import { endpoints, home, node, nodes, peer, pool, resource, service } from "../../support/cli/small-cluster.ts"
 
 const check = (...objects: readonly JsonObject[]) => migrationCheck(objects, home, "1.2.3")
 /** What is said, as `fate what`, without that all is well. */
@@ -27,17 +27,18 @@ test("MetalLB by manifests, native: nothing stands in the way, and the next comm
   t.like(found, { ready: true, next: "kubectl apply -f troupe-1.2.3.yaml", installed: { version: "v0.16.1" } })
   t.deepEqual(
     found.findings.map(({ fate, what }) => `${fate} ${what}`),
-    ["same BGP", "same configuration", "same Services"],
+    ["same controller flags and variables", "same speaker flags and variables", "same BGP backend", "same configuration", "same Services"],
   )
   t.is(
     describeMigration(found),
     `MetalLB v0.16.1 in metallb-system, installed by manifests, BGP by the speakers
 
 THE SAME
-  BGP: the speakers speak it themselves; each session restarts once, node by
-    node
-  configuration: 1 IPAddressPool, 1 L2Advertisement stay as they are
-  Services: addresses stay as they are (1 looked at)
+  controller flags and variables: 1 of 1 keep their value.
+  speaker flags and variables: 1 of 1 keep their value.
+  BGP backend: It stays built in. Each session restarts once.
+  configuration: It is valid for Troupe (1 IPAddressPool, 1 L2Advertisement).
+  Services: With this configuration they keep their addresses (1 compared).
 
 Nothing was changed. The next command:
   kubectl apply -f troupe-1.2.3.yaml`,
@@ -46,7 +47,7 @@ Nothing was changed. The next command:
 
 test("values of the Helm release that our chart ignores, refuses or does not know", (t) => {
   const values = {
-    speaker: { bgpDebounceTimeout: 3000, tolerateMastr: false, image: { tag: "v0.14.9" } },
+    speaker: { bgpDebounceTimeout: 3000, tolerateMastr: false, image: { repository: "mirror.example/metallb/speaker", tag: "v0.14.9" } },
     controller: { image: { repository: "quay.io/metallb/controller" }, logLevel: "debug" },
     frrk8s: { enabled: true },
   }
@@ -56,12 +57,8 @@ test("values of the Helm release that our chart ignores, refuses or does not kno
   t.deepEqual(
     found.findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`])),
     [
-      "first value speaker.image.tag",
-      "first value speaker.tolerateMastr",
-      "ignored value frrk8s.enabled",
-      "ignored value speaker.bgpDebounceTimeout",
-      "ignored value controller.image.repository",
-      "different BGP",
+"first value speaker.image.repository", "ignored value frrk8s.enabled", "ignored value speaker.bgpDebounceTimeout", "ignored value controller.image", "ignored value speaker.image.tag", "ignored value speaker.tolerateMastr", "different controller flag --log-level=info", "different speaker variable METALLB_BGP_TYPE",
+      "different BGP backend",
     ],
   )
   t.true(check(...installedMetalLB({ values: { speaker: { logLevel: "debug" } } })).ready)
@@ -72,7 +69,7 @@ test("a frr-k8s of people's own stays, with its sessions", (t) => {
   const found = check(...installedMetalLB({ values, bgp: "frr-k8s" }), frrConfiguration("mine"))
   t.true(found.ready)
   t.deepEqual(
-    found.findings.filter(({ what }) => what === "BGP").map(({ fate }) => fate),
+    found.findings.filter(({ what }) => what === "BGP backend").map(({ fate }) => fate),
     ["same"],
   )
 })
@@ -82,8 +79,7 @@ test("an FRR beside the speakers goes on where the release asks for it, with lin
   const values = { speaker: { frr: { enabled: true }, bgpDebounceTimeout: 3000 } }
   t.deepEqual(told(...installedMetalLB({ values, bgp: "frr" }), extras), [])
   t.deepEqual(told(...installedMetalLB({ values: {}, bgp: "frr" }), extras), [
-    `lost ConfigMap ${home}/bgpextras`,
-    "different BGP",
+    `lost ConfigMap ${home}/bgpextras`, "different speaker variable METALLB_BGP_TYPE", "different BGP backend",
   ])
 })
 
@@ -100,8 +96,7 @@ test("FRR configuration of people's own, and the line that keeps it", (t) => {
   t.deepEqual(told(...objects), [
     "first definitions of frrk8s.metallb.io",
     `lost ConfigMap ${home}/bgpextras`,
-    `lost FRRConfiguration ${home}/mine`,
-    "different BGP",
+    `lost FRRConfiguration ${home}/mine`, "different speaker variable METALLB_BGP_TYPE", "different BGP backend",
   ])
   t.is(
     check(...objects).findings[0]?.command,
@@ -112,14 +107,13 @@ test("FRR configuration of people's own, and the line that keeps it", (t) => {
 test("MetalLB by Argo CD, which renders the chart itself: its manifests would be a second load balancer", (t) => {
   const installed = installedMetalLB({ rendered: true, bgp: "frr-k8s" })
   const found = check(...installed, frrDefinition("frrconfigurations"), frrConfiguration("mine"))
-  t.is(found.next, "put chart troupe-1.2.3.tgz in place of MetalLB's, where it is rendered, with the same release name")
+  t.regex(found.next, /^Replace MetalLB's chart with troupe-1.2.3.tgz where it is rendered/)
   t.deepEqual(
     found.findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`])),
     [
       "first definitions of frrk8s.metallb.io",
       `lost FRRConfiguration ${home}/mine`,
-      "different Helm values",
-      "different BGP",
+      "different BGP backend", "unknown Helm values and objects", "unknown controller flags and variables", "unknown speaker flags and variables",
     ],
   )
   t.regex(
@@ -167,7 +161,91 @@ test("what else serves Services, or keeps ARP from working", (t) => {
 test("pools that we refuse, addresses that would change, a class that the manifests do not have", (t) => {
   t.deepEqual(told(...installedMetalLB(), pool("b", ["10.0.0.0/30"])).slice(0, 1), [`first IPAddressPool ${home}/b`])
   t.deepEqual(told(...installedMetalLB(), service("lost", { ip: "192.0.2.77" })), ["different Service default/lost"])
-  t.deepEqual(told(...installedMetalLB({ controllerArgs: ["--lb-class=mine"] })), ["first flag --lb-class=mine"])
+  t.deepEqual(told(...installedMetalLB({ controllerArgs: ["--lb-class=mine"] })), ["first controller flag --lb-class=mine"])
+})
+
+test("a subchart: the check names what a direct upgrade deletes, and says to change the dependency", (t) => {
+  const found = check(
+    ...installedMetalLB({
+      values: {},
+      parentValues: { metallb: { speaker: { ignoreExcludeLB: true } } },
+      speaker: { args: ["--ignore-exclude-lb"] },
+      templates: { "network/templates/pool.yaml": pool("a", []) },
+    }),
+  )
+  t.deepEqual(found.findings.filter(({ fate }) => fate !== "same").map(({ fate }) => fate), ["first"])
+  t.regex(found.findings[0]?.text ?? "", /subchart of the chart network.* and delete IPAddressPool a\./)
+  t.regex(found.next, /name: troupe, alias: metallb/)
+  t.notRegex(found.next, /helm upgrade/)
+})
+
+test("a pool in a copy of MetalLB's chart would be deleted, unless Helm is told to keep it", (t) => {
+  const installed = installedMetalLB({ values: {}, templates: { "metallb/templates/pool.yaml": pool("b", []) } })
+  const live = pool("b", ["10.1.0.0/24"])
+  t.deepEqual(told(...installed, live), ["first Objects of the chart metallb"])
+  const metadata = { name: "b", namespace: home, annotations: { "helm.sh/resource-policy": "keep" } }
+  t.deepEqual(told(...installed, { ...live, metadata }), [])
+})
+
+const excludedNodes = [
+  ...nodes.map((name) => node(name, { "node.kubernetes.io/exclude-from-external-load-balancers": "" })),
+  endpoints("web", "n1"),
+]
+
+test("a flag that is lost is named, with each Service that no node would announce", (t) => {
+  const speaker = { args: ["--ignore-exclude-lb"] }
+  t.deepEqual(told(...installedMetalLB({ speaker }), ...excludedNodes), [
+    "first speaker flag --ignore-exclude-lb", "first Node n1, n2, n3", "lost Service default/web"])
+  t.is(check(...installedMetalLB({ speaker, values: {} })).findings[0]?.command, "--set speaker.ignoreExcludeLB=true")
+  t.deepEqual(told(...installedMetalLB({ speaker, values: { speaker: { ignoreExcludeLB: true } } }), ...excludedNodes), [])
+})
+
+test("variables and Pod fields that are lost are named, without the value of a variable", (t) => {
+  const speaker = { env: [{ name: "HTTPS_PROXY", value: "hunter2" }, { name: "METALLB_ML_BIND_PORT", value: "7000" }] }
+  const objects = installedMetalLB({ speaker, pod: { nodeSelector: { edge: "true" }, tolerations: [{ operator: "Exists" }] } })
+  t.deepEqual(told(...objects), ["first speaker variable HTTPS_PROXY", "first speaker flag --ml-bindport=7000", "first speaker nodeSelector", "first speaker tolerations"])
+  t.notRegex(JSON.stringify(check(...objects)), /hunter2/)
+})
+
+test("a memory limit that is too low comes with the one that is needed", (t) => {
+  const remedy = (memory: string) => {
+    const speaker = { resources: { limits: { memory } } }
+    return check(...installedMetalLB({ speaker, values: { speaker } })).findings.find(({ fate }) => fate === "first")?.command
+  }
+  for (const memory of ["64Mi", "128M", "104857600"]) t.is(remedy(memory), "--set speaker.resources.limits.memory=128Mi")
+  for (const memory of ["128Mi", "1Gi"]) t.is(remedy(memory), undefined)
+})
+
+test("behavior that changed since the installed version is reported where it affects the cluster", (t) => {
+  const metrics = ["different controller metrics", "different speaker metrics"]
+  t.deepEqual(told(...installedMetalLB({ version: "v0.13.12" }), ...excludedNodes), ["first Node n1, n2, n3", "lost Service default/web", ...metrics])
+  t.deepEqual(told(...installedMetalLB({ version: "v0.14.5" }), ...excludedNodes), metrics)
+  t.deepEqual(told(...installedMetalLB({ version: "main" })), ["unknown MetalLB main"])
+  const overIpv6 = [peer("tor", { peerAddress: "2001:db8::1" }), resource("BGPAdvertisement", "all"), endpoints("web", "n1")]
+  t.true(told(...installedMetalLB({ version: "v0.14.9", bgp: "frr" }), ...overIpv6).includes("lost BGPPeer tor"))
+  t.true(check(...installedMetalLB({ version: "v0.15.3", bgp: "frr" }), ...overIpv6).ready)
+})
+
+test("scrape annotations are compared with the new metrics endpoint", (t) => {
+  const podAnnotations = { "prometheus.io/scrape": "true", "prometheus.io/port": "7472" }
+  const scrapeFinding = (values: JsonObject) => {
+    const objects = installedMetalLB({ version: "v0.14.9", values })
+    Object.assign(objectAt(objects[0], "spec", "template", "metadata"), { annotations: podAnnotations })
+    return check(...objects).findings.find(({ what }) => what === "speaker scrape annotations")
+  }
+  t.is(scrapeFinding({ prometheus: { scrapeAnnotations: true } })?.text, "They change from http port 7472 to https port 9120.")
+  t.is(scrapeFinding({ speaker: { podAnnotations } })?.fate, "first")
+})
+
+test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
+  const fateOf = (expr: string) => {
+    const rule = { apiVersion: "monitoring.coreos.com/v1", kind: "PrometheusRule", metadata: { name: "own" }, spec: { groups: [{ rules: [{ expr }] }] } }
+    return check(...installedMetalLB(), rule).findings.find(({ what }) => what.startsWith("PrometheusRule"))?.fate
+  }
+  t.is(fateOf("metallb_bgp_session_up == 0"), "same")
+  t.is(fateOf("frrk8s_bgp_session_up == 0"), "lost")
+  t.is(fateOf('go_goroutines{job="metallb"} > 500'), "lost")
+  t.is(fateOf('go_goroutines{job="etcd"} > 500'), undefined)
 })
 
 test("without MetalLB: how to install", (t) => {
@@ -180,7 +258,7 @@ test("from a real API server, with an exit code, and nothing is written", async 
   const server = await startEmbeddedApi({ listen: [{}], definitions })
   t.teardown(() => server.close())
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: home } })
-  for (const object of installedMetalLB({ values: { speaker: { image: { tag: "v0.14.9" } } } }))
+  for (const object of installedMetalLB({ values: { configInline: { peers: [] } } }))
     if (object["kind"] !== "Pod" && object["kind"] !== "Service") server.objects.put(object)
   const config = path.join(temporaryDirectory(), "config")
   fs.writeFileSync(config, kubeconfig(server.url))
@@ -195,7 +273,7 @@ test("from a real API server, with an exit code, and nothing is written", async 
   const { code, out } = await run("-n", "elsewhere")
   t.is(code, 2)
   t.regex(out, /^MetalLB v0\.16\.1 in metallb-system, installed by Helm release lb, /)
-  t.regex(out, /DO THIS FIRST\n {2}value speaker\.image\.tag: /)
+  t.regex(out, /DO THIS FIRST\n {2}value configInline: /)
   t.is((JSON.parse((await run("-o", "json")).out) as JsonObject)["ready"], false)
   t.is(server.revision(), revision)
 })

@@ -19,7 +19,7 @@ async function start(t: ExecutionContext) {
     pools: () => objects.list(apiVersion, "IPAddressPool").map((one) => `${one.metadata.name} ${textsOf(objectAt(one, "spec")["addresses"]).join()}`),
     /** Writes the Secret, and returns the message of the resulting Event. */
     async apply(items: unknown): Promise<string> {
-      for (const { metadata } of objects.list("v1", "Event")) objects.delete("v1", "Event", metadata.name, ours)
+      for (const { metadata } of objects.list("v1", "Event")) objects.delete("v1", "Event", metadata.name ?? "", ours)
       const data = { "resources.json": btoa(JSON.stringify(items)) }
       objects.put({ apiVersion: "v1", kind: "Secret", metadata: { name: "values", namespace: ours }, data })
       await until(() => objects.list("v1", "Event").length > 0, "an Event")
