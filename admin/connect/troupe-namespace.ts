@@ -17,13 +17,14 @@ const daemonSets: Collection = {
 const timeoutMs = 10_000
 
 /**
- * Returns `options.troupeNamespace`, or else the namespace in which the speakers run. Returns the default if none is found or
+ * Returns `options.troupeNamespace`, or else the namespace in which the speakers run. Returns `fallback` if none is found or
  * the cluster is unreachable, which the command then reports.
  *
  * @throws {UserError} if there are several installations and the kubeconfig's context selects none of them.
  */
 export async function findTroupeNamespace(
   options: ClusterOptions & { readonly troupeNamespace?: string },
+  fallback = defaultTroupeNamespace,
 ): Promise<string> {
   if (options.troupeNamespace !== undefined) return options.troupeNamespace
   const found = await withCluster(options, speakerNamespaces).catch((error: unknown) => {
@@ -32,7 +33,10 @@ export async function findTroupeNamespace(
   })
   if (found.length > 1)
     throw new UserError(`Speakers run in several namespaces: ${found.join(", ")}. Select one with --troupe-namespace.`)
-  return found[0] ?? defaultTroupeNamespace
+  if (found[0] !== undefined || fallback === defaultTroupeNamespace) return found[0] ?? fallback
+  // A lab has no DaemonSet, and a user may lack the right to list them.
+  const listed = await withCluster(options, (cluster) => list(cluster, pods(defaultTroupeNamespace, "")))
+  return "objects" in listed && listed.objects.some(runsSpeaker) ? defaultTroupeNamespace : fallback
 }
 
 async function speakerNamespaces(cluster: Cluster): Promise<readonly string[]> {

@@ -4,7 +4,7 @@ import { validate } from "../../api-server/schema/validate.ts"
 import type { Schema } from "../../api-server/definition.ts"
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { definitions } from "../../kubernetes/resources/definitions.ts"
-import { isOurs, metallbGroup } from "./objects.ts"
+import { idOf, isOurs, metallbGroup } from "./objects.ts"
 
 export interface ObjectFault {
   /** `spec.addresses[0]`; empty for the object itself. */
@@ -54,6 +54,12 @@ export function checkObject(object: JsonObject): ObjectCheck {
     warnings: deprecation === undefined ? [] : [{ path: "apiVersion", text: deprecation }],
   }
 }
+
+/** Returns the error for a MetalLB resource outside the installation's namespace, with the webhook's text. */
+export const checkNamespace = (object: JsonObject, installNamespace: string): readonly ObjectFault[] =>
+  isOurs(object) && idOf(object, installNamespace).namespace !== installNamespace
+    ? [{ path: "metadata.namespace", text: `resource must be created in ${installNamespace} namespace\nUse --troupe-namespace if Troupe runs in another one.` }]
+    : []
 
 const removed = (kind: string): string =>
   kind === "AddressPool" ? ": it became IPAddressPool, with advertisements of their own" : ""

@@ -4,7 +4,7 @@ import type { ConfigurationFault } from "../../config/fault.ts"
 import { type Mode, modeNotes } from "../../config/modes.ts"
 import { objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { checkObject } from "./check-object.ts"
+import { checkNamespace, checkObject } from "./check-object.ts"
 import { clusterFacts } from "./facts.ts"
 import { idOf, idText, isOurs, keyOfId, type ObjectId } from "./objects.ts"
 import type { Manifest, Parsed } from "./parse.ts"
@@ -67,10 +67,7 @@ export function checkManifests(
     for (const { path, text } of faults) findings.push(finding("error", manifest, home, path, text))
     for (const { path, text } of warnings) findings.push(finding("warning", manifest, home, path, text))
     const ours = isOurs(manifest.object)
-    if (ours && id.namespace !== home)
-      findings.push(
-        finding("error", manifest, home, "metadata.namespace", `resource must be created in ${home} namespace`),
-      )
+    for (const { path, text } of checkNamespace(manifest.object, home)) findings.push(finding("error", manifest, home, path, text))
     const before = known.get(keyOfId(id))
     if (before !== undefined && ours) {
       const where = before.file === undefined ? "" : `, first at ${before.file}:${before.lineOf("")}`

@@ -37,3 +37,9 @@ export type ObjectSet = ReadonlyMap<string, JsonObject>
 
 export const objectSet = (objects: Iterable<JsonObject>, home: string): ObjectSet =>
   new Map([...objects].map((object) => [keyOfId(idOf(object, home)), object]))
+
+/** Returns the namespace of the MetalLB resources, or undefined if none has one. Among several, metallb-system wins. */
+export function namespaceOfResources(objects: readonly JsonObject[]): string | undefined {
+  const namespaces = objects.filter(isOurs).map((object) => idOf(object, "").namespace)
+  return namespaces.includes("metallb-system") ? "metallb-system" : namespaces.find((name) => name !== "")
+}

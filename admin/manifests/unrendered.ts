@@ -2,7 +2,7 @@ import path from "node:path"
 import { apiGroup } from "../../common/api-group.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
 import { checkObject, type ObjectFault } from "./check-object.ts"
-import { isOurs, metallbGroup } from "./objects.ts"
+import { isOurs, metallbGroup, namespaceOfResources } from "./objects.ts"
 import { type FileFault, type Manifest, type Parsed, patchText } from "./parse.ts"
 
 /** A document that kustomize or a variable substitution has to process before Kubernetes sees it. `text` says how. */
@@ -44,8 +44,7 @@ export function classifyManifests({ manifests, faults: parseErrors }: Parsed, ne
       skip(first.field, text, (fault) => variables.some(({ field }) => field.startsWith(fault.path)))
     } else complete.push(withKustomizedNamespace(manifest, kustomizations))
   }
-  const namespaces = complete.filter(({ object }) => isOurs(object)).map(({ object }) => textOf(objectAt(object, "metadata")["namespace"]))
-  const namespace = namespaces.includes("metallb-system") ? "metallb-system" : namespaces.find((name) => name !== "")
+  const namespace = namespaceOfResources(complete.map(({ object }) => object))
   return { manifests: complete, faults: parseErrors.filter(({ text }) => text !== patchText), unrendered, namespace }
 }
 

@@ -6,7 +6,7 @@ import type { Announced } from "../../diagnosis/known.ts"
 import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { applied, sameObject } from "../manifests/apply.ts"
-import { checkObject } from "../manifests/check-object.ts"
+import { checkNamespace, checkObject } from "../manifests/check-object.ts"
 import { type ClusterFamilies, completeService, familiesOf } from "../manifests/complete-service.ts"
 import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
 import { idOf, idText, isOurs, keyOfId, type ObjectSet } from "../manifests/objects.ts"
@@ -144,7 +144,7 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], home: stri
     const id = idOf(manifest, home)
     const key = keyOfId(id)
     const there = objects.get(key)
-    const wrong = checkObject(manifest).faults
+    const wrong = [...checkObject(manifest).faults, ...checkNamespace(manifest, home)]
     for (const { path, text } of wrong) faults.push({ object: idText(id), ...(path !== "" && { field: path }), text })
     const next = completed(applied(there, manifest), families, there)
     const same = there !== undefined && sameObject(completed(there, families), next)

@@ -4,8 +4,8 @@ import { textOf } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { idOf, isOurs, keyOfId, metallbGroup } from "../../admin/manifests/objects.ts"
-import { type Manifest, parseManifests } from "../../admin/manifests/parse.ts"
-import { readSources } from "../../admin/manifests/sources.ts"
+import type { Manifest } from "../../admin/manifests/parse.ts"
+import { loadManifests } from "../../admin/manifests/sources.ts"
 import { complain, print } from "../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
@@ -23,10 +23,11 @@ export interface ConfigCheckOptions extends ClusterOptions {
 /** Gives the exit code. */
 export async function configCheckCommand(options: ConfigCheckOptions): Promise<number> {
   const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
-  const parsed = parseManifests(filename.length === 0 ? [] : await readSources(filename, recursive))
+  const parsed = await loadManifests(filename, recursive)
+  const { unrendered, namespace: ofFiles = defaultTroupeNamespace } = parsed
   // Without a file the cluster's resources are checked; with both, what the cluster would have after an apply.
   const asked = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
-  const home = options.troupeNamespace ?? (asked ? await findTroupeNamespace(options) : defaultTroupeNamespace)
+  const home = options.troupeNamespace ?? (asked ? await findTroupeNamespace(options, ofFiles) : ofFiles)
   const cluster = asked
     ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, home, "configuration")
     : undefined
@@ -35,12 +36,12 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
     .filter((object) => !written.has(keyOfId(idOf(object, home))))
     .map((object) => ({ object, lineOf: () => 1 }))
   const complete = cluster !== undefined && cluster.warnings.length === 0
-  const report = checkManifests([...present, ...parsed.manifests], parsed.faults, { mode, home, complete })
+  const report = checkManifests([...present, ...parsed.manifests], parsed.faults, { mode, home, complete, unrendered })
   const warnings: readonly Finding[] = (cluster?.warnings ?? []).map((text) => ({ severity: "warning", text }))
   const whole = { ...report, findings: [...warnings, ...report.findings] }
   const checked =
     filename.length === 0 ? report.resources : parsed.manifests.filter(({ object }) => isOurs(object)).length
-  if (checked === 0 && report.valid) {
+  if (checked + unrendered.length === 0 && report.valid) {
     for (const one of whole.findings) complain(describeFinding(one))
     throw new UserError(
       filename.length === 0
@@ -60,10 +61,11 @@ function kindsIn(manifests: readonly Manifest[]): string {
   return kinds.length === 0 ? "" : ` (only ${kinds.slice(0, 5).join(", ")}${more})`
 }
 
-function describeReport({ valid, mode, resources, findings }: CheckReport): string {
+function describeReport({ valid, mode, resources, unrendered, findings }: CheckReport): string {
   const errors = findings.filter(({ severity }) => severity === "error").length
   const counted = [counting(errors, "error"), counting(findings.length - errors, "warning")]
-  const summary = `${counting(resources, "resource")}, mode ${mode}: ${valid ? "valid" : "INVALID"}`
+  const success = unrendered === 0 ? "valid" : `${counting(unrendered, "more document")} must be rendered for a full check`
+  const summary = `${counting(resources, "resource")}, mode ${mode}: ${valid ? success : "INVALID"}`
   const counts = findings.length === 0 ? "" : ` (${counted.join(", ")})`
   return [...findings.map(describeFinding), `${summary}${counts}`].join("\n")
 }

@@ -2,9 +2,9 @@ import type { Collection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
-import { objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
-import { parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
-import { readSources } from "../../admin/manifests/sources.ts"
+import { namespaceOfResources, objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { type FileFault, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
+import { loadManifests, readSources } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
 import type { RouteAt } from "../../admin/planning/announcement-change.ts"
 import { plan, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
@@ -12,7 +12,7 @@ import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
 import { isStructured, printStructured } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
-import { objectAt } from "../../kubernetes/client/json.ts"
+import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
 
 export interface StateOptions extends ClusterOptions {
   readonly state?: readonly string[]
@@ -32,13 +32,15 @@ export interface PlanCommandOptions extends StateOptions {
 /** Gives the exit code, as the help says. */
 export async function planCommand(options: PlanCommandOptions): Promise<number> {
   const { output } = options
-  const manifests = await readManifests(options.filename, options.recursive ?? false)
+  const files = await loadManifests(options.filename, options.recursive ?? false)
+  const { manifests, namespace: ofFiles = defaultTroupeNamespace } = files
+  throwFirst([...files.faults, ...files.unrendered])
   if (manifests.length === 0)
     throw new UserError(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
-  const home =
-    options.troupeNamespace ??
-    (options.state === undefined ? await findTroupeNamespace(options) : defaultTroupeNamespace)
-  const { objects, warnings, namespace } = await presentObjects(options, home)
+  // The installation's namespace takes precedence, because resources elsewhere would not be read.
+  const state = options.state && (await readState(options.state))
+  const home = options.troupeNamespace ?? (state ? (namespaceOfResources(state) ?? ofFiles) : await findTroupeNamespace(options, ofFiles))
+  const { objects, warnings, namespace } = state ? fromState(state, home) : await presentObjects(options, home)
   const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), home)
   const made = plan(
     objects,
@@ -59,12 +61,17 @@ function withNamespace(manifest: Manifest, namespace: string): Manifest {
 }
 
 /** The first fault ends it: a plan of half the files would mislead. */
-async function readManifests(files: readonly string[], recursive: boolean): Promise<readonly Manifest[]> {
-  const { manifests, faults } = parseManifests(await readSources(files, recursive))
-  const [fault] = faults
+function throwFirst([fault]: readonly FileFault[]): void {
   if (fault) throw new UserError(`${fault.file}:${fault.line}: ${fault.text}`)
-  return manifests
 }
+
+async function readState(files: readonly string[]): Promise<readonly JsonObject[]> {
+  const { manifests, faults } = parseManifests(await readSources(files, true))
+  throwFirst(faults)
+  return manifests.map(({ object }) => object)
+}
+
+const fromState = (objects: readonly JsonObject[], home: string): Present => ({ objects: objectSet(objects, home), namespace: "default", warnings: [] })
 
 /** The cluster's objects, from itself or from files. */
 export async function presentObjects(
@@ -73,11 +80,7 @@ export async function presentObjects(
   more: readonly Collection[] = [],
 ): Promise<Present> {
   const { state } = options
-  if (state !== undefined) {
-    const manifests = await readManifests(state, true)
-    const objects = manifests.map(({ object }) => object)
-    return { objects: objectSet(objects, home), namespace: "default", warnings: [] }
-  }
+  if (state !== undefined) return fromState(await readState(state), home)
   // Loaded late: files need no client, and it is what takes longest to load.
   const { readCluster } = await import("../../admin/manifests/cluster.ts")
   const { objects, namespace, warnings } = await readCluster(options, home, "everything", more)

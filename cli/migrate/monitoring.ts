@@ -26,8 +26,8 @@ export function* scrapeFindings(workload: Workload, installed: Installed, releas
     ...(isGenerated && { "prometheus.io/port": port, "prometheus.io/scheme": "https" }),
     ...objectAt(release?.values, component, "podAnnotations"),
   }
-  const endpointOf = (all: JsonObject) => `${textOf(all["prometheus.io/scheme"]) || "http"} port ${textOf(all["prometheus.io/port"])}`
-  const [from, to, served] = [endpointOf(annotations), endpointOf(next), `https port ${port}`]
+  const endpointOf = (all: JsonObject, defaultPort: string) => `${textOf(all["prometheus.io/scheme"]) || "http"} port ${textOf(all["prometheus.io/port"]) || defaultPort}`
+  const [from, to, served] = [endpointOf(annotations, oldPort), endpointOf(next, port), `https port ${port}`]
   const what = `${component} scrape annotations`
   if (to !== served) yield finding("first", what, `They point to ${to}. Change them to ${served}.`)
   else if (from === to) yield finding("same", what, `They point to ${to}.`)

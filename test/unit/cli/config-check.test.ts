@@ -65,7 +65,7 @@ items:
       '23 BGPPeer metallb-system/tor spec.connectTime: Invalid value: "string": connect time should be between 1 seconds to 65535',
       '23 BGPPeer metallb-system/tor spec.connectTime: Invalid value: "string": connect time should contain a whole number of seconds',
       `26 IPAddressPool elsewhere/B metadata.name: Invalid value: "B": a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character`,
-      "26 IPAddressPool elsewhere/B metadata.namespace: resource must be created in metallb-system namespace",
+      "26 IPAddressPool elsewhere/B metadata.namespace: resource must be created in metallb-system namespace\nUse --troupe-namespace if Troupe runs in another one.",
     ],
   )
 })
