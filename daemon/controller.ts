@@ -98,7 +98,17 @@ export async function controllerMain(begun: Begun): Promise<number> {
   if (!assigning) api.keepConfigurationState()
   const webhooks = startWebhooks(mode, cluster.value, begun)
   const secretName = flags.text("resources-secret")
-  const chartResources = secretName === "" ? undefined : new ChartResources({ cluster: cluster.value, namespace, secretName, isLeader: lead.leading, log, time: realTime })
+  const chartResources =
+    secretName === ""
+      ? undefined
+      : new ChartResources({
+          cluster: cluster.value,
+          namespace,
+          secretName,
+          isLeader: lead.leading,
+          log,
+          time: realTime,
+        })
   const allocator = refTo<AllocatorMessage>("/controller/allocator")
   const writer = refTo<WriterMessage>("/controller/writer")
   const allocatorMetrics = async () => {

@@ -24,7 +24,9 @@ export function valuesSchema(valuesYaml: string): Schema {
 /** Returns the keys of a schema as a tree with `true` as leaves. Templates cannot read values.schema.json itself. */
 export function knownKeys({ properties }: Schema): unknown {
   if (properties === undefined) return true
-  return Object.fromEntries(Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, knownKeys(inner)]))
+  return Object.fromEntries(
+    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, knownKeys(inner)]),
+  )
 }
 
 // People write `tag:` with nothing behind it, and mean the default.
@@ -41,7 +43,16 @@ const port: Schema = { ...nullable("integer"), minimum: 1, maximum: 65_535 }
 const oneOf = (...values: string[]): Schema => ({ enum: [...values, null] })
 
 /** Converts a CRD schema to a JSON schema that rejects unknown fields, which the API server would silently drop. */
-function strictSchema({ type, properties, items, additionalProperties, required, minimum, maximum, enum: choices }: CrdSchema): Schema {
+function strictSchema({
+  type,
+  properties,
+  items,
+  additionalProperties,
+  required,
+  minimum,
+  maximum,
+  enum: choices,
+}: CrdSchema): Schema {
   return omitUndefined({
     type,
     required,
@@ -49,7 +60,8 @@ function strictSchema({ type, properties, items, additionalProperties, required,
     maximum,
     enum: choices,
     items: items && strictSchema(items),
-    properties: properties && Object.fromEntries(Object.entries(properties).map(([key, inner]) => [key, strictSchema(inner)])),
+    properties:
+      properties && Object.fromEntries(Object.entries(properties).map(([key, inner]) => [key, strictSchema(inner)])),
     additionalProperties: additionalProperties ? strictSchema(additionalProperties) : properties && false,
   })
 }
@@ -70,7 +82,10 @@ function resourceList(spec: CrdSchema): Schema {
 
 /** What a default does not say: values of a choice, limits, forms. By the end of the key's path. */
 const narrower: Readonly<Record<string, Schema>> = {
-  addresses: { ...nullable("array"), items: { type: "string", pattern: "^[0-9a-fA-F.:]+(/[0-9]+| *- *[0-9a-fA-F.:]+)$" } },
+  addresses: {
+    ...nullable("array"),
+    items: { type: "string", pattern: "^[0-9a-fA-F.:]+(/[0-9]+| *- *[0-9a-fA-F.:]+)$" },
+  },
   ipAddressPools: resourceList(specs.IPAddressPool),
   l2Advertisements: resourceList(specs.L2Advertisement),
   bgpAdvertisements: resourceList(specs.BGPAdvertisement),

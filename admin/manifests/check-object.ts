@@ -58,7 +58,12 @@ export function checkObject(object: JsonObject): ObjectCheck {
 /** Returns the error for a MetalLB resource outside the installation's namespace, with the webhook's text. */
 export const checkNamespace = (object: JsonObject, installNamespace: string): readonly ObjectFault[] =>
   isOurs(object) && idOf(object, installNamespace).namespace !== installNamespace
-    ? [{ path: "metadata.namespace", text: `resource must be created in ${installNamespace} namespace\nUse --troupe-namespace if Troupe runs in another one.` }]
+    ? [
+        {
+          path: "metadata.namespace",
+          text: `resource must be created in ${installNamespace} namespace\nUse --troupe-namespace if Troupe runs in another one.`,
+        },
+      ]
     : []
 
 const removed = (kind: string): string =>

@@ -58,7 +58,10 @@ export function checkManifests(
 ): CheckReport {
   const findings: Finding[] = faults.map((fault) => ({ severity: "error", ...fault }))
   for (const { errors, ...warning } of unrendered)
-    findings.push({ severity: "warning", ...warning }, ...errors.map((error): Finding => ({ severity: "error", ...error })))
+    findings.push(
+      { severity: "warning", ...warning },
+      ...errors.map((error): Finding => ({ severity: "error", ...error })),
+    )
   const isPartial = unrendered.length > 0
   const known = new Map<string, Checked>()
   for (const manifest of manifests) {
@@ -67,7 +70,8 @@ export function checkManifests(
     for (const { path, text } of faults) findings.push(finding("error", manifest, home, path, text))
     for (const { path, text } of warnings) findings.push(finding("warning", manifest, home, path, text))
     const ours = isOurs(manifest.object)
-    for (const { path, text } of checkNamespace(manifest.object, home)) findings.push(finding("error", manifest, home, path, text))
+    for (const { path, text } of checkNamespace(manifest.object, home))
+      findings.push(finding("error", manifest, home, path, text))
     const before = known.get(keyOfId(id))
     if (before !== undefined && ours) {
       const where = before.file === undefined ? "" : `, first at ${before.file}:${before.lineOf("")}`
@@ -77,7 +81,8 @@ export function checkManifests(
   }
   const facts = clusterFacts(new Map([...known].map(([key, { object }]) => [key, object])), home, true).configuration
   const at = (id: ObjectId) => known.get(keyOfId(id))
-  for (const fault of configurationFaults(facts, mode, home)) if (!(isPartial && fault.transient)) findings.push(ofConfiguration(fault, at, home, complete))
+  for (const fault of configurationFaults(facts, mode, home))
+    if (!(isPartial && fault.transient)) findings.push(ofConfiguration(fault, at, home, complete))
   for (const doubt of [...(isPartial ? [] : doubts(facts)), ...modeNotes(mode, facts)]) {
     const manifest = at({ ...doubt.object, namespace: home })
     findings.push(finding("warning", manifest, home, doubt.field, doubt.text, doubt.object, specPath(doubt.field)))

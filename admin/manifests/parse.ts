@@ -37,7 +37,8 @@ export interface Parsed {
 }
 
 /** The message for a patch, which is not an object by itself. */
-export const patchText = "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
+export const patchText =
+  "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
 
 const maxObjects = 100_000
 
@@ -55,7 +56,11 @@ function parseSource({ name: file, text }: Source, manifests: Manifest[], faults
   const add = (value: unknown, lineOf: Lines) => {
     if (isJsonPatch(value)) faults.push({ file, line: lineOf(""), text: patchText })
     else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
-      manifests.push({ file, object: { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", ...value }, lineOf })
+      manifests.push({
+        file,
+        object: { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", ...value },
+        lineOf,
+      })
     else if (manifests.length < maxObjects) addObject(file, value, lineOf, manifests, faults)
     else if (manifests.length === maxObjects && faults.at(-1)?.file !== file)
       faults.push({ file, line: lineOf(""), text: `more than ${maxObjects} objects: the rest is not read` })

@@ -33,9 +33,14 @@ export async function readSources(paths: readonly string[], recursive: boolean):
 export async function loadManifests(paths: readonly string[], recursive: boolean): Promise<Classified> {
   const sources = await readSources(paths, recursive)
   const candidates = sources.flatMap(({ name }) =>
-    ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) => path.join(path.dirname(name), file)),
+    ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
+      path.join(path.dirname(name), file),
+    ),
   )
-  const nearby = await readSources([...new Set(candidates)].filter((file) => fs.existsSync(file)), false)
+  const nearby = await readSources(
+    [...new Set(candidates)].filter((file) => fs.existsSync(file)),
+    false,
+  )
   return classifyManifests(parseManifests(sources), parseManifests(nearby).manifests)
 }
 

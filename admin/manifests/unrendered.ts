@@ -21,19 +21,29 @@ export interface Classified extends Parsed {
 const variablePattern = /\$[{(](\w+)/
 
 /** Separates patches and objects with `${VARIABLE}` from the others. `nearby` are kustomizations from the same directories. */
-export function classifyManifests({ manifests, faults: parseErrors }: Parsed, nearby: readonly Manifest[] = []): Classified {
+export function classifyManifests(
+  { manifests, faults: parseErrors }: Parsed,
+  nearby: readonly Manifest[] = [],
+): Classified {
   const kustomizations = [...manifests, ...nearby].filter(isKustomization)
   const patchFiles = new Set(kustomizations.flatMap((one) => listedFiles(one, "patches", "patchesStrategicMerge")))
   const complete: Manifest[] = []
-  const unrendered: Unrendered[] = parseErrors.filter(({ text }) => text === patchText).map((patch) => ({ ...patch, errors: [] }))
+  const unrendered: Unrendered[] = parseErrors
+    .filter(({ text }) => text === patchText)
+    .map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, lineOf } = manifest
     const faults = checkObject(object).faults
     const skip = (field: string, text: string, isRepaired: (fault: ObjectFault) => boolean) => {
-      const errors = faults.filter((fault) => !isRepaired(fault)).map((fault) => ({ file, line: lineOf(fault.path), text: `${fault.path}: ${fault.text}` }))
+      const errors = faults
+        .filter((fault) => !isRepaired(fault))
+        .map((fault) => ({ file, line: lineOf(fault.path), text: `${fault.path}: ${fault.text}` }))
       unrendered.push({ file, line: lineOf(field), text, errors })
     }
-    const isPatch = patchFiles.has(path.resolve(file)) || "$patch" in object || (/patch/i.test(path.basename(file)) && faults.some(({ text }) => text.startsWith("Required value")))
+    const isPatch =
+      patchFiles.has(path.resolve(file)) ||
+      "$patch" in object ||
+      (/patch/i.test(path.basename(file)) && faults.some(({ text }) => text.startsWith("Required value")))
     const variables = variablesIn(object)
     const [first] = variables
     if (isKustomization(manifest)) {
@@ -48,18 +58,24 @@ export function classifyManifests({ manifests, faults: parseErrors }: Parsed, ne
   return { manifests: complete, faults: parseErrors.filter(({ text }) => text !== patchText), unrendered, namespace }
 }
 
-const isKustomization = ({ object }: Manifest): boolean => textOf(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")
+const isKustomization = ({ object }: Manifest): boolean =>
+  textOf(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")
 
 /** Returns the absolute paths in these lists of a kustomization. */
 const listedFiles = ({ file, object }: Manifest, ...lists: readonly string[]): readonly string[] =>
-  textsOf(lists.flatMap((list) => listOf(object[list])).map((item) => (isObject(item) ? item["path"] : item))).map((name) => path.resolve(path.dirname(file), name))
+  textsOf(lists.flatMap((list) => listOf(object[list])).map((item) => (isObject(item) ? item["path"] : item))).map(
+    (name) => path.resolve(path.dirname(file), name),
+  )
 
 /** A kustomization's namespace overrides that of its resources. */
 function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Manifest[]): Manifest {
   const parent = kustomizations.find((one) => listedFiles(one, "resources").includes(path.resolve(manifest.file)))
   const namespace = textOf(parent?.object["namespace"])
   if (namespace === "" || variablePattern.test(namespace)) return manifest
-  return { ...manifest, object: { ...manifest.object, metadata: { ...objectAt(manifest.object, "metadata"), namespace } } }
+  return {
+    ...manifest,
+    object: { ...manifest.object, metadata: { ...objectAt(manifest.object, "metadata"), namespace } },
+  }
 }
 
 /** Finds variables in the fields that the load balancer reads. A password may contain any characters, and is skipped. */
@@ -67,12 +83,17 @@ function variablesIn(object: JsonObject): readonly { readonly field: string; rea
   if (!isOurs(object) && objectAt(object, "spec")["type"] !== "LoadBalancer") return []
   const { name, namespace, annotations } = objectAt(object, "metadata")
   const prefixes = [apiGroup, metallbGroup, "metallb.universe.tf"]
-  const ownAnnotations = Object.entries(objectAt(annotations)).filter(([key]) => prefixes.some((prefix) => key.startsWith(prefix)))
+  const ownAnnotations = Object.entries(objectAt(annotations)).filter(([key]) =>
+    prefixes.some((prefix) => key.startsWith(prefix)),
+  )
   function search(value: unknown, field: string): ReturnType<typeof variablesIn> {
     if (Array.isArray(value)) return value.flatMap((item, index) => search(item, `${field}[${index}]`))
     if (isObject(value)) return Object.entries(value).flatMap(([key, inner]) => search(inner, `${field}.${key}`))
     const variable = variablePattern.exec(textOf(value))?.[1]
     return variable === undefined || field === "spec.password" ? [] : [{ field, name: variable }]
   }
-  return [...search({ name, namespace, annotations: Object.fromEntries(ownAnnotations) }, "metadata"), ...search(object["spec"], "spec")]
+  return [
+    ...search({ name, namespace, annotations: Object.fromEntries(ownAnnotations) }, "metadata"),
+    ...search(object["spec"], "spec"),
+  ]
 }

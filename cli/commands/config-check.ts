@@ -64,7 +64,8 @@ function kindsIn(manifests: readonly Manifest[]): string {
 function describeReport({ valid, mode, resources, unrendered, findings }: CheckReport): string {
   const errors = findings.filter(({ severity }) => severity === "error").length
   const counted = [counting(errors, "error"), counting(findings.length - errors, "warning")]
-  const success = unrendered === 0 ? "valid" : `${counting(unrendered, "more document")} must be rendered for a full check`
+  const success =
+    unrendered === 0 ? "valid" : `${counting(unrendered, "more document")} must be rendered for a full check`
   const summary = `${counting(resources, "resource")}, mode ${mode}: ${valid ? success : "INVALID"}`
   const counts = findings.length === 0 ? "" : ` (${counted.join(", ")})`
   return [...findings.map(describeFinding), `${summary}${counts}`].join("\n")

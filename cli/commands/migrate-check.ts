@@ -46,7 +46,10 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
     await read(wantedObjects(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
-    for (const optional of [everywhere("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"), custom(namespace, "addresspools", "AddressPool")]) {
+    for (const optional of [
+      everywhere("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
+      custom(namespace, "addresspools", "AddressPool"),
+    ]) {
       const found = await list(cluster, optional)
       if ("failure" in found) unreadable.push(`Cannot list ${found.resource}: ${found.failure}`)
       else objects.push(...found.objects)

@@ -39,7 +39,9 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
     throw new UserError(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
   // The installation's namespace takes precedence, because resources elsewhere would not be read.
   const state = options.state && (await readState(options.state))
-  const home = options.troupeNamespace ?? (state ? (namespaceOfResources(state) ?? ofFiles) : await findTroupeNamespace(options, ofFiles))
+  const home =
+    options.troupeNamespace ??
+    (state ? (namespaceOfResources(state) ?? ofFiles) : await findTroupeNamespace(options, ofFiles))
   const { objects, warnings, namespace } = state ? fromState(state, home) : await presentObjects(options, home)
   const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), home)
   const made = plan(
@@ -71,7 +73,11 @@ async function readState(files: readonly string[]): Promise<readonly JsonObject[
   return manifests.map(({ object }) => object)
 }
 
-const fromState = (objects: readonly JsonObject[], home: string): Present => ({ objects: objectSet(objects, home), namespace: "default", warnings: [] })
+const fromState = (objects: readonly JsonObject[], home: string): Present => ({
+  objects: objectSet(objects, home),
+  namespace: "default",
+  warnings: [],
+})
 
 /** The cluster's objects, from itself or from files. */
 export async function presentObjects(

@@ -38,16 +38,25 @@ export function* behaviorFindings(input: BehaviorInput): Iterable<MigrationFindi
   const settingsAfter = speaker.after ?? speaker.before
   const before = announcements(input, speaker.before, ignoredLabel)
   const after = announcements(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
-  for (const { applies, fate, kind, names, text } of behaviorChanges(input, before, ignoredLabel && !ignoresExcludeLabel(settingsAfter)))
+  for (const { applies, fate, kind, names, text } of behaviorChanges(
+    input,
+    before,
+    ignoredLabel && !ignoresExcludeLabel(settingsAfter),
+  ))
     if (applies && names.length > 0) yield finding(fate, `${kind} ${names.join(", ")}`, text)
   for (const service of before.keys())
     if (!after.has(service)) yield finding("lost", `Service ${service}`, "No node would announce it.")
 }
 
-const ignoresExcludeLabel = (settings: Settings): boolean => /^(1|t|true)$/i.test(settings.get("--ignore-exclude-lb") ?? "")
+const ignoresExcludeLabel = (settings: Settings): boolean =>
+  /^(1|t|true)$/i.test(settings.get("--ignore-exclude-lb") ?? "")
 
 /** Returns the Services that at least one node announces with these settings. */
-function announcements({ facts, installed }: BehaviorInput, settings: Settings, ignoresLabel: boolean): ReadonlyMap<string, Announced> {
+function announcements(
+  { facts, installed }: BehaviorInput,
+  settings: Settings,
+  ignoresLabel: boolean,
+): ReadonlyMap<string, Announced> {
   const configuration = inForce(facts, installed.namespace)
   const nodes = new Map(
     [...facts.nodes].map(([name, node]) => {
@@ -63,12 +72,19 @@ function announcements({ facts, installed }: BehaviorInput, settings: Settings, 
   )
 }
 
-function behaviorChanges(input: BehaviorInput, announcedBefore: ReadonlyMap<string, Announced>, startsExcluding: boolean): readonly BehaviorChange[] {
+function behaviorChanges(
+  input: BehaviorInput,
+  announcedBefore: ReadonlyMap<string, Announced>,
+  startsExcluding: boolean,
+): readonly BehaviorChange[] {
   const { installed, objects, facts, usesBuiltInBgp } = input
   const { nodes, peers, pools, bgpAdvertisements } = facts.configuration
-  const namesOf = <T extends { readonly name: string }>(all: readonly T[], matches: (one: T) => boolean) => all.filter(matches).map(({ name }) => name)
+  const namesOf = <T extends { readonly name: string }>(all: readonly T[], matches: (one: T) => boolean) =>
+    all.filter(matches).map(({ name }) => name)
   const objectNames = (kind: string, matches: (spec: JsonObject) => boolean) =>
-    objects.filter((object) => object["kind"] === kind && matches(objectAt(object, "spec"))).map((object) => textOf(objectAt(object, "metadata")["name"]))
+    objects
+      .filter((object) => object["kind"] === kind && matches(objectAt(object, "spec")))
+      .map((object) => textOf(objectAt(object, "metadata")["name"]))
   const routes = [...announcedBefore.values()].flatMap(({ bgp }) => bgp)
   const getsOtherFamily = (name: string, { peerAddress = "" }: BGPPeerSpec) =>
     routes.some((route) => route.peers.includes(name) && route.prefix.includes(":") !== peerAddress.includes(":"))
@@ -113,7 +129,10 @@ function behaviorChanges(input: BehaviorInput, announcedBefore: ReadonlyMap<stri
       applies: usedFrr && isOlderThan(installed, "0.15.0"),
       fate: "lost",
       kind: "BGPPeer",
-      names: namesOf(peers, ({ name, spec }) => !spec.disableMP && !spec.dualStackAddressFamily && getsOtherFamily(name, spec)),
+      names: namesOf(
+        peers,
+        ({ name, spec }) => !spec.disableMP && !spec.dualStackAddressFamily && getsOtherFamily(name, spec),
+      ),
       text: "A session carries only the family of its address, as since MetalLB 0.15. To keep the other routes, set dualStackAddressFamily: true as soon as the new CRDs are installed.",
     },
     {

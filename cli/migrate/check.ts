@@ -29,7 +29,12 @@ export interface MigrationCheck {
  * What becomes of an installed MetalLB, of its configuration and of the Services' addresses when Troupe takes over.
  * `version`: of Troupe. `unreadable`: errors of optional lists. Nothing is asked and nothing written: it is all in the objects.
  */
-export function migrationCheck(objects: readonly JsonObject[], namespace: string, version: string, unreadable: readonly string[] = []): MigrationCheck {
+export function migrationCheck(
+  objects: readonly JsonObject[],
+  namespace: string,
+  version: string,
+  unreadable: readonly string[] = [],
+): MigrationCheck {
   const installed = installedIn(objects)
   const home = installed?.namespace ?? namespace
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
@@ -50,14 +55,26 @@ export function migrationCheck(objects: readonly JsonObject[], namespace: string
   return omitUndefined({ installed, findings, ready, next: nextStep(installed, release, home, version) })
 }
 
-function* ofInstallation(installed: Installed, release: Release | undefined, objects: readonly JsonObject[]): Iterable<MigrationFinding> {
+function* ofInstallation(
+  installed: Installed,
+  release: Release | undefined,
+  objects: readonly JsonObject[],
+): Iterable<MigrationFinding> {
   const { by, namespace } = installed
   const kept = keptFrr(release)
   if (release !== undefined) yield* [...deletionFindings(release, objects), ...valueFindings(release)]
   else if (by !== "manifests" && by !== "operator")
-    yield finding("unknown", "Helm values and objects", "The release is not stored in this namespace. Render the new chart, and check that no pool is pruned.")
+    yield finding(
+      "unknown",
+      "Helm values and objects",
+      "The release is not stored in this namespace. Render the new chart, and check that no pool is pruned.",
+    )
   if (by === "manifests" && namespace !== "metallb-system")
-    yield finding("first", `Namespace ${namespace}`, "Troupe's manifests use metallb-system. Replace that name in them, or two load balancers would run.")
+    yield finding(
+      "first",
+      `Namespace ${namespace}`,
+      "Troupe's manifests use metallb-system. Replace that name in them, or two load balancers would run.",
+    )
   const facts = clusterFacts(objectSet(objects, namespace), namespace)
   const serviceCount = objects.filter((object) => objectAt(object, "spec")["type"] === "LoadBalancer").length
   for (const workload of readWorkloads(objects, installed, release)) {
@@ -70,20 +87,19 @@ function* ofInstallation(installed: Installed, release: Release | undefined, obj
   }
   yield* ruleFindings(objects, release, kept === "frr-k8s")
   if (installed.bgp === "frr" && kept === undefined && release?.subchartPath.length)
-    yield finding("unknown", "value speaker.frr.enabled", "Helm does not record whether the parent chart sets it. If it does, FRR stays.")
+    yield finding(
+      "unknown",
+      "value speaker.frr.enabled",
+      "Helm does not record whether the parent chart sets it. If it does, FRR stays.",
+    )
   yield* ofBgpBackend(installed, kept)
 }
 
 function* ofBgpBackend({ bgp }: Installed, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
-  if (kept === "frr-k8s")
-    yield finding("same", "BGP backend", "Your own frr-k8s stays.")
+  if (kept === "frr-k8s") yield finding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
-    yield finding(
-      "same",
-      "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.",
-    )
-  else if (bgp === "native")
-    yield finding("same", "BGP backend", "It stays built in. Each session restarts once.")
+    yield finding("same", "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.")
+  else if (bgp === "native") yield finding("same", "BGP backend", "It stays built in. Each session restarts once.")
   else
     yield finding(
       "different",
@@ -154,7 +170,8 @@ function* ofConfiguration(objects: readonly JsonObject[], home: string, mode: Mo
     ({ kind }) => textOf(kind),
   )
   const counts = [...counted].map(([kind, all]) => `${all.length} ${kind}${all.length === 1 ? "" : "s"}`).sort()
-  if (counts.length > 0 && valid) yield finding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
+  if (counts.length > 0 && valid)
+    yield finding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
 }
 
 /** Written by MetalLB itself. */
@@ -174,10 +191,16 @@ function* ofServices(
       `its address changes: ${addresses.before.join(", ") || "none"} → ${addresses.after.join(", ") || "none"}. ${addresses.because.join("; ")}`,
     )
   const staying = unchanged + services.length - moving.length
-  if (staying > 0) yield finding("same", "Services", `With this configuration they keep their addresses (${staying} compared).`)
+  if (staying > 0)
+    yield finding("same", "Services", `With this configuration they keep their addresses (${staying} compared).`)
 }
 
-function nextStep(installed: Installed | undefined, release: Release | undefined, home: string, version: string): string {
+function nextStep(
+  installed: Installed | undefined,
+  release: Release | undefined,
+  home: string,
+  version: string,
+): string {
   const chart = `troupe-${version}.tgz`
   if (installed === undefined) return `helm install metallb ${chart} --namespace ${home} --create-namespace --wait`
   const { by } = installed

@@ -32,8 +32,14 @@ const upstreamTemplates =
 /** Lists the objects that Helm deletes when Troupe's chart replaces MetalLB's. `liveObjects` may carry a keep policy. */
 export function* deletionFindings(release: Release, liveObjects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const { name, chart, subchartPath, objects, parentObjects } = release
-  const kept = new Set([...liveObjects, ...parentObjects, ...objects.map(({ object }) => object)].filter(hasKeepPolicy).map(describe))
-  const deletable = (all: readonly JsonObject[]) => all.map(describe).filter((id) => !kept.has(id)).join(", ")
+  const kept = new Set(
+    [...liveObjects, ...parentObjects, ...objects.map(({ object }) => object)].filter(hasKeepPolicy).map(describe),
+  )
+  const deletable = (all: readonly JsonObject[]) =>
+    all
+      .map(describe)
+      .filter((id) => !kept.has(id))
+      .join(", ")
 
   if (subchartPath.length > 0) {
     const endangered = deletable(parentObjects)
@@ -50,7 +56,11 @@ export function* deletionFindings(release: Release, liveObjects: readonly JsonOb
   )
   const [lost, obsolete] = [added, upstream].map((group) => deletable(group.map(({ object }) => object)))
   if (lost)
-    yield finding("first", `Objects of the chart ${chart}`, `Helm would delete ${lost}. Annotate them with helm.sh/resource-policy=keep.`)
+    yield finding(
+      "first",
+      `Objects of the chart ${chart}`,
+      `Helm would delete ${lost}. Annotate them with helm.sh/resource-policy=keep.`,
+    )
   if (obsolete) yield finding("different", "Objects that only MetalLB needs", `Helm deletes ${obsolete}.`)
 }
 
@@ -63,6 +73,7 @@ function isReplaced({ template, object }: Release["objects"][number], { values }
   return replacedNames[kind]?.test(name) === true
 }
 
-const hasKeepPolicy = (object: JsonObject): boolean => objectAt(object, "metadata", "annotations")["helm.sh/resource-policy"] === "keep"
+const hasKeepPolicy = (object: JsonObject): boolean =>
+  objectAt(object, "metadata", "annotations")["helm.sh/resource-policy"] === "keep"
 
 const describe = (object: JsonObject): string => idText({ ...idOf(object, ""), namespace: "" })

@@ -7,7 +7,11 @@ import { effectiveValue } from "./settings.ts"
 import type { Workload } from "./workloads.ts"
 
 /** Compares the metrics endpoint and the scrape annotations of a daemon. */
-export function* scrapeFindings(workload: Workload, installed: Installed, release: Release | undefined): Iterable<MigrationFinding> {
+export function* scrapeFindings(
+  workload: Workload,
+  installed: Installed,
+  release: Release | undefined,
+): Iterable<MigrationFinding> {
   const { component, live, before, after } = workload
   const wasHttp = isOlderThan(installed, "0.16.0")
   const oldPort = before.get("--port") ?? (wasHttp ? "7472" : "9120")
@@ -20,13 +24,15 @@ export function* scrapeFindings(workload: Workload, installed: Installed, releas
     )
   const annotations = objectAt(live, "spec", "template", "metadata", "annotations")
   if (annotations["prometheus.io/scrape"] !== "true" || port === undefined) return
-  const isGenerated = installed.by === "manifests" || objectAt(release?.values, "prometheus")["scrapeAnnotations"] === true
+  const isGenerated =
+    installed.by === "manifests" || objectAt(release?.values, "prometheus")["scrapeAnnotations"] === true
   const next: JsonObject = {
     ...annotations,
     ...(isGenerated && { "prometheus.io/port": port, "prometheus.io/scheme": "https" }),
     ...objectAt(release?.values, component, "podAnnotations"),
   }
-  const endpointOf = (all: JsonObject, defaultPort: string) => `${textOf(all["prometheus.io/scheme"]) || "http"} port ${textOf(all["prometheus.io/port"]) || defaultPort}`
+  const endpointOf = (all: JsonObject, defaultPort: string) =>
+    `${textOf(all["prometheus.io/scheme"]) || "http"} port ${textOf(all["prometheus.io/port"]) || defaultPort}`
   const [from, to, served] = [endpointOf(annotations, oldPort), endpointOf(next, port), `https port ${port}`]
   const what = `${component} scrape annotations`
   if (to !== served) yield finding("first", what, `They point to ${to}. Change them to ${served}.`)
@@ -45,17 +51,31 @@ const exportedMetrics = [
 ]
 
 /** Checks the metric names in the user's PrometheusRules. `keepsFrrK8s`: an external frr-k8s goes on exporting its own. */
-export function* ruleFindings(objects: readonly JsonObject[], release: Release | undefined, keepsFrrK8s: boolean): Iterable<MigrationFinding> {
+export function* ruleFindings(
+  objects: readonly JsonObject[],
+  release: Release | undefined,
+  keepsFrrK8s: boolean,
+): Iterable<MigrationFinding> {
   const isOfChart = (object: JsonObject) =>
-    release?.objects.some((rendered) => rendered.object["kind"] === object["kind"] && idOf(rendered.object, "").name === idOf(object, "").name) === true
+    release?.objects.some(
+      (rendered) =>
+        rendered.object["kind"] === object["kind"] && idOf(rendered.object, "").name === idOf(object, "").name,
+    ) === true
   const rulesBySource = new Map(
     objects
       .filter((object) => object["kind"] === "PrometheusRule" && !isOfChart(object))
-      .map((object) => [idText(idOf(object, "")), listOf(objectAt(object, "spec")["groups"]).flatMap((group) => listOf(objectAt(group)["rules"]))]),
-  ).set("value prometheus.prometheusRule.extraAlerts", [...listOf(objectAt(release?.values, "prometheus", "prometheusRule")["extraAlerts"])])
+      .map((object) => [
+        idText(idOf(object, "")),
+        listOf(objectAt(object, "spec")["groups"]).flatMap((group) => listOf(objectAt(group)["rules"])),
+      ]),
+  ).set("value prometheus.prometheusRule.extraAlerts", [
+    ...listOf(objectAt(release?.values, "prometheus", "prometheusRule")["extraAlerts"]),
+  ])
   const recorded = new Set([...rulesBySource.values()].flat().map((rule) => objectAt(rule)["record"]))
   const isAvailable = (name: string) =>
-    recorded.has(name) || (keepsFrrK8s && name.startsWith("frrk8s_")) || exportedMetrics.some((pattern) => pattern.test(name))
+    recorded.has(name) ||
+    (keepsFrrK8s && name.startsWith("frrk8s_")) ||
+    exportedMetrics.some((pattern) => pattern.test(name))
   for (const [source, rules] of rulesBySource) {
     const names = [...new Set(rules.flatMap((rule) => metricNames(textOf(objectAt(rule)["expr"]))))]
     const missing = names.filter((name) => !isAvailable(name))

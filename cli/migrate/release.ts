@@ -38,8 +38,11 @@ export function releaseIn(secrets: readonly JsonObject[], name: string): Release
   if (speaker === undefined) return undefined
   const [directory = ""] = speaker.file.split("/templates/")
   const [chart = "", ...subchartPath] = directory.split("/charts/")
-  const { own = [], parent = [] } = Object.groupBy(rendered, ({ file }) => (file.startsWith(`${directory}/`) ? "own" : "parent"))
-  const inherited = subchartPath.length === 0 ? {} : withoutChangedDefaults(objectAt(record, "chart", "values", ...subchartPath))
+  const { own = [], parent = [] } = Object.groupBy(rendered, ({ file }) =>
+    file.startsWith(`${directory}/`) ? "own" : "parent",
+  )
+  const inherited =
+    subchartPath.length === 0 ? {} : withoutChangedDefaults(objectAt(record, "chart", "values", ...subchartPath))
   return {
     name,
     chart,
@@ -73,6 +76,8 @@ function withoutChangedDefaults(values: JsonObject): JsonObject {
 }
 
 function mergeValues(base: JsonObject, overrides: JsonObject): JsonObject {
-  const merged = Object.entries(overrides).map(([key, value]) => [key, isObject(value) ? mergeValues(objectAt(base, key), value) : value] as const)
+  const merged = Object.entries(overrides).map(
+    ([key, value]) => [key, isObject(value) ? mergeValues(objectAt(base, key), value) : value] as const,
+  )
   return { ...base, ...Object.fromEntries(merged) }
 }

@@ -22,7 +22,12 @@ export function readSettings(component: Component, container: JsonObject): Setti
     settings.set(flag === undefined ? setting : `--${flag.name}`, value)
   }
   for (const { name, value, valueFrom } of listOf(container["env"]).filter(isObject))
-    set(textOf(name), isObject(valueFrom) ? textOf(objectAt(valueFrom, "fieldRef")["fieldPath"]) || JSON.stringify(valueFrom) : textOf(value))
+    set(
+      textOf(name),
+      isObject(valueFrom)
+        ? textOf(objectAt(valueFrom, "fieldRef")["fieldPath"]) || JSON.stringify(valueFrom)
+        : textOf(value),
+    )
   const words = [...textsOf(container["command"]), ...textsOf(container["args"])]
   for (const [index, word] of words.entries()) {
     const [, name, value] = /^--?([^=]+)(?:=(.*))?$/s.exec(word) ?? []
@@ -95,7 +100,9 @@ export function predictSettings(component: Component, chart?: ChartInput): Setti
   }
   const fromValues = Object.entries(valueKeys(component)).map(([flag, key]) => [flag, value(key)] as const)
   const isRendered = (setting: string) =>
-    setting === "--bgp-debounce-timeout" ? defaults.METALLB_BGP_TYPE === "frr" : hasGossip || !/^--(ml-(?!wan)|deployment)/.test(setting)
+    setting === "--bgp-debounce-timeout"
+      ? defaults.METALLB_BGP_TYPE === "frr"
+      : hasGossip || !/^--(ml-(?!wan)|deployment)/.test(setting)
   return new Map([
     ...[...Object.entries(defaults), ...fromValues].filter(([setting, text]) => text !== "" && isRendered(setting)),
     ...readSettings(component, { args: own["extraArgs"], env: component === "speaker" ? own["extraEnv"] : [] }),
@@ -107,7 +114,8 @@ function namesOf(chart: ChartInput | undefined): { readonly prefix: string; read
   if (chart === undefined) return { prefix: "", labels: "app=metallb,component=speaker" }
   const { releaseName, chartName, values } = chart
   const name = textOf(values["nameOverride"]) || chartName
-  const fullName = textOf(values["fullnameOverride"]) || (releaseName.includes(name) ? releaseName : `${releaseName}-${name}`)
+  const fullName =
+    textOf(values["fullnameOverride"]) || (releaseName.includes(name) ? releaseName : `${releaseName}-${name}`)
   return { prefix: `${fullName}-`, labels: `app.kubernetes.io/name=${name},app.kubernetes.io/component=speaker` }
 }
 

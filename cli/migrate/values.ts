@@ -15,7 +15,12 @@ export function setOption({ subchartPath }: Release, key: string, value: string)
 export function* valueFindings(release: Release): Iterable<MigrationFinding> {
   const { values } = release
   const rejected = (key: string, text: string, replacement: string) =>
-    finding("first", `value ${key}`, `${text} Then add this option to the upgrade:`, setOption(release, key, replacement))
+    finding(
+      "first",
+      `value ${key}`,
+      `${text} Then add this option to the upgrade:`,
+      setOption(release, key, replacement),
+    )
   const ignored = (key: string, text: string) => finding("ignored", `value ${key}`, text)
 
   if (values["configInline"] && isSet(values["configInline"]))
@@ -32,7 +37,11 @@ export function* valueFindings(release: Release): Iterable<MigrationFinding> {
     if (isUpstream) yield ignored(`${component}.image`, "Troupe's image is used instead.")
     else if (/^v0\.1\d\./.test(tag)) yield ignored(`${component}.image.tag`, `${tag} is a tag of MetalLB's image.`)
     if (!isUpstream && /metallb[/-](controller|speaker)$/.test(repository))
-      yield rejected(`${component}.image.repository`, `${repository} is a mirror of MetalLB's image. Copy Troupe's image to your registry.`, "REGISTRY/troupe")
+      yield rejected(
+        `${component}.image.repository`,
+        `${repository} is a mirror of MetalLB's image. Copy Troupe's image to your registry.`,
+        "REGISTRY/troupe",
+      )
   }
   for (const key of unknownKeys(values, schema)) yield ignored(key, "Troupe's chart has no such value.")
   const [, errors] = Compile(schema as object).Errors(values)
@@ -47,7 +56,8 @@ export const isSet = (value: unknown): boolean =>
 function unknownKeys(values: unknown, { properties }: JsonObject): readonly string[] {
   if (!isObject(values) || !isObject(properties)) return []
   return Object.entries(values).flatMap(([key, value]) => {
-    if (Object.hasOwn(properties, key)) return unknownKeys(value, objectAt(properties, key)).map((inner) => `${key}.${inner}`)
+    if (Object.hasOwn(properties, key))
+      return unknownKeys(value, objectAt(properties, key)).map((inner) => `${key}.${inner}`)
     return isSet(value) && !key.startsWith("x-") ? [key] : []
   })
 }

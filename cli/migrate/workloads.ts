@@ -18,13 +18,19 @@ export interface Workload {
 }
 
 /** Finds MetalLB's workloads, and predicts their settings after the migration. */
-export function readWorkloads(objects: readonly JsonObject[], { namespace, by }: Installed, release: Release | undefined): readonly Workload[] {
+export function readWorkloads(
+  objects: readonly JsonObject[],
+  { namespace, by }: Installed,
+  release: Release | undefined,
+): readonly Workload[] {
   return components.flatMap((component) => {
     const candidates = objects.filter(
-      (object) => objectAt(object, "metadata")["namespace"] === namespace && daemonContainer(object, component) !== undefined,
+      (object) =>
+        objectAt(object, "metadata")["namespace"] === namespace && daemonContainer(object, component) !== undefined,
     )
     // Other programs in a shared namespace also have a container named controller.
-    const live = candidates.find((object) => /metallb/i.test(JSON.stringify(daemonContainer(object, component)))) ?? candidates[0]
+    const live =
+      candidates.find((object) => /metallb/i.test(JSON.stringify(daemonContainer(object, component)))) ?? candidates[0]
     if (live === undefined) return []
     const lastApplied = objectAt(live, "metadata", "annotations")["kubectl.kubernetes.io/last-applied-configuration"]
     const rendered = release?.objects.find(({ object }) => daemonContainer(object, component) !== undefined)?.object
@@ -34,9 +40,14 @@ export function readWorkloads(objects: readonly JsonObject[], { namespace, by }:
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
     // A three-way merge replaces the arguments as a whole, but keeps variables that were added by hand.
-    const variablesOf = (object: JsonObject) => readSettings(component, { env: daemonContainer(object, component)?.["env"] })
+    const variablesOf = (object: JsonObject) =>
+      readSettings(component, { env: daemonContainer(object, component)?.["env"] })
     const addedByHand = [...variablesOf(live)].filter(([name]) => !variablesOf(applied).has(name))
-    const chart = release && { releaseName: release.name, chartName: release.subchartPath.at(-1) ?? "metallb", values: release.values }
+    const chart = release && {
+      releaseName: release.name,
+      chartName: release.subchartPath.at(-1) ?? "metallb",
+      values: release.values,
+    }
     return { ...workload, after: new Map([...addedByHand, ...predictSettings(component, chart)]) }
   })
 }
@@ -46,7 +57,10 @@ const harmlessSettings =
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
 /** Compares each flag and variable of the running Pods with its value after the migration. */
-export function* settingFindings({ component, before, after }: Workload, release: Release | undefined): Iterable<MigrationFinding> {
+export function* settingFindings(
+  { component, before, after }: Workload,
+  release: Release | undefined,
+): Iterable<MigrationFinding> {
   const subject = `${component} flags and variables`
   if (after === undefined) {
     const flags = [...before.keys()].join(", ")
@@ -58,16 +72,27 @@ export function* settingFindings({ component, before, after }: Workload, release
     const next = effectiveValue(component, after, setting)
     const isFlag = setting.startsWith("--")
     // The value of an unknown variable may be a credential.
-    const what = isFlag ? `${component} flag ${setting}${value === "true" ? "" : `=${value}`}` : `${component} variable ${setting}`
-    const change = !after.has(setting) && setting !== "--port" ? "It is removed." : isFlag ? `It becomes ${next}.` : "Its value changes."
+    const what = isFlag
+      ? `${component} flag ${setting}${value === "true" ? "" : `=${value}`}`
+      : `${component} variable ${setting}`
+    const change =
+      !after.has(setting) && setting !== "--port"
+        ? "It is removed."
+        : isFlag
+          ? `It becomes ${next}.`
+          : "Its value changes."
     if (isFlag && findFlag(component, setting) === undefined) yield finding("lost", what, "Troupe has no such flag.")
     else if (next === value) unchanged++
     else if (harmlessSettings.test(setting)) yield finding("different", what, change)
-    else if (release === undefined) yield finding("first", what, `${change} Set it in Troupe's manifests before you apply them.`)
+    else if (release === undefined)
+      yield finding("first", what, `${change} Set it in Troupe's manifests before you apply them.`)
     else if (!isFlag) yield finding("first", what, `${change} Set it again after the upgrade.`)
     else {
       const key = valueKeys(component)[setting]
-      const option = key === undefined ? setOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`) : setOption(release, key, value)
+      const option =
+        key === undefined
+          ? setOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`)
+          : setOption(release, key, value)
       yield finding("first", what, `${change} To keep it, add this option to the upgrade:`, option)
     }
   }
@@ -77,32 +102,55 @@ export function* settingFindings({ component, before, after }: Workload, release
 }
 
 /** Lists the customized fields of a Pod template that Troupe's manifests or chart would remove. */
-export function* podFindings({ component, live, applied }: Workload, release: Release | undefined): Iterable<MigrationFinding> {
+export function* podFindings(
+  { component, live, applied }: Workload,
+  release: Release | undefined,
+): Iterable<MigrationFinding> {
   const podOf = (workload: JsonObject) => objectAt(workload, "spec", "template", "spec")
   const { affinity, nodeSelector, imagePullSecrets } = podOf(applied)
   const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
-  const isDefaultToleration = ({ key }: JsonObject) => component === "speaker" && /^node-role\.kubernetes\.io\/(master|control-plane)$/.test(textOf(key))
+  const isDefaultToleration = ({ key }: JsonObject) =>
+    component === "speaker" && /^node-role\.kubernetes\.io\/(master|control-plane)$/.test(textOf(key))
   const customized = {
     affinity,
     imagePullSecrets,
     nodeSelector: Object.keys(objectAt(nodeSelector)).filter((label) => label !== "kubernetes.io/os"),
     // This list is replaced as a whole, so entries that were added by hand are removed too.
-    tolerations: listOf(podOf(live)["tolerations"]).filter(isObject).filter((toleration) => !isDefaultToleration(toleration)),
+    tolerations: listOf(podOf(live)["tolerations"])
+      .filter(isObject)
+      .filter((toleration) => !isDefaultToleration(toleration)),
     resources: daemonContainer(applied, component)?.["resources"],
     extraContainers: containersOf(applied).filter(({ name }) => !builtIn.test(textOf(name))),
   }
   const values = { ...release?.values, ...objectAt(release?.values, component) }
   for (const [field, value] of Object.entries(customized))
     if (isSet(value) && !isSet(values[field]))
-      yield finding("first", `${component} ${field}`, `Your setting is removed. Add it to Troupe's ${release ? "values" : "manifests"}.`)
+      yield finding(
+        "first",
+        `${component} ${field}`,
+        `Your setting is removed. Add it to Troupe's ${release ? "values" : "manifests"}.`,
+      )
 }
 
 /** Leaves headroom above the 42 to 65 MB of docs/install.md. */
 const controllerMemoryMib = 96
-const unitBytes: Readonly<Record<string, number>> = { "": 1, m: 1e-3, k: 1e3, M: 1e6, G: 1e9, Ki: 2 ** 10, Mi: 2 ** 20, Gi: 2 ** 30 }
+const unitBytes: Readonly<Record<string, number>> = {
+  "": 1,
+  m: 1e-3,
+  k: 1e3,
+  M: 1e6,
+  G: 1e9,
+  Ki: 2 ** 10,
+  Mi: 2 ** 20,
+  Gi: 2 ** 30,
+}
 
 /** Compares the limits of a daemon's container with what Troupe needs for this many Services. */
-export function* limitFindings({ component, live }: Workload, serviceCount: number, release: Release | undefined): Iterable<MigrationFinding> {
+export function* limitFindings(
+  { component, live }: Workload,
+  serviceCount: number,
+  release: Release | undefined,
+): Iterable<MigrationFinding> {
   const { memory, cpu } = objectAt(daemonContainer(live, component), "resources", "limits")
   const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(textOf(memory)) ?? []
   const neededMib = component === "speaker" ? speakerMemoryMib(serviceCount) : controllerMemoryMib
@@ -114,5 +162,9 @@ export function* limitFindings({ component, live }: Workload, serviceCount: numb
       release && setOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
     )
   if (cpu !== undefined)
-    yield finding("unknown", `${component} CPU limit`, `Whether ${textOf(cpu)} is enough depends on the node. Throttling delays start-up and failover.`)
+    yield finding(
+      "unknown",
+      `${component} CPU limit`,
+      `Whether ${textOf(cpu)} is enough depends on the node. Throttling delays start-up and failover.`,
+    )
 }

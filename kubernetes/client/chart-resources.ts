@@ -101,7 +101,12 @@ export class ChartResources {
       this.#writtenVersions.delete(id)
     }
     const rejected = rejections.value
-    rejections = await this.#write(secret, new Map([...desired].filter(([id]) => rejected.has(id))), existing.value, signal)
+    rejections = await this.#write(
+      secret,
+      new Map([...desired].filter(([id]) => rejected.has(id))),
+      existing.value,
+      signal,
+    )
     if (!rejections.ok) return rejections
     const conflicts = [...listed.keys()].filter((id) => foreign.has(id))
     return ok([
@@ -169,7 +174,12 @@ export class ChartResources {
   }
 
   /** Returns the API server's messages for the resources that it rejected. */
-  async #write(secret: JsonObject, desired: Resources, existing: Resources, signal: AbortSignal): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
+  async #write(
+    secret: JsonObject,
+    desired: Resources,
+    existing: Resources,
+    signal: AbortSignal,
+  ): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
     const rejections = new Map<string, string>()
     const versionsOf = (object: unknown) => `${versionOf(secret)} ${versionOf(objectAt(object))}`
     for (const [id, resource] of desired) {
@@ -212,8 +222,10 @@ export class ChartResources {
       lastTimestamp: now,
     }
     const path = `/api/v1/namespaces/${namespace}/events`
-    if ((await cluster.request({ verb: "create", path, resource: "events", body, signal })).ok) this.#lastReport = report
+    if ((await cluster.request({ verb: "create", path, resource: "events", body, signal })).ok)
+      this.#lastReport = report
   }
 }
 
-const isRejection = (failure: ApiFailure): boolean => failure.kind === "refused" && [400, 403, 422].includes(failure.status)
+const isRejection = (failure: ApiFailure): boolean =>
+  failure.kind === "refused" && [400, 403, 422].includes(failure.status)

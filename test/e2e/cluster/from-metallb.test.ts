@@ -119,7 +119,10 @@ function parentChart(name: string, subchart: string): string {
   cpSync(new URL("parent-chart", import.meta.url), directory, { recursive: true })
   cpSync(subchart, `${directory}/charts/${name}`, { recursive: true })
   const dependencies = [{ name, alias: "metallb", version: "*", condition: "metallb.enabled" }]
-  writeFileSync(`${directory}/Chart.yaml`, JSON.stringify({ apiVersion: "v2", name: "network", version: "1.0.0", dependencies }))
+  writeFileSync(
+    `${directory}/Chart.yaml`,
+    JSON.stringify({ apiVersion: "v2", name: "network", version: "1.0.0", dependencies }),
+  )
   return directory
 }
 
@@ -135,14 +138,20 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
 
   const { code, out } = await troupe(["migrate", "check", `--kubeconfig=${cluster.kubeconfig}`]).ended
   t.is(code, 2, out)
-  t.regex(out.replaceAll(/\s+/g, " "), /delete IPAddressPool parent, L2Advertisement parent\..*name: troupe, alias: metallb/)
+  t.regex(
+    out.replaceAll(/\s+/g, " "),
+    /delete IPAddressPool parent, L2Advertisement parent\..*name: troupe, alias: metallb/,
+  )
   t.regex(out, /value controller\.tlsMinVersion/)
   t.notRegex(out, /helm upgrade/)
 
   await nothingIsLost(t, async () => {
     await helm("upgrade", parentChart("troupe", chart), ...waiting)
     await speakersReady(cluster)
-    t.regex(await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]), /--ignore-exclude-lb/)
+    t.regex(
+      await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]),
+      /--ignore-exclude-lb/,
+    )
     await helm("rollback", ...waiting)
   })
   t.is(await addressesOfServices(), addresses)
@@ -184,20 +193,38 @@ test("helm install with addresses gives a working load balancer on a cluster wit
 
 test("upgrade and rollback change the resources of the values, and leave a user's own", async (t) => {
   const expectNames = (names: string) =>
-    until(`the resources ${names}`, 60_000, async () => (await inSystem("get", "ipaddresspools,bgppeers,bfdprofiles", "--output=jsonpath={.items[*].metadata.name}")) === names)
-  const upgrade = (values: object) => cluster.helm(["upgrade", ...release, chart, ...addressesOption, "--values=-"], { input: JSON.stringify(values) })
+    until(
+      `the resources ${names}`,
+      60_000,
+      async () =>
+        (await inSystem(
+          "get",
+          "ipaddresspools,bgppeers,bfdprofiles",
+          "--output=jsonpath={.items[*].metadata.name}",
+        )) === names,
+    )
+  const upgrade = (values: object) =>
+    cluster.helm(["upgrade", ...release, chart, ...addressesOption, "--values=-"], { input: JSON.stringify(values) })
   await cluster.apply([pool("mine", ["10.9.0.0/24"])])
-  const mine = () => inSystem("get", "ipaddresspool", "mine", "--output=jsonpath={.metadata.uid} {.metadata.ownerReferences} {.spec}")
+  const mine = () =>
+    inSystem("get", "ipaddresspool", "mine", "--output=jsonpath={.metadata.uid} {.metadata.ownerReferences} {.spec}")
   const [before, addresses] = [await mine(), await addressesOfServices()]
   const spec = { addresses: ["10.8.0.0/24"] }
   await upgrade({
-    ipAddressPools: [{ name: "mine", spec: { addresses: ["10.7.0.0/24"] } }, { name: "old", spec }],
-    bgpPeers: [{ name: "tor", spec: { myASN: 4_200_000_000, peerASN: 1, peerAddress: "192.0.2.99", bfdProfile: "fast" } }],
+    ipAddressPools: [
+      { name: "mine", spec: { addresses: ["10.7.0.0/24"] } },
+      { name: "old", spec },
+    ],
+    bgpPeers: [
+      { name: "tor", spec: { myASN: 4_200_000_000, peerASN: 1, peerAddress: "192.0.2.99", bfdProfile: "fast" } },
+    ],
     bfdProfiles: [{ name: "fast" }],
     bgpAdvertisements: [{ name: "all" }],
   })
   await expectNames("from-values mine old tor fast")
-  await until("the Event", 10_000, async () => (await inSystem("events", "--for=secret/metallb-resources")).includes("mine already exists"))
+  await until("the Event", 10_000, async () =>
+    (await inSystem("events", "--for=secret/metallb-resources")).includes("mine already exists"),
+  )
   await upgrade({ ipAddressPools: [{ name: "renamed", spec }] })
   await expectNames("from-values mine renamed")
   await helm("rollback", "1")

@@ -11,6 +11,7 @@ import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
 import { until } from "../../../lab/wait.ts"
+import { peer } from "../../support/cli/small-cluster.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../support/requires.ts"
 
@@ -37,6 +38,7 @@ function controller(server: string, ...args: readonly string[]) {
   const common = [`--kubeconfig=${config}`, `--namespace=${namespace}`, "--health-probe-port=0"]
   const child = spawn(process.execPath, [main, "controller", ...common, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
+    env: { ...process.env, METALLB_BGP_TYPE: "frr" },
   })
   children.add(child)
   let out = ""
@@ -107,6 +109,9 @@ test.serial("a controller that only reviews: curl and openssl trust it by the CA
     (await review("IPAddressPool", pool(["192.0.2.0/33"]))).status.message,
     `parsing address pool p: invalid CIDR "192.0.2.0/33" in pool "p": invalid CIDR "192.0.2.0/33"`,
   )
+
+  api.objects.put(peer("first"))
+  t.regex((await review("BGPPeer", peer("second"))).status.message ?? "", /FRR mode doesn't support duplicate BGPPeers/)
 
   const { stdout: metrics } = await run("curl", [
     ..."-sS -k --max-time 30 -H".split(" "),

@@ -94,7 +94,9 @@ test("a file with every key of MetalLB's chart renders, with our images beside F
 
 test("values of MetalLB's older charts keep their effect, and its image tag is not used", async (t) => {
   const speaker = { image: { tag: "v0.14.9" }, securityContext: { runAsUser: 0 }, tolerations: {} }
-  const objects = await render({ values: { speaker, prometheus: { speakerMetricsTLSSecret: "own" }, configInline: false } })
+  const objects = await render({
+    values: { speaker, prometheus: { speakerMetricsTLSSecret: "own" }, configInline: false },
+  })
   const daemonSet = JSON.stringify(objects.find(({ kind }) => kind === "DaemonSet"))
   t.regex(daemonSet, /--metrics-cert-dir.*"secretName":"own"/)
   t.notRegex(daemonSet, /v0\.14\.9|runAsNonRoot/)
@@ -216,13 +218,25 @@ test("migrate check predicts the flags and variables of the chart and of the man
   const inputs = [
     {},
     objectAt(metallbValues),
-    { nameOverride: "lb", frrk8s: { external: true, namespace: "frr", secretPassthrough: true }, speaker: { extraArgs: ["--capture=false"] } },
-    { speaker: { memberlist: { enabled: false }, bgpDebounceTimeout: 5 }, prometheus: { speakerMetricsTLSSecret: "own" } },
+    {
+      nameOverride: "lb",
+      frrk8s: { external: true, namespace: "frr", secretPassthrough: true },
+      speaker: { extraArgs: ["--capture=false"] },
+    },
+    {
+      speaker: { memberlist: { enabled: false }, bgpDebounceTimeout: 5 },
+      prometheus: { speakerMetricsTLSSecret: "own" },
+    },
   ]
   for (const values of [undefined, ...inputs]) {
-    const objects = values ? await render({ release: "prod", values }) : components.flatMap((name) => manifestsIn(read(`../../../deploy/${name}.yaml`)))
+    const objects = values
+      ? await render({ release: "prod", values })
+      : components.flatMap((name) => manifestsIn(read(`../../../deploy/${name}.yaml`)))
     for (const component of components) {
-      const actual = readSettings(component, objects.map((object) => daemonContainer(object, component)).find(Boolean) ?? {})
+      const actual = readSettings(
+        component,
+        objects.map((object) => daemonContainer(object, component)).find(Boolean) ?? {},
+      )
       const predicted = predictSettings(component, values && { releaseName: "prod", chartName: "metallb", values })
       for (const setting of [...actual.keys(), ...predicted.keys()])
         t.is(effectiveValue(component, predicted, setting), effectiveValue(component, actual, setting), setting)

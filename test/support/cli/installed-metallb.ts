@@ -54,20 +54,32 @@ export function installedMetalLB({
   bgp,
   values,
   rendered = false,
-  controllerArgs = [], version = "v0.16.1", speaker, pod, parentValues, templates,
+  controllerArgs = [],
+  version = "v0.16.1",
+  speaker,
+  pod,
+  parentValues,
+  templates,
 }: Ways = {}): readonly JsonObject[] {
   const metadata = {
     annotations: values === undefined ? {} : { "meta.helm.sh/release-name": "lb" },
     labels: values === undefined && !rendered ? {} : { "helm.sh/chart": "metallb-0.16.1" },
   }
   const daemonSet = workload(
-      "DaemonSet",
-      {
-        name: "speaker",
-        image: `quay.io/metallb/speaker:${version}`,
-        command: ["/speaker", `--ml-labels=${values ? "app.kubernetes.io/name=metallb,app.kubernetes.io/" : "app=metallb,"}component=speaker`],
-        env: bgp === undefined ? [] : [{ name: "METALLB_BGP_TYPE", value: bgp }],
-...speaker }, metadata, pod)
+    "DaemonSet",
+    {
+      name: "speaker",
+      image: `quay.io/metallb/speaker:${version}`,
+      command: [
+        "/speaker",
+        `--ml-labels=${values ? "app.kubernetes.io/name=metallb,app.kubernetes.io/" : "app=metallb,"}component=speaker`,
+      ],
+      env: bgp === undefined ? [] : [{ name: "METALLB_BGP_TYPE", value: bgp }],
+      ...speaker,
+    },
+    metadata,
+    pod,
+  )
   const directory = parentValues === undefined ? "metallb" : "network/charts/metallb"
   const manifest = Object.entries({ [`${directory}/templates/speaker.yaml`]: daemonSet, ...templates })
     .map(([source, object]) => `---\n# Source: ${source}\n${JSON.stringify(object)}\n`)
@@ -77,12 +89,19 @@ export function installedMetalLB({
     daemonSet,
     workload(
       "Deployment",
-      { name: "controller", image: `quay.io/metallb/controller:${version}`, args: ["--log-level=info", ...controllerArgs] },
+      {
+        name: "controller",
+        image: `quay.io/metallb/controller:${version}`,
+        args: ["--log-level=info", ...controllerArgs],
+      },
       metadata,
     ),
     ...(values === undefined
       ? []
-      : [helmRelease("lb", 1, "superseded", { ...record, config: { gone: true } }), helmRelease("lb", 2, "deployed", record)]),
+      : [
+          helmRelease("lb", 1, "superseded", { ...record, config: { gone: true } }),
+          helmRelease("lb", 2, "deployed", record),
+        ]),
     ...machines,
     pool("a", ["10.0.0.0/24"]),
     resource("L2Advertisement", "l2"),

@@ -27,7 +27,13 @@ test("MetalLB by manifests, native: nothing stands in the way, and the next comm
   t.like(found, { ready: true, next: "kubectl apply -f troupe-1.2.3.yaml", installed: { version: "v0.16.1" } })
   t.deepEqual(
     found.findings.map(({ fate, what }) => `${fate} ${what}`),
-    ["same controller flags and variables", "same speaker flags and variables", "same BGP backend", "same configuration", "same Services"],
+    [
+      "same controller flags and variables",
+      "same speaker flags and variables",
+      "same BGP backend",
+      "same configuration",
+      "same Services",
+    ],
   )
   t.is(
     describeMigration(found),
@@ -47,7 +53,11 @@ Nothing was changed. The next command:
 
 test("values of the Helm release that our chart ignores, refuses or does not know", (t) => {
   const values = {
-    speaker: { bgpDebounceTimeout: 3000, tolerateMastr: false, image: { repository: "mirror.example/metallb/speaker", tag: "v0.14.9" } },
+    speaker: {
+      bgpDebounceTimeout: 3000,
+      tolerateMastr: false,
+      image: { repository: "mirror.example/metallb/speaker", tag: "v0.14.9" },
+    },
     controller: { image: { repository: "quay.io/metallb/controller" }, logLevel: "debug" },
     frrk8s: { enabled: true },
   }
@@ -57,7 +67,14 @@ test("values of the Helm release that our chart ignores, refuses or does not kno
   t.deepEqual(
     found.findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`])),
     [
-"first value speaker.image.repository", "ignored value frrk8s.enabled", "ignored value speaker.bgpDebounceTimeout", "ignored value controller.image", "ignored value speaker.image.tag", "ignored value speaker.tolerateMastr", "different controller flag --log-level=info", "different speaker variable METALLB_BGP_TYPE",
+      "first value speaker.image.repository",
+      "ignored value frrk8s.enabled",
+      "ignored value speaker.bgpDebounceTimeout",
+      "ignored value controller.image",
+      "ignored value speaker.image.tag",
+      "ignored value speaker.tolerateMastr",
+      "different controller flag --log-level=info",
+      "different speaker variable METALLB_BGP_TYPE",
       "different BGP backend",
     ],
   )
@@ -79,7 +96,9 @@ test("an FRR beside the speakers goes on where the release asks for it, with lin
   const values = { speaker: { frr: { enabled: true }, bgpDebounceTimeout: 3000 } }
   t.deepEqual(told(...installedMetalLB({ values, bgp: "frr" }), extras), [])
   t.deepEqual(told(...installedMetalLB({ values: {}, bgp: "frr" }), extras), [
-    `lost ConfigMap ${home}/bgpextras`, "different speaker variable METALLB_BGP_TYPE", "different BGP backend",
+    `lost ConfigMap ${home}/bgpextras`,
+    "different speaker variable METALLB_BGP_TYPE",
+    "different BGP backend",
   ])
 })
 
@@ -96,7 +115,9 @@ test("FRR configuration of people's own, and the line that keeps it", (t) => {
   t.deepEqual(told(...objects), [
     "first definitions of frrk8s.metallb.io",
     `lost ConfigMap ${home}/bgpextras`,
-    `lost FRRConfiguration ${home}/mine`, "different speaker variable METALLB_BGP_TYPE", "different BGP backend",
+    `lost FRRConfiguration ${home}/mine`,
+    "different speaker variable METALLB_BGP_TYPE",
+    "different BGP backend",
   ])
   t.is(
     check(...objects).findings[0]?.command,
@@ -113,7 +134,10 @@ test("MetalLB by Argo CD, which renders the chart itself: its manifests would be
     [
       "first definitions of frrk8s.metallb.io",
       `lost FRRConfiguration ${home}/mine`,
-      "different BGP backend", "unknown Helm values and objects", "unknown controller flags and variables", "unknown speaker flags and variables",
+      "different BGP backend",
+      "unknown Helm values and objects",
+      "unknown controller flags and variables",
+      "unknown speaker flags and variables",
     ],
   )
   t.regex(
@@ -161,7 +185,9 @@ test("what else serves Services, or keeps ARP from working", (t) => {
 test("pools that we refuse, addresses that would change, a class that the manifests do not have", (t) => {
   t.deepEqual(told(...installedMetalLB(), pool("b", ["10.0.0.0/30"])).slice(0, 1), [`first IPAddressPool ${home}/b`])
   t.deepEqual(told(...installedMetalLB(), service("lost", { ip: "192.0.2.77" })), ["different Service default/lost"])
-  t.deepEqual(told(...installedMetalLB({ controllerArgs: ["--lb-class=mine"] })), ["first controller flag --lb-class=mine"])
+  t.deepEqual(told(...installedMetalLB({ controllerArgs: ["--lb-class=mine"] })), [
+    "first controller flag --lb-class=mine",
+  ])
 })
 
 test("a subchart: the check names what a direct upgrade deletes, and says to change the dependency", (t) => {
@@ -173,7 +199,10 @@ test("a subchart: the check names what a direct upgrade deletes, and says to cha
       templates: { "network/templates/pool.yaml": pool("a", []) },
     }),
   )
-  t.deepEqual(found.findings.filter(({ fate }) => fate !== "same").map(({ fate }) => fate), ["first"])
+  t.deepEqual(
+    found.findings.filter(({ fate }) => fate !== "same").map(({ fate }) => fate),
+    ["first"],
+  )
   t.regex(found.findings[0]?.text ?? "", /subchart of the chart network.* and delete IPAddressPool a\./)
   t.regex(found.next, /name: troupe, alias: metallb/)
   t.notRegex(found.next, /helm upgrade/)
@@ -195,33 +224,62 @@ const excludedNodes = [
 test("a flag that is lost is named, with each Service that no node would announce", (t) => {
   const speaker = { args: ["--ignore-exclude-lb"] }
   t.deepEqual(told(...installedMetalLB({ speaker }), ...excludedNodes), [
-    "first speaker flag --ignore-exclude-lb", "first Node n1, n2, n3", "lost Service default/web"])
+    "first speaker flag --ignore-exclude-lb",
+    "first Node n1, n2, n3",
+    "lost Service default/web",
+  ])
   t.is(check(...installedMetalLB({ speaker, values: {} })).findings[0]?.command, "--set speaker.ignoreExcludeLB=true")
-  t.deepEqual(told(...installedMetalLB({ speaker, values: { speaker: { ignoreExcludeLB: true } } }), ...excludedNodes), [])
+  t.deepEqual(
+    told(...installedMetalLB({ speaker, values: { speaker: { ignoreExcludeLB: true } } }), ...excludedNodes),
+    [],
+  )
 })
 
 test("variables and Pod fields that are lost are named, without the value of a variable", (t) => {
-  const speaker = { env: [{ name: "HTTPS_PROXY", value: "hunter2" }, { name: "METALLB_ML_BIND_PORT", value: "7000" }] }
-  const objects = installedMetalLB({ speaker, pod: { nodeSelector: { edge: "true" }, tolerations: [{ operator: "Exists" }] } })
-  t.deepEqual(told(...objects), ["first speaker variable HTTPS_PROXY", "first speaker flag --ml-bindport=7000", "first speaker nodeSelector", "first speaker tolerations"])
+  const speaker = {
+    env: [
+      { name: "HTTPS_PROXY", value: "hunter2" },
+      { name: "METALLB_ML_BIND_PORT", value: "7000" },
+    ],
+  }
+  const objects = installedMetalLB({
+    speaker,
+    pod: { nodeSelector: { edge: "true" }, tolerations: [{ operator: "Exists" }] },
+  })
+  t.deepEqual(told(...objects), [
+    "first speaker variable HTTPS_PROXY",
+    "first speaker flag --ml-bindport=7000",
+    "first speaker nodeSelector",
+    "first speaker tolerations",
+  ])
   t.notRegex(JSON.stringify(check(...objects)), /hunter2/)
 })
 
 test("a memory limit that is too low comes with the one that is needed", (t) => {
   const remedy = (memory: string) => {
     const speaker = { resources: { limits: { memory } } }
-    return check(...installedMetalLB({ speaker, values: { speaker } })).findings.find(({ fate }) => fate === "first")?.command
+    return check(...installedMetalLB({ speaker, values: { speaker } })).findings.find(({ fate }) => fate === "first")
+      ?.command
   }
-  for (const memory of ["64Mi", "128M", "104857600"]) t.is(remedy(memory), "--set speaker.resources.limits.memory=128Mi")
+  for (const memory of ["64Mi", "128M", "104857600"])
+    t.is(remedy(memory), "--set speaker.resources.limits.memory=128Mi")
   for (const memory of ["128Mi", "1Gi"]) t.is(remedy(memory), undefined)
 })
 
 test("behavior that changed since the installed version is reported where it affects the cluster", (t) => {
   const metrics = ["different controller metrics", "different speaker metrics"]
-  t.deepEqual(told(...installedMetalLB({ version: "v0.13.12" }), ...excludedNodes), ["first Node n1, n2, n3", "lost Service default/web", ...metrics])
+  t.deepEqual(told(...installedMetalLB({ version: "v0.13.12" }), ...excludedNodes), [
+    "first Node n1, n2, n3",
+    "lost Service default/web",
+    ...metrics,
+  ])
   t.deepEqual(told(...installedMetalLB({ version: "v0.14.5" }), ...excludedNodes), metrics)
   t.deepEqual(told(...installedMetalLB({ version: "main" })), ["unknown MetalLB main"])
-  const overIpv6 = [peer("tor", { peerAddress: "2001:db8::1" }), resource("BGPAdvertisement", "all"), endpoints("web", "n1")]
+  const overIpv6 = [
+    peer("tor", { peerAddress: "2001:db8::1" }),
+    resource("BGPAdvertisement", "all"),
+    endpoints("web", "n1"),
+  ]
   t.true(told(...installedMetalLB({ version: "v0.14.9", bgp: "frr" }), ...overIpv6).includes("lost BGPPeer tor"))
   t.true(check(...installedMetalLB({ version: "v0.15.3", bgp: "frr" }), ...overIpv6).ready)
 })
@@ -233,13 +291,21 @@ test("scrape annotations are compared with the new metrics endpoint", (t) => {
     Object.assign(objectAt(objects[0], "spec", "template", "metadata"), { annotations: podAnnotations })
     return check(...objects).findings.find(({ what }) => what === "speaker scrape annotations")
   }
-  t.is(scrapeFinding({ prometheus: { scrapeAnnotations: true } })?.text, "They change from http port 7472 to https port 9120.")
+  t.is(
+    scrapeFinding({ prometheus: { scrapeAnnotations: true } })?.text,
+    "They change from http port 7472 to https port 9120.",
+  )
   t.is(scrapeFinding({ speaker: { podAnnotations } })?.fate, "first")
 })
 
 test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
   const fateOf = (expr: string) => {
-    const rule = { apiVersion: "monitoring.coreos.com/v1", kind: "PrometheusRule", metadata: { name: "own" }, spec: { groups: [{ rules: [{ expr }] }] } }
+    const rule = {
+      apiVersion: "monitoring.coreos.com/v1",
+      kind: "PrometheusRule",
+      metadata: { name: "own" },
+      spec: { groups: [{ rules: [{ expr }] }] },
+    }
     return check(...installedMetalLB(), rule).findings.find(({ what }) => what.startsWith("PrometheusRule"))?.fate
   }
   t.is(fateOf("metallb_bgp_session_up == 0"), "same")

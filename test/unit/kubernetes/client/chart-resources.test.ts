@@ -12,11 +12,21 @@ async function start(t: ExecutionContext) {
   const { server, client } = await embeddedCluster(t)
   const { objects } = server
   const { cluster } = await client()
-  const resources = new ChartResources({ cluster, namespace: ours, secretName: "values", isLeader: () => true, log: memoryLog(), time: hurried(100) })
+  const resources = new ChartResources({
+    cluster,
+    namespace: ours,
+    secretName: "values",
+    isLeader: () => true,
+    log: memoryLog(),
+    time: hurried(100),
+  })
   t.teardown(() => resources.stop())
   return {
     objects,
-    pools: () => objects.list(apiVersion, "IPAddressPool").map((one) => `${one.metadata.name} ${textsOf(objectAt(one, "spec")["addresses"]).join()}`),
+    pools: () =>
+      objects
+        .list(apiVersion, "IPAddressPool")
+        .map((one) => `${one.metadata.name} ${textsOf(objectAt(one, "spec")["addresses"]).join()}`),
     /** Writes the Secret, and returns the message of the resulting Event. */
     async apply(items: unknown): Promise<string> {
       for (const { metadata } of objects.list("v1", "Event")) objects.delete("v1", "Event", metadata.name ?? "", ours)
