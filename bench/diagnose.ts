@@ -14,11 +14,12 @@ import { takeOptions } from "./support/arguments.ts"
 import { threadsOf } from "./support/threads.ts"
 
 const values = takeOptions({ services: 1000, rounds: 5, name: "diagnose" })
-const range = "10.20.0.0/20"
+const range = "10.20.16.0/20"
 const entry = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
 async function fill(lab: Lab): Promise<void> {
-  for (const { namespace } of lab.layout.nodes) await ipBatch(namespace, [`route add local ${range} dev lo`])
+  for (const [i, { namespace }] of lab.layout.nodes.entries())
+    await ipBatch(namespace, [`route add local ${range} dev lo`, `addr add 10.20.255.${i + 1}/16 dev eth0`])
   for (const object of layer2Pool("many", [range])) await lab.kube.apply(object)
   for (let i = 0; i < values.services; i++) await lab.kube.apply(service(`many-${i}`))
   await until("an address for every Service", 120_000, async () => {
@@ -44,7 +45,9 @@ try {
     const atRest = (speakersCpuSeconds(lab) - restFrom) / 5
     const cpuFrom = speakersCpuSeconds(lab)
     const fromMs = performance.now()
-    const { out, code } = await run(process.execPath, [entry, "diagnose", "--lab", values.name], { timeoutMs: 60_000 })
+    const { out, code } = await run(process.execPath, [entry, "diagnose", "--lab", values.name], {
+      timeoutMs: 1_800_000,
+    })
     const tookSeconds = (performance.now() - fromMs) / 1000
     const cost = speakersCpuSeconds(lab) - cpuFrom - atRest * tookSeconds
     console.log(

@@ -8,3 +8,9 @@ export const plainText = (text: string): string =>
 /** At most `length` characters, and how many are left out. */
 export const shortened = (text: string, length: number): string =>
   text.length <= length ? text : `${text.slice(0, length)}… (${text.length - length} more characters)`
+
+/** Like `plainText`, but also escapes line breaks, so that the text cannot add lines to the output. */
+export const singleLine = (text: string): string => plainText(text).replace(/[\n\u2028\u2029]/g, "\\n")
+
+/** Quotes a value that a tenant controls, such as an annotation. The result is one line of limited length. */
+export const quoted = (text: string): string => singleLine(JSON.stringify(shortened(text, 100)))

@@ -35,6 +35,8 @@ export interface ServiceFacts {
   readonly ports: readonly { readonly protocol: string; readonly port: number }[]
   /** `status.loadBalancer.ingress` in order; `ip` is empty for a hostname-only entry. Text as found, not yet checked. */
   readonly ingress: readonly { readonly ip: string }[]
+  /** The field manager that wrote `ingress`, if it is neither Troupe nor MetalLB. */
+  readonly foreignStatusWriter?: string
   /** `status.conditions` by type, whoever wrote them. Absent: none. */
   readonly conditions?: Readonly<Record<string, ServiceCondition>>
 }

@@ -1,9 +1,10 @@
 import type { Probed } from "../actors/probe/messages.ts"
-import type { Question } from "../diagnosis/observations.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
+import type { ProbeTargets, Question } from "../diagnosis/observations.ts"
 import type { Exporter } from "./metrics/exporter.ts"
 import { type Handler, json, text } from "./http/serve.ts"
 
-type Ask = (service: string, questions: readonly Question[]) => Promise<Probed | undefined>
+type Ask = (service: string, questions: readonly Question[], targets: ProbeTargets) => Promise<Probed | undefined>
 
 const mostPerSecond = 10
 
@@ -13,9 +14,10 @@ const questions = Object.keys({
   answerers: 0,
   requestsHeard: 0,
   clients: 0,
-  wayIn: 0,
+  ingress: 0,
+  nextHop: 0,
   routers: 0,
-  wayBack: 0,
+  returnPath: 0,
   endpoints: 0,
   sessions: 0,
 } satisfies Record<Question, 0>) as readonly Question[]
@@ -56,7 +58,12 @@ export class ProbeDoor {
     if (!this.#hasRoom()) {
       return this.#refuse("too-many", 429, `this speaker answers ${mostPerSecond} such requests a second; ask again`)
     }
-    const probed = await this.#ask(service, asked.filter(isQuestion))
+    const targets: ProbeTargets = omitUndefined({
+      leader: query.get("leader") ?? undefined,
+      interfaces: query.get("interfaces")?.split(","),
+      nextHop: query.get("nextHop") ?? undefined,
+    })
+    const probed = await this.#ask(service, asked.filter(isQuestion), targets)
     if (probed === undefined) return this.#refuse("late", 503, "the speaker did not answer in time")
     if (probed.kind === "unknown-service") {
       return this.#refuse("unknown-service", 404, `this speaker announces no Service ${service}`)

@@ -56,7 +56,7 @@ import { conflictDetectorActor } from "../actors/address-probe/conflict-detector
 const apiHealthCheckMs = 2_000
 const answerWithinMs = 2_000
 /** Longer than any question takes, so that the speaker can still say what it has not seen. */
-const probedWithinMs = 6_000
+const probedWithinMs = 29_000
 
 /** Threads that must be punctual, and how often each has lost its real-time priority. */
 const stepDowns = { layer2: stepDownCounter(), bfd: stepDownCounter() }
@@ -144,8 +144,13 @@ export async function speakerMain(begun: Begun): Promise<number> {
   }
   const frrSessions = frr && awaitFrrSessions(realTime)
   const drainStatus = () => askSpeaker<DrainStatus>(system, speaker, (replyTo) => ({ kind: "drain-status", replyTo }))
-  const probing = new ProbeDoor((service, questions) =>
-    askSpeaker<Probed>(system, speaker, (replyTo) => ({ kind: "ask", service, questions, replyTo }), probedWithinMs),
+  const probing = new ProbeDoor((service, questions, targets) =>
+    askSpeaker<Probed>(
+      system,
+      speaker,
+      (replyTo) => ({ kind: "ask", service, questions, targets, replyTo }),
+      probedWithinMs,
+    ),
   )
   try {
     return await runUntilStopped({

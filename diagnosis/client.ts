@@ -1,44 +1,27 @@
 import { elapsed } from "../common/elapsed.ts"
-import { familyOf, type Ip, parseIp } from "../protocols/ip.ts"
 import type { Known } from "./known.ts"
-import { answersTo } from "./seen.ts"
+import type { ClientSeen } from "./observations.ts"
+import { seenBy } from "./seen.ts"
 
-/** The client for which `troupe diagnose` looks at the way back. */
+/** The client whose return path is checked. */
 export interface Client {
-  readonly address: Ip
-  /** How the client was found. Sentences about the client end with this text. Empty: somebody has named the client. */
-  readonly found: string
+  readonly address: string
+  /** Says how the client was found, in parentheses. Empty if the user named it. */
+  readonly origin: string
 }
 
-/** A client that asked longer ago may be gone. */
-const latelyMs = 10 * 60_000
+/** A client that sent its last request longer ago may be gone. */
+const maxAgeMs = 10 * 60_000
 
-/** The client that was named, or the client that asked for the address last. `none`: why no client is known. */
-export function clientOf(known: Known): Client | { readonly none: string } {
-  if (known.client !== undefined) return { address: known.client, found: "" }
-  if (known.announced.layer2 === undefined)
-    return { none: "speakers do not know clients behind a router; name one with --from" }
-  const routers = new Set(
-    answersTo(known, "wayBack").flatMap(({ seen }) =>
-      seen.arriving.flatMap(({ sources }) => sources.flatMap(({ gateway }) => gateway ?? [])),
-    ),
-  )
-  const asked = answersTo(known, "clients")
-    .flatMap(({ seen }) => seen)
-    .flatMap(({ client, lastAgoMs }) => {
-      const address = parseIp(client)
-      return address === undefined || familyOf(address) !== "ipv4" || lastAgoMs > latelyMs
-        ? []
-        : [{ address, lastAgoMs }]
-    })
-  const last = asked.find(({ address }) => !routers.has(address))
-  if (last !== undefined)
-    return { address: last.address, found: `, which asked for the address ${elapsed(last.lastAgoMs)} ago` }
-  const [router] = asked
-  return {
-    none:
-      router === undefined
-        ? "no client has asked for the address by ARP lately; name one with --from"
-        : `only the router ${router.address} has asked for the address lately; name a client behind it with --from`,
-  }
+/** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
+export const recentClients = (known: Known): readonly ClientSeen[] =>
+  (seenBy(known, known.announced.layer2?.node ?? "", "clients") ?? []).filter(({ lastAgoMs }) => lastAgoMs < maxAgeMs)
+
+/** Returns the client that the user named, or else the last IPv4 host that resolved the address and is not a router. */
+export function clientOf(known: Known): Client | undefined {
+  if (known.client !== undefined) return { address: known.client, origin: "" }
+  const arriving = seenBy(known, known.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
+  const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
+  const last = recentClients(known).find(({ client }) => !client.includes(":") && !routers.has(client))
+  return last && { address: last.client, origin: ` (it sent an ARP request ${elapsed(last.lastAgoMs)} ago)` }
 }

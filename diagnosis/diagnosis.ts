@@ -1,29 +1,35 @@
 import type { ServiceKey } from "../config/facts.ts"
+import type { Check, CheckResult, Summary } from "./summary.ts"
 
-/** Whether one Service works, and if not, the first thing on the way that does not. */
+/** The verdict on one Service. This is the JSON output of `troupe diagnose`. */
 export interface Diagnosis {
   readonly service: ServiceKey
-  /** `unseen`: nothing is wrong in what could be looked at, and the network could not be. */
-  readonly state: "works" | "broken" | "unseen" | "not-ours"
-  /** The Service, its address and the cause in one clause. */
+  readonly state: Summary["state"] | "unmanaged"
+  /** The summary line. */
   readonly line: string
-  /** Absent: nothing is wrong. */
+  /** Set if the state is `broken`, like `reason` and `certainty`. */
   readonly cause?: Cause
-  /** `probable`: other causes would look the same; `why` says what would prove it. */
+  /** The cause as one clause. Services with the same reason are reported together. */
+  readonly reason?: string
+  /** `probable` means that another cause would give the same observations. */
   readonly certainty?: "certain" | "probable"
-  /** On the way of a client's packet, in this order. */
+  /** The checks, summarized along the path of a client's packet. */
   readonly steps: readonly Step[]
+  readonly checks: readonly (Check & Subject & { readonly step: StepName })[]
+  /** Further evidence, as sentences. */
   readonly why: readonly string[]
+  /** Explanations that the probes cannot tell apart, with the commands that can. */
+  readonly candidates: readonly Advice[]
   readonly fix: readonly Advice[]
-  /** What does not keep it from working, and is worth knowing. */
-  readonly notes: readonly string[]
-  /** Why nobody looked at the network, after "not looked at the network: ". Absent: somebody did, or there was no need. */
-  readonly notLooked?: string
-  /** Where one can see it with one's own eyes. */
+  /** Commands that show the problem. */
   readonly see: readonly Advice[]
+  /** Problems that are over, or that do not break this Service. */
+  readonly warnings: readonly string[]
+  /** Why the network was not probed. */
+  readonly skippedReason?: string
 }
 
-/** What to do, as a sentence, as a command to copy, or as both. */
+/** A sentence without its final period, a command to copy, or both. */
 export interface Advice {
   readonly text?: string
   readonly run?: string
@@ -31,29 +37,38 @@ export interface Advice {
 
 export interface Step {
   readonly step: StepName
-  /** `unseen`: nobody looked, or it cannot be seen before the steps above it work. */
-  readonly result: "ok" | "fail" | "unseen"
+  readonly result: CheckResult
   readonly text: string
 }
 
-export type StepName = "address" | "announced" | "found" | "way in" | "endpoints" | "way back"
+export const stepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
+export type StepName = (typeof stepNames)[number]
 
-/** What a step saw. */
-export type Seen = { readonly ok: string } | { readonly fail: Finding } | { readonly unseen: string }
+/** The part of a Service that a check covers. An absent field means all of them. */
+export interface Subject {
+  readonly address?: string
+  readonly protocol?: string
+  readonly port?: number
+  /** The announcing node. */
+  readonly node?: string
+}
 
-/** A step that does not work, and what is known of it. */
-export interface Finding {
+export interface ServiceCheck extends Check, Subject {
+  /** Set if the check failed. */
+  readonly finding?: Finding
+}
+
+/** The explanation of a failed check. */
+export interface Finding
+  extends Pick<Diagnosis, "certainty" | "fix">,
+    Partial<Pick<Diagnosis, "why" | "candidates" | "see">> {
   readonly cause: Cause
-  readonly certainty?: "probable"
-  /** What clients notice, after the name of the Service: `does not answer at 192.0.2.200`. */
+  /** The effect on clients, to follow the name of the Service: `does not answer at 192.0.2.200`. */
   readonly effect: string
-  /** The cause in one clause, without what was measured. */
+  /** The cause as one clause. It states only what the evidence shows, or says "probably". */
   readonly because: string
-  /** What was measured. */
+  /** The observation that failed the check. */
   readonly measured: string
-  readonly why?: readonly string[]
-  readonly fix: readonly Advice[]
-  readonly see?: readonly Advice[]
 }
 
 /** Stable: scripts and alerts may go by them. `docs/diagnose.md` has them all. */
@@ -65,6 +80,10 @@ export const causes = [
   "pools-invalid",
   "pool-full",
   "pool-unknown",
+  "pool-lacks-family",
+  "resource-in-wrong-namespace",
+  "other-load-balancer",
+  "address-of-a-node",
   "pool-for-others",
   "pool-not-automatic",
   "address-in-no-pool",
@@ -93,7 +112,7 @@ export const causes = [
   "node-drained",
   "node-in-other-subnet",
   "interface-missing",
-  "leader-bounces",
+  "announcement-flaps",
   "no-bgp-peer",
   // BGP sessions
   "bgp-wrong-as",
@@ -102,7 +121,7 @@ export const causes = [
   "bgp-password-unexpected",
   "bgp-port-closed",
   "bgp-filtered",
-  "bgp-no-way-to-router",
+  "bgp-no-route-to-router",
   "bgp-router-silent",
   "bgp-shut-down-by-router",
   "bgp-refused-by-router",
@@ -110,6 +129,13 @@ export const causes = [
   "bgp-hold-timer",
   "bgp-session-down",
   // found
+  "interface-down",
+  "interface-is-port",
+  "interface-unusable",
+  "interface-in-other-subnet",
+  "address-is-broadcast",
+  "bgp-pool-in-node-subnet",
+  "arp-unanswered",
   "arp-requests-lost",
   "arp-broadcasts-lost",
   "arp-replies-lost",
@@ -121,14 +147,20 @@ export const causes = [
   "node-proxies-arp",
   "router-has-no-route",
   "router-does-not-forward",
-  // way in, endpoints, way back
+  // ingress, endpoints, return path
   "reverse-path-filter",
-  "no-way-back",
+  "no-return-route",
   "node-drops-traffic",
   "node-refuses-traffic",
   "endpoints-refuse",
   "some-endpoints-refuse",
   "endpoints-silent",
   "some-endpoints-silent",
-  "pod-network-broken",
+  "endpoints-unreachable-from-node",
+  "endpoint-node-unreachable",
+  "port-has-no-endpoints",
+  "udp-port-closed",
+  "several-interfaces-answer",
+  "pool-outside-node-subnets",
+  "client-not-in-source-ranges",
 ] as const

@@ -1,91 +1,154 @@
-import type { Diagnosis, Finding, Seen, Step, StepName } from "./diagnosis.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
+import { quoted, singleLine } from "../common/plain-text.ts"
+import {
+  type Advice,
+  type Diagnosis,
+  type Finding,
+  type ServiceCheck,
+  type Step,
+  type StepName,
+  stepNames,
+} from "./diagnosis.ts"
 import { firstLine } from "./first-line.ts"
+import { flappingChecks } from "./flapping.ts"
 import type { Known } from "./known.ts"
-import { configurationNotes, notesOn } from "./notes.ts"
-import { answersTo, failureOf } from "./seen.ts"
-import { seeAddress } from "./steps/address.ts"
-import { seeAnnounced } from "./steps/announced.ts"
-import { judgeEndpoints, seeEndpoints } from "./steps/endpoints.ts"
-import { seeFound } from "./steps/found.ts"
-import { seeWayBack } from "./steps/way-back.ts"
-import { seeWayIn } from "./steps/way-in.ts"
-import { addressesOf, list, unique } from "./words.ts"
+import { planProbes, type ProbePlan } from "./plan.ts"
+import { isInapplicable, seenBy, unknown } from "./seen.ts"
+import { checkAddress } from "./steps/address.ts"
+import { checkAnnounced } from "./steps/announced.ts"
+import { checkEndpoints } from "./steps/endpoints.ts"
+import { checkFound, reportedBySpeakers } from "./steps/found.ts"
+import { checkIngress, checkSourceRanges } from "./steps/ingress.ts"
+import { checkReturnPath } from "./steps/return-path.ts"
+import { checkRoutes } from "./steps/routes.ts"
+import { summarize, type Summary } from "./summary.ts"
+import { warningsFor } from "./warnings.ts"
+import { addressesOf, list, plural, portNames, unique, verb } from "./words.ts"
 
-/** In the order of a client's packet. */
-const way: readonly (readonly [StepName, (known: Known) => Seen])[] = [
-  ["address", seeAddress],
-  ["announced", seeAnnounced],
-  ["found", seeFound],
-  ["way in", seeWayIn],
-  ["endpoints", seeEndpoints],
-  ["way back", seeWayBack],
-]
+type StepCheck = ServiceCheck & { readonly step: StepName }
 
-/**
- * Walks the way of a client's packet. The first step that fails is the cause. What lies behind it cannot be seen from
- * there; the endpoints alone are asked by the nodes themselves.
- */
+const nothing = { steps: [], checks: [], why: [], candidates: [], fix: [], see: [], warnings: [] }
+
+/** Checks one Service and finds the cause of the first failure. No text of the result contains a line break. */
 export function diagnose(known: Known): Diagnosis {
-  const { service, allocation } = known
-  const { key } = service
-  const none = { steps: [], why: [], fix: [], see: [], notes: [] }
-  if (service.type !== "LoadBalancer")
-    return { ...none, service: key, state: "not-ours", line: `${key} is no LoadBalancer: its type is ${service.type}` }
-  if (allocation.kind === "other-class") {
-    const line = `${key} is not ours: its loadBalancerClass is ${allocation.theirs || "unset"}`
-    return { ...none, service: key, state: "not-ours", line }
+  const { service, allocation, network } = known
+  const unmanaged = (field: string, value: string): Diagnosis => ({
+    ...nothing,
+    service: service.key,
+    state: "unmanaged",
+    line: `${service.key} is not managed by Troupe: its ${field} is ${value}`,
+  })
+  if (service.type !== "LoadBalancer") return unmanaged("type", service.type)
+  if (allocation.kind === "other-class")
+    return unmanaged("loadBalancerClass", allocation.theirs === "" ? "not set" : quoted(allocation.theirs))
+
+  const plan = planProbes(known)
+  const checks = runChecks(known, plan).map((check) => ({ ...check, message: singleLine(check.message) }))
+  const summary = summarize(checks)
+  const common = {
+    ...nothing,
+    service: service.key,
+    state: summary.state,
+    steps: stepNames.map((step) => stepOf(step, checks)),
+    checks: checks.map(({ finding: _, ...check }) => check),
+    warnings: warningsFor(known).map(singleLine),
   }
-  const steps: Step[] = []
-  let failed: { readonly step: StepName; readonly finding: Finding } | undefined
-  for (const [step, look] of way) {
-    if (failed !== undefined && step !== "endpoints") {
-      steps.push({ step, result: "unseen", text: "not to be seen before that" })
-      continue
-    }
-    const seen = look(known)
-    if ("ok" in seen) steps.push({ step, result: "ok", text: seen.ok })
-    else if ("unseen" in seen) steps.push({ step, result: "unseen", text: seen.unseen })
-    else {
-      steps.push({ step, result: "fail", text: seen.fail.measured })
-      failed ??= { step, finding: seen.fail }
-    }
+  const failedAt = checks.findIndex(({ result }) => result === "failed")
+  const finding = checks[failedAt]?.finding
+  if (finding !== undefined) {
+    const isComplete = summarize(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(known, plan)
+    return { ...common, ...causeOf(service.key, finding, isComplete) }
   }
-  if (failed !== undefined) {
-    const { cause, certainty = "certain", effect, because, why = [], fix, see = [] } = failed.finding
-    return {
-      service: key,
-      state: "broken",
-      line: firstLine(key, { effect, because }),
-      cause,
-      certainty,
-      steps,
-      why,
-      fix,
-      see,
-      notes: configurationNotes(known),
-    }
-  }
-  return { ...none, service: key, steps, notes: notesOn(known), ...healthy(known) }
+  return omitUndefined({
+    ...common,
+    line: summaryLine(known, plan, checks, summary, common.warnings.length),
+    skippedReason: network.kind === "not-asked" ? network.because : undefined,
+  })
 }
 
-function healthy(known: Known): Pick<Diagnosis, "state" | "line" | "notLooked"> {
-  const { service, announced } = known
-  const nodes = unique([...(announced.layer2 ? [announced.layer2.node] : []), ...announced.bgp.map(({ node }) => node)])
-  const announces = `${list(nodes)} ${nodes.length === 1 ? "announces" : "announce"} ${list(addressesOf(known))}`
-  const notLooked = failureOf(known, announced.layer2 === undefined ? "routers" : "answerers")
-  if (notLooked !== undefined)
-    return {
-      state: "unseen",
-      notLooked,
-      line: `${service.key} should work: ${announces}; not looked at the network: ${notLooked}`,
-    }
-  const endpoints = judgeEndpoints(known)
-  const ports = endpoints.kind === "looked" ? list(endpoints.ports.map(String)) : ""
-  const outside = answersTo(known, "wayIn").some(({ seen }) => seen.some(({ outcome }) => outcome === "accepted"))
-  const accepts = outside
-    ? `, and port ${ports} accepts connections from the segment`
-    : ports === ""
-      ? ""
-      : `, and its Pods accept connections on port ${ports}`
-  return { state: "works", line: `${service.key} works: ${announces}${accepts}` }
+/** Returns the checks with causes before their symptoms: a dead endpoint or a wrong return path also fails the ingress probes. */
+function runChecks(known: Known, plan: ProbePlan): readonly StepCheck[] {
+  const checks: StepCheck[] = []
+  const add = (step: StepName, more: readonly ServiceCheck[]) => checks.push(...more.map((one) => ({ step, ...one })))
+  const hasFailed = () => checks.some(({ result }) => result === "failed")
+  add("address", checkAddress(known))
+  if (hasFailed()) return checks
+  add("announced", [...checkAnnounced(known, plan), ...flappingChecks(known)])
+  if (hasFailed()) return checks
+  add("ingress", checkSourceRanges(known))
+  if (known.network.kind === "not-asked") {
+    add("found", reportedBySpeakers(known))
+    const skipped = unknown({}, `the network was not probed (${known.network.because})`)
+    for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
+    return checks
+  }
+  add("found", [...checkFound(known, plan), ...checkRoutes(known, plan)])
+  const isFound = !hasFailed()
+  if (isFound) add("return-path", checkReturnPath(known, plan))
+  add("endpoints", checkEndpoints(known, plan))
+  if (isFound) add("ingress", checkIngress(known, plan))
+  add(
+    "announced",
+    known.missingHistories.map((name) => unknown({}, `the history of ${name} could not be read`)),
+  )
+  return checks
+}
+
+const hasAllAnswers = (known: Known, { questions }: ProbePlan): boolean =>
+  known.network.kind === "not-asked" ||
+  [...questions].every(([node, names]) =>
+    names.every((name) => seenBy(known, node, name) !== undefined || isInapplicable(known, node, name)),
+  )
+
+/** A cause is certain only if the evidence is complete: a missing result may hide the real one. */
+function causeOf(service: string, finding: Finding, isComplete: boolean) {
+  const { cause, certainty = "certain", why = [], candidates = [], fix, see = [] } = finding
+  const caveat = isComplete ? [] : ["Some checks did not complete, so the failure may have another cause."]
+  const sanitized = ({ text, run }: Advice): Advice =>
+    omitUndefined({ text: text && singleLine(text), run: run && singleLine(run) })
+  return {
+    line: singleLine(firstLine(service, finding)),
+    cause,
+    reason: singleLine(finding.because),
+    certainty: isComplete ? certainty : "probable",
+    why: [...why, ...caveat].map(singleLine),
+    candidates: candidates.map(sanitized),
+    fix: fix.map(sanitized),
+    see: see.map(sanitized),
+  } as const
+}
+
+const maxMessages = 4
+
+function stepOf(step: StepName, all: readonly StepCheck[]): Step {
+  const checks = all.filter((check) => check.step === step)
+  if (checks.length === 0) return { step, result: "unknown", text: "skipped: an earlier check failed" }
+  const { state, failed, unknown } = summarize(checks)
+  const messages = [failed, unknown].find((some) => some.length > 0) ?? unique(checks.map(({ message }) => message))
+  const more = messages.length > maxMessages ? [`${messages.length - maxMessages} more`] : []
+  const result = checks.every((check) => check.result === "not-applicable")
+    ? "not-applicable"
+    : ({ works: "passed", broken: "failed", unknown: "unknown" } as const)[state]
+  return { step, result, text: [...messages.slice(0, maxMessages), ...more].join("; ") }
+}
+
+function summaryLine(
+  known: Known,
+  { announcers }: ProbePlan,
+  checks: readonly StepCheck[],
+  summary: Summary,
+  warnings: number,
+): string {
+  const { key, ports } = known.service
+  if (summary.state !== "works") return `${key} was not fully tested: ${list(summary.unknown, 2)}`
+  const announces = `${list(announcers)} ${verb(announcers, "announces", "announce")} ${list(addressesOf(known))}`
+  const open = ports.filter(({ protocol, port }) =>
+    checks.some(
+      (one) => one.step === "ingress" && one.result === "passed" && one.protocol === protocol && one.port === port,
+    ),
+  )
+  const accepts = open.length === 0 ? "" : `, and ${portNames(open)} ${verb(open, "accepts", "accept")} connections`
+  const verdict = open.length === 0 ? "passed all possible checks" : "works"
+  const warned = warnings === 0 ? "" : ` now, with ${plural(warnings, "warning")}`
+  return `${key} ${verdict}${warned}: ${announces}${accepts}. Cannot be tested from here: ${summary.untestable.join("; ")}.`
 }

@@ -1,9 +1,9 @@
 import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
 import type { ServiceVerdict } from "../decisions/announcement/service.ts"
-import type { Endpoint, ServiceFacts } from "../config/facts.ts"
+import type { Endpoint, NodeFacts, ServiceFacts } from "../config/facts.ts"
 import type { Pool } from "../config/snapshot.ts"
 import type { Ip } from "../protocols/ip.ts"
-import type { Observations, SessionSeen } from "./observations.ts"
+import type { Observations, ServicePort, SessionSeen } from "./observations.ts"
 
 /** Everything that is known of one Service when it is judged. */
 export interface Known {
@@ -22,16 +22,31 @@ export interface Known {
   /** The newest configuration is not in force; each says why, with its object. Empty: it is. */
   readonly configurationFaults: readonly string[]
   readonly controller: "runs" | "does-not-run" | "not-known"
-  /** Who wrote the Service's status, by the names of field managers. */
-  readonly statusWriters: readonly string[]
+  readonly nodes: ReadonlyMap<string, NodeFacts>
+  readonly pools: readonly Pool[]
+  /** `spec.loadBalancerSourceRanges`. */
+  readonly sourceRanges: readonly string[]
+  /** The ports of the Service for which an EndpointSlice has endpoints. */
+  readonly backedPorts: readonly (ServicePort & { readonly isIpv6: boolean })[]
+  /** The names of all BGPPeers. */
+  readonly peers: readonly string[]
+  /** Resources that the daemons ignore because they are in another namespace. */
+  readonly misplaced: readonly { readonly kind: string; readonly namespace: string; readonly name: string }[]
+  /** The nodes that have a speaker, whether it responded or not. */
+  readonly speakers: readonly string[]
+  /** By node, the other speakers that are not alive in its gossip view. */
+  readonly lostMembers: ReadonlyMap<string, readonly string[]>
+  /** Pairs of nodes whose speakers both respond, although one has lost the other in gossip. */
+  readonly gossipCuts: readonly (readonly [string, string])[]
   /** Nodes whose speaker should run, and said nothing; each with its sentence. */
   readonly silentSpeakers: ReadonlyMap<string, string>
-  /** Announcements that began lately, the newest first, by Events. */
-  readonly changes: readonly Change[]
+  readonly disruptions: readonly Disruption[]
+  /** The running daemons whose history could not be read. */
+  readonly missingHistories: readonly string[]
   readonly network: Network
   /** Unix milliseconds when all this was so. */
   readonly nowMs: number
-  /** A client's address, for the way back. */
+  /** A client's address, as given by `--from`. */
   readonly client?: Ip
 }
 
@@ -56,14 +71,16 @@ export interface Announced {
 export type KnownSession = { readonly node: string } & Pick<SessionSeen, "peer" | "address" | "state"> &
   Partial<SessionSeen>
 
-export interface Change {
-  readonly node: string
-  /** How often, and how long ago the last time. */
-  readonly times: number
-  readonly lastAgoMs: number
+/** A recent event from the daemons' history that affected clients of the Service. */
+export interface Disruption {
+  readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
+  /** The node. For `overwritten` it is the field manager, or empty if that is not known. */
+  readonly by: string
+  readonly reason: string
+  readonly agoMs: number
 }
 
 export type Network =
   | { readonly kind: "asked"; readonly observations: readonly Observations[] }
-  /** `because` ends the sentence "not looked at the network: …". */
+  /** Nothing was probed, for the reason in `because`. */
   | { readonly kind: "not-asked"; readonly because: string }

@@ -1,7 +1,7 @@
 /*
  * What a speaker can be asked about one Service, and what it answers. Plain data, as it travels in JSON.
  *
- *     POST /debug/probe?service=default/web&ask=answerers,wayIn      on the health port of a speaker
+ *     POST /debug/probe?service=default/web&ask=answerers,ingress      on the health port of a speaker
  *
  * One request asks any number of questions about one Service; the speaker looks for all answers at the same time. A
  * request names no address: a speaker looks only at addresses, endpoints and peers that it knows itself.
@@ -19,6 +19,22 @@ export interface Observations {
   readonly answers: { readonly [Name in Question]?: Looked<Answers[Name]> }
 }
 
+/** The nodes that a request is about. The speaker resolves these names itself. */
+export interface ProbeTargets {
+  /** The node that answers ARP and NDP. The default is the result of this speaker's election. */
+  readonly leader?: string
+  /** The interfaces on which that node announces. The default is all. */
+  readonly interfaces?: readonly string[]
+  /** The node for the `nextHop` probe. */
+  readonly nextHop?: string
+}
+
+export interface ServicePort {
+  /** `TCP`, `UDP` or `SCTP`. */
+  readonly protocol: string
+  readonly port: number
+}
+
 export type Question = keyof Answers
 
 /** What was seen, or why the speaker could not look. */
@@ -33,8 +49,9 @@ export interface Hindrance {
 /**
  * `not-applicable`: the question makes no sense for this Service, or on this node. `not-known`: the speaker lacks something,
  * such as who leads, or the MAC of that node. `not-permitted`: the kernel refused. `failed`: something in the speaker did.
+ * `no-route`, `no-neighbour`: the kernel has no route to the target, or the next hop does not answer ARP or NDP.
  */
-export type HindranceReason = "not-applicable" | "not-known" | "not-permitted" | "failed"
+export type HindranceReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbour"
 
 export interface Answers {
   /** How the kernel of this node is set up where the Service's traffic arrives. */
@@ -46,11 +63,13 @@ export interface Answers {
   /** Hosts that have asked for the Service's addresses lately. Ask the node that leads: only this node remembers them. */
   readonly clients: readonly ClientSeen[]
   /** Whether the node that leads accepts connections to the Service. */
-  readonly wayIn: readonly WayInSeen[]
+  readonly ingress: readonly IngressSeen[]
+  /** Whether one node that announces by BGP accepts connections to the Service. */
+  readonly nextHop: readonly IngressSeen[]
   /** Whether routers bring packets for the Service to a node that accepts them. */
   readonly routers: readonly RouterSeen[]
   /** Whether this node's kernel would drop what clients send, by their addresses. */
-  readonly wayBack: WayBackSeen
+  readonly returnPath: ReturnPathSeen
   /** Whether the Service's endpoints accept connections from this node. */
   readonly endpoints: EndpointsSeen
   /** Why there is no session to a BGP peer. */
@@ -58,7 +77,7 @@ export interface Answers {
 }
 
 export interface InterfacesSeen {
-  /** Those on which this speaker can announce, and those that have an address of the Service themselves. */
+  /** Those on which this speaker can announce, those that are named, and those in the subnet of a Service address. */
   readonly interfaces: readonly InterfaceSeen[]
   /** Whom the kernel knows on these interfaces. */
   readonly neighbours: readonly NeighbourSeen[]
@@ -74,6 +93,10 @@ export interface InterfaceSeen {
   readonly up: boolean
   /** This speaker announces on it, where an advertisement asks for that. */
   readonly canAnnounce: boolean
+  /** The first rule that keeps the speaker from answering ARP or NDP on it. */
+  readonly restriction?: "excluded" | "down" | "has-master" | "no-arp" | "no-broadcast" | "no-link-local"
+  /** The bridge, bond or VRF that it is a port of. */
+  readonly master?: string
   /** `192.0.2.12/24`; at most 32 of them. */
   readonly addresses: readonly string[]
   /** Those of the Service that the interface has. */
@@ -100,20 +123,14 @@ export interface AnswerersSeen {
   readonly interface: string
   /** Of this node, where it asked from. */
   readonly ownMac: string
-  /** Who should answer. Absent: this speaker knows of nobody. */
-  readonly leader?: LeaderKnown
+  /** The interface has an address in the subnet of the Service address. */
+  readonly isInSubnet: boolean
   /** Also the replies of those who answer only when a request says who asks, as a kernel with `proxy_arp`. */
   readonly byBroadcast: Asked
-  /** Sent to the leader's MAC alone. Absent: this node leads, or the leader's MAC is not known. */
+  /** Sent to the leader's MAC alone. Absent: the first broadcast was answered, or the leader's MAC is not known. */
   readonly toLeaderAlone?: Asked
   /** By broadcast for the leader node's own address, which its kernel answers. Absent: likewise, or of another subnet. */
   readonly forLeadersOwnAddress?: Asked & { readonly address: string }
-}
-
-export interface LeaderKnown {
-  readonly node: string
-  /** Of its interfaces that can announce; empty: not known. */
-  readonly macs: readonly string[]
 }
 
 export interface Asked {
@@ -172,32 +189,28 @@ export interface Attempt {
   readonly unreachable?: { readonly by: string; readonly why: string }
 }
 
-/** One SYN to the MAC of the node that leads. The connection is never completed: the application sees nothing of it. */
-export interface WayInSeen extends Attempt {
+/** One SYN or empty UDP datagram for a port of the Service. A TCP connection is never completed. */
+export interface IngressSeen extends Omit<Attempt, "outcome">, ServicePort {
   readonly address: string
-  readonly port: number
+  readonly source?: string
   readonly interface: string
-  /** Whose MAC it was sent to. */
-  readonly node: string
+  /** The destination MAC. */
   readonly mac: string
+  /**
+   * `came-back`: the packet was routed to the probing node, which cannot answer itself. `no-source`: nothing was sent, because
+   * the interface has no address of that family.
+   */
+  readonly outcome: Attempt["outcome"] | "came-back" | "no-source"
 }
 
-/** The same to the MAC of a router that has a BGP session with this node. */
-export interface RouterSeen extends Omit<Attempt, "outcome"> {
-  readonly address: string
-  readonly port: number
-  readonly interface: string
-  /** The BGPPeer. */
+/** The same probe, sent to a router that has a BGP session with this node. */
+export interface RouterSeen extends IngressSeen {
+  /** The name of the BGPPeer. */
   readonly peer: string
   readonly router: string
-  readonly mac: string
-  /** `came-back`: the router brought the packet to this very node, which cannot answer itself. The route is there. */
-  readonly outcome: Attempt["outcome"] | "came-back"
-  /** Who answered, or got the packet, by its MAC. Absent: not known. */
-  readonly broughtTo?: string
 }
 
-export interface WayBackSeen {
+export interface ReturnPathSeen {
   /** Where the Service's traffic can arrive. For each: what the kernel would do with packets from each part of the environment. */
   readonly arriving: readonly ArrivingSeen[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
@@ -259,6 +272,7 @@ export interface SessionSeen {
   readonly passwordChangedMs?: number
   /** TCP MD5 (RFC 2385) or TCP-AO (RFC 5925): what this node signs with. */
   readonly authentication: "none" | "md5" | "ao"
+  readonly vrf?: string
   readonly lastError?: string
   readonly lastNotification?: {
     readonly direction: "sent" | "received"

@@ -1,39 +1,50 @@
+import type { Finding, ServiceCheck, Subject } from "./diagnosis.ts"
 import type { Known } from "./known.ts"
-import type { Answers, HindranceReason, Question } from "./observations.ts"
+import type { Answers, Looked, Question } from "./observations.ts"
 
-/** What one node has seen. */
-export interface By<Seen> {
-  readonly node: string
-  readonly seen: Seen
+/** Returns a node's answer to one probe, or the reason why there is none. */
+export function answerOf<Name extends Question>(
+  { network }: Known,
+  node: string,
+  question: Name,
+): Looked<Answers[Name]> {
+  const missing = (because: string) => ({ couldNotLook: { reason: "failed", because } }) as const
+  if (network.kind === "not-asked") return missing(network.because)
+  const observed = network.observations.find((one) => one.node === node && one.answers[question] !== undefined)
+  return observed?.answers[question] ?? missing("no result was received")
 }
 
-/** All answers to one question; who could not look is not in it. */
-export function answersTo<Name extends Question>({ network }: Known, question: Name): readonly By<Answers[Name]>[] {
-  if (network.kind === "not-asked") return []
-  return network.observations.flatMap(({ node, answers }) => {
-    const looked = answers[question]
-    return looked !== undefined && "seen" in looked ? [{ node, seen: looked.seen }] : []
-  })
+/** Returns what a node observed, or undefined if it could not run the probe. */
+export function seenBy<Name extends Question>(known: Known, node: string, question: Name): Answers[Name] | undefined {
+  const answer = answerOf(known, node, question)
+  return "seen" in answer ? answer.seen : undefined
 }
 
-/** Why nobody has answered a question, after "not looked at: ". */
-export const whyUnseen = (known: Known, question: Question): string =>
-  hindrances(known, question)[0] ?? "no speaker that could look was asked"
+export function isInapplicable(known: Known, node: string, question: Question): boolean {
+  const answer = answerOf(known, node, question)
+  return !("seen" in answer) && answer.couldNotLook.reason === "not-applicable"
+}
 
-/**
- * Why no speaker could answer a question that all speakers should be able to answer. Undefined: a speaker has answered it, or the
- * question makes no sense for this Service.
- */
-export const failureOf = (known: Known, question: Question): string | undefined =>
-  answersTo(known, question).length > 0 ? undefined : hindrances(known, question, "failed")[0]
+export const passed = (subject: Subject, message: string): ServiceCheck => ({ ...subject, result: "passed", message })
 
-/** Why speakers could not look: a sentence for each speaker. `only`: sentences with this reason alone. */
-function hindrances({ network }: Known, question: Question, only?: HindranceReason): readonly string[] {
-  if (network.kind === "not-asked") return [network.because]
-  return network.observations.flatMap(({ node, answers }) => {
-    const looked = answers[question]
-    if (looked === undefined || "seen" in looked) return []
-    const { reason, because } = looked.couldNotLook
-    return only === undefined || reason === only ? [`${node}: ${because}`] : []
-  })
+export const unknown = (subject: Subject, message: string): ServiceCheck => ({ ...subject, result: "unknown", message })
+
+export const failed = (subject: Subject, finding: Finding): ServiceCheck => ({
+  ...subject,
+  result: "failed",
+  message: finding.measured,
+  finding,
+})
+
+/** Builds a check that no probe from inside the cluster can decide. `what` is a noun phrase for the summary line. */
+export const untestable = (subject: Subject, what: string, message: string): ServiceCheck => ({
+  ...unknown(subject, message),
+  untestable: what,
+})
+
+/** Builds the check for a probe of `node` that has no result for the subject. */
+export function notProbed(known: Known, node: string, question: Question, subject: Subject): ServiceCheck {
+  const answer = answerOf(known, node, question)
+  const reason = "seen" in answer ? "the result is incomplete" : answer.couldNotLook.because
+  return unknown(subject, `the ${question} probe on ${node} did not complete (${reason})`)
 }

@@ -3,7 +3,7 @@ import type { Cause } from "./diagnosis.ts"
 import type { Said } from "./first-line.ts"
 import { silentAt } from "./words.ts"
 
-/** Why there is no BGP session. `because` follows "no BGP session with router (192.0.2.1), ". Empty: nobody knows. */
+/** Why there is no BGP session. `because` follows "the BGP session to router (192.0.2.1) is down, ", and is empty if the cause is unknown. */
 export interface SessionCause<Known extends Cause = Cause> {
   readonly cause: Known
   readonly certainty?: "probable"
@@ -40,7 +40,7 @@ export const withoutSession = (
   { peer, address }: Pick<FailedSession, "peer" | "address">,
   { because }: SessionCause,
 ): string =>
-  `no BGP session with ${address === "" || address === peer ? peer : `${peer} (${address})`}${because === "" ? "" : `, ${because}`}`
+  `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down${because === "" ? "" : `, ${because}`}`
 
 const nameOf = (code: number, subcode: number): string => notificationNames[code]?.subcodes[subcode] ?? ""
 
@@ -51,20 +51,21 @@ export function byNotification({
   const says = (code: number, ...subcodes: readonly number[]): boolean =>
     subcodes.some((subcode) => lastError.includes(nameOf(code, subcode)))
   const { open, cease, holdTimer } = errorCode
-  if (says(open, openSubcode.badPeerAs)) return { cause: "bgp-wrong-as", because: "because the AS numbers do not fit" }
+  if (says(open, openSubcode.badPeerAs))
+    return { cause: "bgp-wrong-as", because: "because the AS numbers do not match" }
   if (says(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
     return { cause: "bgp-shut-down-by-router", because: "because the router has shut it down" }
   if (says(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
-    return { cause: "bgp-refused-by-router", because: "because the router does not want this neighbour" }
+    return { cause: "bgp-refused-by-router", because: "because the router rejects this neighbor" }
   if (
     says(open, openSubcode.badIdentifier, openSubcode.unacceptableHoldTime, openSubcode.unsupportedCapability) ||
     says(open, openSubcode.unsupportedVersion, openSubcode.unsupportedParameter)
   )
-    return { cause: "bgp-not-agreed", because: "because the two sides do not agree on its terms" }
+    return { cause: "bgp-not-agreed", because: "because an OPEN message was rejected" }
   if (lastError.includes(notificationNames[holdTimer]?.name ?? "-"))
     return {
       cause: "bgp-hold-timer",
-      because: "because one side has heard nothing from the other for the hold time",
+      because: "because the hold timer expired",
     }
   return undefined
 }
@@ -75,12 +76,12 @@ export function byLastTry({
   lastError = "",
 }: Pick<FailedSession, "port" | "lastError">): SessionCause<ErrorCause> {
   if (/refused/i.test(lastError))
-    return { cause: "bgp-port-closed", because: `because nothing listens on its port ${port}` }
+    return { cause: "bgp-port-closed", because: `because connections to port ${port} are refused` }
   if (/closed the connection|reset/i.test(lastError))
     return {
       cause: "bgp-refused-by-router",
       certainty: "probable",
-      because: "probably because the router does not know this neighbour",
+      because: "because the router closes the connection",
     }
-  return { cause: "bgp-session-down", because: "" }
+  return { cause: "bgp-session-down", certainty: "probable", because: "" }
 }

@@ -15,7 +15,17 @@ export const plural = (count: number, one: string, many = `${one}s`): string => 
 /** `has` or `have` behind a list of names. */
 export const verb = (names: readonly unknown[], one: string, many: string): string => (names.length === 1 ? one : many)
 
-export const milliseconds = (ms: number): string => `${ms < 10 ? Math.round(ms * 10) / 10 : Math.round(ms)} ms`
+/** Formats ports as `TCP ports 80 and 443 and UDP port 53`. */
+export const portNames = (ports: Known["service"]["ports"]): string =>
+  [...Map.groupBy(ports, ({ protocol }) => protocol)]
+    .map(([protocol, all]) => `${protocol} ${verb(all, "port", "ports")} ${list(all.map(({ port }) => String(port)))}`)
+    .join(" and ")
+
+/** Turns a statement into a sentence. Names, which may be case-sensitive, keep their first letter. */
+export const sentence = (text: string): string =>
+  text
+    .replace(/^(the|an?|another|no|gossip|pool|cannot) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
+    .replace(/(?<![.?])$/, ".")
 
 /** What clients notice of an address that nobody can reach. */
 export const silentAt = (addresses: readonly string[]): string => `does not answer at ${list(addresses)}`

@@ -21,7 +21,7 @@ export interface HostPort {
   neighbours(most: number): Outcome<readonly Neighbour[]>
   ways(most: number): Outcome<readonly Way[]>
   accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
-  reach(address: string): Outcome<Reach>
+  reach(address: string, vrf?: string): Outcome<Reach>
   tcpCounters(): ReadonlyMap<string, number>
 }
 
@@ -51,7 +51,7 @@ export const hostPort: HostPort = {
       return dump(fd, routeDump(family.ipv4, anyProtocol), netlinkType.newRoute, decodeWay, "routes", most)
     }),
   accepts,
-  reach: (address) => routingPort(anyProtocol).reach(address),
+  reach: (address, vrf) => routingPort(anyProtocol).reach(address, vrf),
   tcpCounters,
 }
 

@@ -54,6 +54,7 @@ export interface Link {
   readonly noArp: boolean
   readonly loopback: boolean
   readonly hasMaster: boolean
+  readonly masterIndex?: number
 }
 
 /** ifinfomsg and its attributes. Undefined when it is too short or has no name. */
@@ -64,6 +65,7 @@ export function decodeLink(body: DataView): Link | undefined {
   if (name === undefined) return undefined
   const flags = body.getUint32(8, true)
   const mac = attributes.get(linkAttribute.address)
+  const master = attributes.get(linkAttribute.master)
   return {
     index: body.getInt32(4, true),
     name: Buffer.from(name).toString("utf8").replace(/\0.*$/s, ""),
@@ -72,7 +74,8 @@ export function decodeLink(body: DataView): Link | undefined {
     broadcast: (flags & linkFlag.broadcast) !== 0,
     noArp: (flags & linkFlag.noArp) !== 0,
     loopback: (flags & linkFlag.loopback) !== 0,
-    hasMaster: attributes.has(linkAttribute.master),
+    hasMaster: master !== undefined,
+    ...(master?.length === 4 && { masterIndex: Buffer.from(master).readInt32LE() }),
   }
 }
 

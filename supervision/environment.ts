@@ -204,6 +204,8 @@ export interface NetworkInterface {
   readonly loopback: boolean
   /** Part of a bridge, bond, team or VRF; its master speaks for it. */
   readonly hasMaster: boolean
+  /** The interface index of that master. */
+  readonly masterIndex?: number
   readonly addresses: readonly {
     readonly address: string
     readonly prefixLength: number
@@ -324,7 +326,7 @@ export interface HostPort {
   /** Whether a packet that comes in there is taken, or dropped because of its source. `to` is an address of this host. */
   accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
   /** How a packet would leave now. An address of this host is an error. */
-  reach(address: string): ReturnType<RoutingPort["reach"]>
+  reach(address: string, vrf?: string): ReturnType<RoutingPort["reach"]>
   /** What the kernel has counted on TCP connections since it started, by its own names. */
   tcpCounters(): ReadonlyMap<string, number>
 }

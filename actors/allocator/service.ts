@@ -1,3 +1,4 @@
+import { quoted } from "../../common/plain-text.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
@@ -164,7 +165,14 @@ async function decideAnew(
     asked.push({ request: step.value, answer: answered.answer })
     step = deciding.next(answered.answer)
   }
-  const outstanding = act(now, seen, step.value, { pools: pools.definitions, hints, asked }, context)
+  const outstanding = act(
+    now,
+    seen,
+    step.value,
+    { pools: pools.definitions, hints, asked },
+    overwriterOf(state, seen),
+    context,
+  )
   return [{ ...now, outstanding }, over("done", now, step.value, mayHaveFreed(state, now))]
 }
 
@@ -211,12 +219,20 @@ function letGo(
   return { ...state, holding: next, certain: true }
 }
 
+/** Returns the field manager that replaced the assigned addresses in the status, or "" if a program removed them. */
+function overwriterOf({ holding }: ServiceState, { facts, intent }: Seen): string | undefined {
+  if (holding === undefined || intent !== undefined || facts.type !== "LoadBalancer") return undefined
+  if (facts.ingress.length === 0) return ""
+  return ingressOf(facts).join() === holding.addresses.join() ? undefined : facts.foreignStatusWriter
+}
+
 /** True when a write is outstanding. */
 function act(
   state: ServiceState,
   seen: Seen,
   { decision, because }: AllocationVerdict,
   on: Omit<AllocatedOn, "service">,
+  overwrittenBy: string | undefined,
   context: Self,
 ): boolean {
   const { key, writer, history } = state
@@ -228,7 +244,8 @@ function act(
     const message = "removed loadbalancer from service, services will be reprocessed"
     context.log.info(message, { event: "serviceUpdated", service: key })
   }
-  for (const event of decision.changed ? decision.events : []) {
+  const events = overwrittenBy ? [...decision.events, statusOverwritten(overwrittenBy)] : decision.events
+  for (const event of decision.changed ? events : []) {
     const whole = { key, uid: facts.uid, component: "metallb-controller", ...event }
     context.send(writer, { kind: "event", event: whole })
   }
@@ -240,6 +257,7 @@ function act(
       before: ingressOf(effective),
       decision,
       because,
+      ...(overwrittenBy !== undefined && { overwrittenBy }),
       on: { service: effective, ...on },
     }
     context.send(history, { kind: "addresses-decided", ...decided })
@@ -249,6 +267,13 @@ function act(
   else if (intent !== undefined) context.send(writer, { kind: "settled", key })
   return want !== undefined
 }
+
+const statusOverwritten = (manager: string) =>
+  ({
+    type: "Warning",
+    reason: "StatusOverwritten",
+    message: `Another program (field manager ${quoted(manager)}) overwrote status.loadBalancer. Disable it, or separate the two with spec.loadBalancerClass.`,
+  }) as const
 
 function refOf({ refs }: PoolDirectory, name: string) {
   const found = refs.get(name)

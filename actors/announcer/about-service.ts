@@ -16,12 +16,10 @@ export interface AboutService {
 
 export interface KnownService {
   readonly addresses: readonly string[]
-  readonly tcpPorts: readonly number[]
+  readonly ports: ServiceFacts["ports"]
   readonly endpoints: readonly Endpoint[]
   /** The node that should answer ARP and NDP for it. Absent: none. */
   readonly leader?: string
-  /** The interfaces on which that node announces it, by its advertisements. Absent: all, or not known. */
-  readonly leaderInterfaces?: readonly string[]
 }
 
 export function aboutService(
@@ -43,9 +41,8 @@ function knownService(
   const { leader, ips = [] } = decided ?? {}
   return omitUndefined({
     addresses: ips.length > 0 ? ips : ingress.map(({ ip }) => ip).filter((ip) => ip !== ""),
-    tcpPorts: ports.filter(({ protocol }) => protocol === "TCP").map(({ port }) => port),
+    ports,
     endpoints,
     leader,
-    leaderInterfaces: decided?.standing?.interfacesOf?.[leader ?? ""],
   })
 }

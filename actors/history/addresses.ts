@@ -9,12 +9,14 @@ export function addressEntry({
   before,
   decision,
   because,
+  overwrittenBy,
 }: Omit<AddressesDecided, "kind" | "on">): Entry | undefined {
   const { state, ingress, condition } = decision
   const about = {
     atMs,
     service,
     ...(condition !== undefined && { because: [condition.message, ...describeReservations(because)].join("; ") }),
+    ...(overwrittenBy !== undefined && { overwrittenBy }),
   }
   if (ingress.length > 0) {
     const what = ingress.join() === before.join() ? "address-kept" : "address-given"

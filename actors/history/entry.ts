@@ -26,6 +26,8 @@ type AddressEntry =
   | {
       readonly what: "address-given" | "address-kept" | "address-freed"
       readonly service: ServiceKey
+      /** Set if another program had overwritten the status: its field manager, or empty if that is not known. */
+      readonly overwrittenBy?: string
       readonly ips: readonly string[]
     }
   | { readonly what: "address-refused"; readonly service: ServiceKey }

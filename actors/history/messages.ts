@@ -42,6 +42,8 @@ export type HistoryCommand =
 /** The controller has decided something new about the addresses of a Service. */
 export interface AddressesDecided {
   readonly kind: "addresses-decided"
+  /** See the entry `address-given`. */
+  readonly overwrittenBy?: string
   readonly atMs: number
   readonly service: ServiceKey
   /** What it had before. */

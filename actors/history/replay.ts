@@ -71,7 +71,8 @@ export function replay(recorded: readonly (Entry | Fact)[]): Replay {
 
 /** Two versions may give the same reason in different words. */
 const isSame = (was: Decision, now: Difference["now"]): boolean =>
-  "what" in now && isDeepStrictEqual({ ...was, because: "" }, { ...now, because: "" })
+  "what" in now &&
+  isDeepStrictEqual({ ...was, because: "", overwrittenBy: "" }, { ...now, because: "", overwrittenBy: "" })
 
 function announcementNow(
   entry: Extract<Decision, { readonly protocol: Protocol }>,

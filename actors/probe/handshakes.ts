@@ -1,14 +1,16 @@
-import type { Attempt } from "../../diagnosis/observations.ts"
+import type { Attempt, IngressSeen, Looked } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { Ip } from "../../protocols/ip.ts"
+import { familyOf, type Ip } from "../../protocols/ip.ts"
 import { type Answer, decodeAnswer, type Flow } from "../../protocols/tcp/answer.ts"
-import { type Segment, segmentFrame } from "../../protocols/tcp/packet.ts"
+import { emptyDatagramFrame, type Segment, segmentFrame } from "../../protocols/tcp/packet.ts"
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
-import { type Link, tenths } from "./looking.ts"
+import { type Link, type Looking, refused, seen, tenths } from "./looking.ts"
 
 /** The system gives no connection of its own these ports, and the kernel's filter lets only them through. */
 const firstPort = 61_440
 const ports = 64
+/** Source ports rotate, so that probes that run at the same time are different flows. */
+let probesSent = 0
 /** Each of two SYNs is waited for this long. */
 const patienceMs = 500
 
@@ -17,6 +19,8 @@ export interface Target {
   readonly source: Ip
   readonly destination: Ip
   readonly port: number
+  /** Sends an empty UDP datagram instead of a SYN. Only an ICMP error counts as an answer to it. */
+  readonly isUdp?: boolean
   /** Six bytes: who gets the packet, whatever the kernel's routes say. */
   readonly mac: Uint8Array
 }
@@ -29,6 +33,7 @@ export interface Knocked extends Omit<Attempt, "outcome"> {
 
 interface Waiting {
   readonly segment: Segment
+  readonly isUdp: boolean
   readonly end: (knocked: Omit<Knocked, "afterMs">) => void
 }
 
@@ -49,12 +54,12 @@ export class Handshakes {
     this.#waiting = waiting
   }
 
-  async begin({ source, destination, port, mac }: Target): Promise<Knocked> {
+  async begin({ source, destination, port, mac, isUdp = false }: Target): Promise<Knocked> {
     const { clock, timers, random } = this.#environment
     const segment: Segment = {
       source,
       destination,
-      sourcePort: firstPort + (random.u32() % ports),
+      sourcePort: firstPort + (probesSent++ % ports),
       destinationPort: port,
       sequence: random.u32(),
       acknowledgement: 0,
@@ -62,7 +67,7 @@ export class Handshakes {
       ack: false,
       rst: false,
     }
-    const frame = segmentFrame(mac, this.#link.mac, segment)
+    const frame = (isUdp ? emptyDatagramFrame : segmentFrame)(mac, this.#link.mac, segment)
     const sentMs = clock.monotonicMs()
     const knocked = await new Promise<Knocked>((resolve) => {
       const end = (outcome: Omit<Knocked, "afterMs">) => {
@@ -70,7 +75,7 @@ export class Handshakes {
         // While only frames come, this thread's loop leaves no time for promises.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
-      const waiting = { segment, end }
+      const waiting = { segment, isUdp, end }
       this.#waiting.add(waiting)
       const give = () => {
         this.#socket.send(frame)
@@ -110,7 +115,9 @@ export function openHandshakes(
       frame(bytes) {
         const answer = decodeAnswer(bytes)
         if (!answer.ok) return
+        const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
         for (const one of waiting) {
+          if (one.isUdp !== isUdp) continue
           const outcome = outcomeOf(one.segment, answer.value)
           if (outcome === undefined) continue
           waiting.delete(one)
@@ -121,6 +128,30 @@ export function openHandshakes(
     },
   )
   return opened.ok ? { ok: true, value: new Handshakes(link, environment, opened.value, waiting) } : opened
+}
+
+/** Probes every port of the Service through one MAC. Without a source address, each outcome is `no-source`. */
+export async function probePorts(
+  link: Link,
+  { source, destination, mac }: Pick<Target, "destination" | "mac"> & { readonly source: Ip | undefined },
+  { environment, subject }: Looking,
+): Promise<Looked<readonly Omit<IngressSeen, "mac">[]>> {
+  const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
+  if (source === undefined) return seen(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
+  const handshakes = openHandshakes(link, familyOf(destination), environment)
+  if (!handshakes.ok) return refused(handshakes.error)
+  const probes = targets.map(async (target) => ({
+    ...target,
+    source,
+    ...(await handshakes.value.begin({
+      source,
+      destination,
+      mac,
+      port: target.port,
+      isUdp: target.protocol === "UDP",
+    })),
+  }))
+  return seen(await Promise.all(probes).finally(() => handshakes.value.close()))
 }
 
 /** Undefined: it answers another one. RFC 9293 §3.10.7.3: whoever answers a SYN acknowledges its number. */

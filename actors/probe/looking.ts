@@ -1,12 +1,21 @@
-import type { Hindrance, HindranceReason, Looked, Observations, Question } from "../../diagnosis/observations.ts"
+import type {
+  Hindrance,
+  HindranceReason,
+  InterfaceSeen,
+  Looked,
+  Observations,
+  Question,
+} from "../../diagnosis/observations.ts"
 import type { HostPort, NetworkError, NetworkInterface, Environment } from "../../supervision/environment.ts"
 import { judgeInterface, type NamePattern } from "../layer2/selection.ts"
 import type { Subject } from "./messages.ts"
+import type { RequestBudget } from "./request-budget.ts"
 
 /** What every question is answered with. */
 export interface Looking {
   readonly environment: Environment
   readonly host: HostPort
+  readonly budget: RequestBudget
   readonly subject: Subject
   readonly links: readonly Link[]
 }
@@ -14,12 +23,14 @@ export interface Looking {
 /** An interface of this node, and whether its speaker can announce there. */
 export interface Link extends NetworkInterface {
   readonly canAnnounce: boolean
+  /** The first rule that keeps the speaker from answering ARP or NDP here. */
+  readonly restriction?: InterfaceSeen["restriction"]
 }
 
 export function linksOf(interfaces: readonly NetworkInterface[], exclude: NamePattern | undefined): readonly Link[] {
   return interfaces.map((link) => {
-    const { arp, ndp } = judgeInterface(link, exclude).decision
-    return { ...link, canAnnounce: arp || ndp }
+    const { decision, because } = judgeInterface(link, exclude)
+    return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: because[0]?.rule }
   })
 }
 
@@ -36,11 +47,11 @@ export const failed = (questions: readonly Question[], because: string): Observa
 export const refused = ({ code, message }: NetworkError): { readonly couldNotLook: Hindrance } =>
   hindered(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)
 
-/** What was seen of each part; where nothing was, why not. */
+/** Combines the parts of one probe. If a part could not be probed, the whole is incomplete and has that reason. */
 export function together<Part>(parts: readonly Looked<Part>[]): Looked<readonly Part[]> {
   const found = parts.flatMap((part) => ("seen" in part ? [part.seen] : []))
   const hindrance = parts.find((part) => "couldNotLook" in part)
-  return found.length === 0 && hindrance !== undefined ? hindrance : seen(found)
+  return hindrance ?? seen(found)
 }
 
 export const pause = (environment: Environment, ms: number): Promise<void> =>

@@ -1,4 +1,4 @@
-import type { Observations, Question } from "../../diagnosis/observations.ts"
+import type { Observations, ProbeTargets, Question, ServicePort } from "../../diagnosis/observations.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { SessionReport } from "../session/messages.ts"
 
@@ -14,6 +14,7 @@ export interface ProbeCommand {
   /** `namespace/name` */
   readonly service: string
   readonly questions: readonly Question[]
+  readonly targets?: ProbeTargets
   readonly replyTo: ActorRef<Probed>
 }
 
@@ -41,13 +42,14 @@ export interface Seen {
 
 export interface Subject {
   readonly addresses: readonly string[]
-  readonly tcpPorts: readonly number[]
+  /** TCP and UDP ports. */
+  readonly ports: readonly ServicePort[]
   readonly endpoints: readonly AskedEndpoint[]
   readonly endpointsLeftOut: number
   /** Who should answer ARP and NDP. Absent: nobody, or not known. */
   readonly leader?: Leader
-  /** The MACs of the other speakers, the leader's left out: whose kernel may answer as well. */
-  readonly otherMacs: readonly string[]
+  /** The addresses of the node for the `nextHop` probe. */
+  readonly nextHopAddresses: readonly string[]
   /** The BGP sessions of this node. */
   readonly sessions: readonly SessionReport[]
 }

@@ -5,7 +5,7 @@ export function withNames(
   answers: Observations["answers"],
   nodeOf: (mac: string) => string | undefined,
 ): Observations["answers"] {
-  const { answerers, routers } = answers
+  const { answerers } = answers
   const named = <Some extends Asked>(asked: Some): Some => ({
     ...asked,
     replies: asked.replies.map((reply) => {
@@ -19,11 +19,8 @@ export function withNames(
     ...(seen.toLeaderAlone && { toLeaderAlone: named(seen.toLeaderAlone) }),
     ...(seen.forLeadersOwnAddress && { forLeadersOwnAddress: named(seen.forLeadersOwnAddress) }),
   })
-  const router = ({ broughtTo, ...seen }: Answers["routers"][number]): Answers["routers"][number] =>
-    broughtTo === undefined ? seen : { ...seen, broughtTo: nodeOf(broughtTo) ?? broughtTo }
   return {
     ...answers,
     ...(answerers && "seen" in answerers && { answerers: { seen: answerers.seen.map(answerer) } }),
-    ...(routers && "seen" in routers && { routers: { seen: routers.seen.map(router) } }),
   }
 }

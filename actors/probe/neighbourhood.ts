@@ -4,7 +4,7 @@ import { familyOf, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
 import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
-import { type Link, pause } from "./looking.ts"
+import { type Link, type Looking, pause } from "./looking.ts"
 
 export interface Reply {
   readonly ip: Ip
@@ -25,44 +25,37 @@ const nobody = "0.0.0.0" as Ip
 export class Neighbourhood {
   readonly #link: Link
   readonly #environment: Environment
+  readonly #budget: Looking["budget"]
   readonly #socket: PacketSocket
   readonly replies: Reply[]
 
-  constructor(link: Link, environment: Environment, socket: PacketSocket, replies: Reply[]) {
+  constructor(link: Link, { environment, budget }: Looking, socket: PacketSocket, replies: Reply[]) {
     this.#link = link
     this.#environment = environment
+    this.#budget = budget
     this.#socket = socket
     this.replies = replies
   }
 
   /**
-   * Everybody, or one MAC alone. Undefined: nothing was sent. An ARP request without a sender changes nobody's table
-   * (RFC 5227 §2.1.1). `introduced`: it says who we are, so that the other can send us packets.
+   * Sends one request as soon as the rate limit allows, by broadcast or to the MAC `to`. An ARP request has a sender address only
+   * with `hasSender`; without one it changes no host's cache (RFC 5227 §2.1.1).
+   * @throws {Error} if the request cannot be sent.
    */
-  ask(target: Ip, to?: string, introduced = false): Sent | undefined {
+  async ask(target: Ip, to?: string, hasSender = false): Promise<Sent> {
     const { mac } = this.#link
     const [own, destination] = [ownAddress(this.#link, target), to === undefined ? undefined : parseMac(to)]
     const six = familyOf(target) === "ipv6"
-    const sender = six ? (own ?? ownAddress(this.#link, linkLocal)) : introduced ? own : nobody
-    if (sender === undefined) return undefined
+    const sender = six ? (own ?? ownAddress(this.#link, linkLocal)) : ((hasSender ? own : undefined) ?? nobody)
+    if (sender === undefined) throw new Error(`${this.#link.name} has no IPv6 address`)
+    await this.#budget.acquire()
     const atMs = this.#environment.clock.monotonicMs()
     const question = { mac, senderIp: sender, target, to: destination }
     // By it the leader's speaker knows these questions from all others.
     const nonce = this.#environment.random.bytes(6)
     const sent = this.#socket.send(six ? solicitationFrame({ ...question, nonce }) : arpRequestFrame(question))
-    return sent.ok ? { sender, atMs } : undefined
-  }
-
-  /** The first who says that it has the address. It learns who we are. Undefined: nobody in time. */
-  async find(target: Ip, withinMs: number): Promise<string | undefined> {
-    const endMs = this.#environment.clock.monotonicMs() + withinMs
-    for (let asked = 0; this.#environment.clock.monotonicMs() < endMs; asked++) {
-      if (asked % 10 === 0) this.ask(target, undefined, true)
-      await pause(this.#environment, 5)
-      const reply = this.replies.find(({ ip }) => ip === target)
-      if (reply !== undefined) return reply.mac
-    }
-    return undefined
+    if (!sent.ok) throw new Error(sent.error.message)
+    return { sender, atMs }
   }
 
   close(): void {
@@ -73,8 +66,9 @@ export class Neighbourhood {
 export function openNeighbourhood(
   link: Link,
   family: "ipv4" | "ipv6",
-  environment: Environment,
+  context: Looking,
 ): { readonly ok: true; readonly value: Neighbourhood } | { readonly ok: false; readonly error: NetworkError } {
+  const { environment } = context
   const replies: Reply[] = []
   const [frames, decode] =
     family === "ipv4"
@@ -93,7 +87,28 @@ export function openNeighbourhood(
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new Neighbourhood(link, environment, opened.value, replies) } : opened
+  return opened.ok ? { ok: true, value: new Neighbourhood(link, context, opened.value, replies) } : opened
+}
+
+const resolveTimeoutMs = 200
+
+/**
+ * Resolves a neighbour's MAC with at most two requests. Returns undefined if it does not reply.
+ * @throws {Error} if no request can be sent.
+ */
+export async function resolveMac(link: Link, target: Ip, context: Looking): Promise<string | undefined> {
+  const opened = openNeighbourhood(link, familyOf(target), context)
+  if (!opened.ok) throw new Error(opened.error.message)
+  const found = () => opened.value.replies.find(({ ip }) => ip === target)?.mac
+  try {
+    for (let attempt = 0; attempt < 2 && found() === undefined; attempt++) {
+      await opened.value.ask(target, undefined, true)
+      await pause(context.environment, resolveTimeoutMs)
+    }
+    return found()
+  } finally {
+    opened.value.close()
+  }
 }
 
 /** Of a reply that has been decoded: the target of ARP (RFC 826), the destination of IPv6 (RFC 8200 §3). */

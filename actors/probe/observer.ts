@@ -2,15 +2,16 @@ import type { Answers, Looked, Observations } from "../../diagnosis/observations
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { describe } from "../../supervision/describe.ts"
 import { compilePattern, type NamePattern } from "../layer2/selection.ts"
-import { hindered, linksOf, type Looking, refused } from "./looking.ts"
+import { failed, hindered, linksOf, type Looking } from "./looking.ts"
 import type { Look, ObserverQuestion } from "./messages.ts"
-import { lookForAnswerers } from "./questions/answerers.ts"
+import { probeAnswerers } from "./questions/answerers.ts"
 import { lookAtEndpoints } from "./questions/endpoints.ts"
 import { lookAtInterfaces } from "./questions/interfaces.ts"
 import { lookAtRouters } from "./questions/routers.ts"
 import { lookAtSessions } from "./questions/sessions.ts"
-import { lookForWayIn } from "./questions/way-in.ts"
-import { lookAtWayBack } from "./questions/way-back.ts"
+import { probeIngress, probeNextHop } from "./questions/ingress.ts"
+import { probeReturnPath } from "./questions/return-path.ts"
+import { RequestBudget } from "./request-budget.ts"
 
 /** Survives structured clone. */
 export interface ObserverConfig {
@@ -20,17 +21,19 @@ export interface ObserverConfig {
 
 interface ObserverState {
   readonly exclude: NamePattern | undefined
+  readonly budget: RequestBudget
 }
 
 const questions: {
   readonly [Name in ObserverQuestion]: (looking: Looking) => Looked<Answers[Name]> | Promise<Looked<Answers[Name]>>
 } = {
   interfaces: lookAtInterfaces,
-  answerers: lookForAnswerers,
-  wayIn: lookForWayIn,
+  answerers: probeAnswerers,
+  ingress: probeIngress,
+  nextHop: probeNextHop,
   routers: lookAtRouters,
   sessions: lookAtSessions,
-  wayBack: lookAtWayBack,
+  returnPath: probeReturnPath,
   endpoints: lookAtEndpoints,
 }
 
@@ -40,9 +43,9 @@ const questions: {
  */
 export const observerActor: Actor<ObserverConfig, ObserverState, Look> = {
   kind: "observer",
-  start({ excludeInterfaces }) {
+  start({ excludeInterfaces }, { environment }) {
     const exclude = compilePattern("excludeInterfaces", excludeInterfaces)
-    return { exclude: exclude.ok ? exclude.value : undefined }
+    return { exclude: exclude.ok ? exclude.value : undefined, budget: new RequestBudget(environment.timers) }
   },
   receive(state, message, context) {
     // Others may ask meanwhile.
@@ -52,19 +55,17 @@ export const observerActor: Actor<ObserverConfig, ObserverState, Look> = {
 }
 
 async function look(
-  { exclude }: ObserverState,
+  { exclude, budget }: ObserverState,
   message: Look,
   { environment }: Context<Look>,
 ): Promise<Observations["answers"]> {
   const { host } = environment
   const interfaces = environment.packets.interfaces()
-  const failed = host === undefined ? hindered("failed", "this thread was given no way to ask its host") : undefined
-  const asked = message.questions.map(async (name) => {
-    if (host === undefined) return [name, failed] as const
-    if (!interfaces.ok) return [name, refused(interfaces.error)] as const
-    const looking: Looking = { environment, host, subject: message.subject, links: linksOf(interfaces.value, exclude) }
-    return [name, await answer(name, looking)] as const
-  })
+  if (host === undefined) return failed(message.questions, "the probe thread has no access to the host")
+  if (!interfaces.ok) return failed(message.questions, interfaces.error.message)
+  const links = linksOf(interfaces.value, exclude)
+  const looking: Looking = { environment, host, budget, subject: message.subject, links }
+  const asked = message.questions.map(async (name) => [name, await answer(name, looking)] as const)
   return Object.fromEntries(await Promise.all(asked))
 }
 

@@ -1,4 +1,4 @@
-import type { Observations, Question } from "../../diagnosis/observations.ts"
+import type { Observations, ProbeTargets, Question } from "../../diagnosis/observations.ts"
 import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
 import { describe } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -28,14 +28,14 @@ interface ProbeState {
   readonly observer: ActorRef<Look> | undefined
 }
 
-type About = Omit<AboutService, "known"> & { readonly known: KnownService }
+type About = Omit<AboutService, "known"> & { readonly known: KnownService; readonly targets: ProbeTargets }
 
 /** A thread costs some 14 MB of memory. */
 const unneededMs = 60_000
 /** How long the other actors of the speaker may take to say what they know. */
-const knownWithinMs = 500
-/** The slowest question waits twice for silence. The thread may have to start first. */
-const seenWithinMs = 5_000
+const knownWithinMs = 2_000
+/** A probe may have to wait for the ARP rate limit. */
+const seenWithinMs = 25_000
 
 /** Answers the questions of `troupe diagnose` about one Service: what this node sees of it. */
 export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
@@ -65,7 +65,11 @@ export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
   },
 }
 
-async function answer(state: ProbeState, { service, questions, replyTo }: ProbeCommand, context: Context<Message>) {
+async function answer(
+  state: ProbeState,
+  { service, questions, targets = {}, replyTo }: ProbeCommand,
+  context: Context<Message>,
+) {
   const { clock } = context.environment
   const { announcer, nodeName } = state.config
   const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
@@ -75,7 +79,7 @@ async function answer(state: ProbeState, { service, questions, replyTo }: ProbeC
   if (asked.ok && known === undefined) return context.send(replyTo, { kind: "unknown-service" })
   const answers =
     asked.ok && known !== undefined
-      ? await look(state, questions, { ...asked.value, known }, context)
+      ? await look(state, questions, { ...asked.value, known, targets }, context)
       : failed(questions, "the announcer of this speaker does not answer")
   const tookMs = Math.round(clock.monotonicMs() - fromMs)
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, tookMs, answers } })
@@ -110,8 +114,9 @@ async function observe(
 ): Promise<Observations["answers"]> {
   const status = (to: ActorRef<PeersStatus>): PeersCommand => ({ kind: "status", replyTo: to })
   const told = await context.ask<PeersCommand, PeersStatus>(peers, status, knownWithinMs)
-  const subject = subjectOf(about.known, about, told.ok ? told.value.sessions : [], nodeName)
+  if (!told.ok) return failed(questions, "the state of the BGP sessions is not available")
+  const subject = subjectOf(about.known, about, told.value.sessions, nodeName, about.targets)
   const make = (to: ActorRef<Seen>): Look => ({ kind: "look", questions, subject, replyTo: to })
   const asked = await context.ask<Look, Seen>(observer, make, seenWithinMs)
-  return asked.ok ? asked.value.answers : failed(questions, "the thread that looks did not answer in time")
+  return asked.ok ? asked.value.answers : failed(questions, "the probe timed out")
 }

@@ -4,7 +4,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
 import type { SessionReport } from "../session/messages.ts"
 import { hindered, type Link, type Looking, refused, seen } from "./looking.ts"
-import { openNeighbourhood, ownAddress } from "./neighbourhood.ts"
+import { ownAddress, resolveMac } from "./neighbourhood.ts"
 
 /** How packets to a BGP peer leave this node. */
 export interface RouterPath {
@@ -14,18 +14,19 @@ export interface RouterPath {
   readonly gateway?: Ip
 }
 
-const findWithinMs = 300
+const maxNeighbours = 20_000
 
 export function pathTo(
   { transport, address }: Pick<SessionReport, "transport" | "address">,
   { host, links }: Pick<Looking, "host" | "links">,
 ): Looked<RouterPath> {
   const peer = parseIp(transport.remote.address) ?? parseIp(address)
-  if (peer === undefined) return hindered("not-known", "the peer has made no address of its own known yet")
+  if (peer === undefined) return hindered("not-known", "the address of the peer is not known yet")
   // A link-local address means nothing without its link.
   const named = links.find(({ name }) => name === transport.interface)
   if (named !== undefined) return seen({ link: named, peer })
-  const way = host.reach(peer)
+  const way = host.reach(peer, transport.vrf)
+  if (!way.ok && /^E(NET|HOST)UNREACH$/.test(way.error.code)) return hindered("no-route", way.error.message)
   if (!way.ok) return refused(way.error)
   const link = links.find(({ index }) => index === way.value.interfaceIndex)
   const gateway = way.value.gateway === undefined ? undefined : parseIp(way.value.gateway)
@@ -34,19 +35,16 @@ export function pathTo(
 }
 
 /** The MAC of the peer, or of the router that leads to it. */
-export async function macOn(
-  { link, peer, gateway }: RouterPath,
-  { environment }: Looking,
-): Promise<Looked<Uint8Array>> {
+export async function macOn({ link, peer, gateway }: RouterPath, context: Looking): Promise<Looked<Uint8Array>> {
   const near = gateway ?? peer
-  const neighbourhood = openNeighbourhood(link, familyOf(near), environment)
-  if (!neighbourhood.ok) return refused(neighbourhood.error)
-  const found = await neighbourhood.value.find(near, findWithinMs)
-  neighbourhood.value.close()
+  const neighbours = context.host.neighbours(maxNeighbours)
+  const cached = (neighbours.ok ? neighbours.value : []).find(
+    ({ address, interfaceIndex, mac }) => address === near && interfaceIndex === link.index && mac.length === 6,
+  )
+  if (cached !== undefined) return seen(cached.mac)
+  const found = await resolveMac(link, near, context)
   const mac = found === undefined ? undefined : parseMac(found)
-  return mac === undefined
-    ? hindered("not-known", `${near} does not answer ${near === peer ? "" : "as the way to the peer "}on ${link.name}`)
-    : seen(mac)
+  return mac === undefined ? hindered("no-neighbour", `${near} does not answer ARP or NDP on ${link.name}`) : seen(mac)
 }
 
 /** An address of this node from which an answer finds back: in the subnet of the router, or any that is not link-local. */

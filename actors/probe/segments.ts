@@ -3,26 +3,26 @@ import type { Link } from "./looking.ts"
 import type { Leader } from "./messages.ts"
 import { ownAddress } from "./neighbourhood.ts"
 
-const mostLinks = 4
+const maxLinks = 4
 
 /**
- * On which interfaces of this node clients of the address would ask for it: those whose subnet it belongs to; else those on a
- * segment with the leader; else all. Interfaces have the same name on all nodes, as an L2Advertisement that names some expects.
+ * Selects the interfaces on which clients would resolve the address. That is the first interface in its subnet, if there is one.
+ * Otherwise it is every interface that the L2Advertisement names; or the segment of the announcing node and every interface
+ * without an address, such as a VLAN that only carries Service traffic. Interfaces have the same names on all nodes.
  */
 export function linksFor(address: Ip, links: readonly Link[], leader: Leader | undefined): readonly Link[] {
   const family = familyOf(address)
-  const named = leader?.interfaces
   const able = links.filter(
-    (link) =>
-      link.canAnnounce &&
-      (named?.includes(link.name) ?? true) &&
-      link.addresses.some((own) => own.address.includes(":") === (family === "ipv6")),
+    (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),
   )
-  const nearest = [
-    able.filter((link) => ownAddress(link, address) !== undefined),
-    able.filter((link) => leaderOn(link, family, leader) !== undefined),
-  ].find((some) => some.length > 0)
-  return (nearest ?? able).slice(0, mostLinks)
+  const named = able.filter(({ name }) => leader?.interfaces?.includes(name) ?? true)
+  const inSubnet = [...named, ...able].find((link) => ownAddress(link, address) !== undefined)
+  if (inSubnet !== undefined) return [inSubnet]
+  if (leader === undefined) return []
+  const shared = named.filter((link) => leaderOn(link, family, leader) !== undefined)
+  if (leader.interfaces !== undefined || shared.length === 0) return named.slice(0, maxLinks)
+  const unnumbered = named.filter(({ addresses }) => addresses.every((own) => /^fe[89ab]/.test(own.address)))
+  return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 
 /** The leader's own address in a subnet of that link. */

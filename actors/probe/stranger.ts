@@ -2,7 +2,7 @@ import { formatMac, sameBytes } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { linkLocalOf } from "../../protocols/ndp/link-local.ts"
 import type { Link, Looking } from "./looking.ts"
-import { openNeighbourhood, ownAddress } from "./neighbourhood.ts"
+import { ownAddress, resolveMac } from "./neighbourhood.ts"
 import type { RouterPath } from "./router-path.ts"
 
 /** An address of this node, and one of the peer. */
@@ -12,7 +12,6 @@ export interface Pair {
 }
 
 const mostNeighbours = 20_000
-const findWithinMs = 300
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
@@ -22,8 +21,9 @@ const anyLinkLocal = "fe80::1" as Ip
 export async function asStranger(
   { link, peer, gateway }: RouterPath,
   { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
-  { environment, host, subject }: Looking,
+  context: Looking,
 ): Promise<Pair | undefined> {
+  const { host, subject } = context
   const second = secondAddress(link, source, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
   const own = ownAddress(link, anyLinkLocal)
@@ -35,10 +35,7 @@ export async function asStranger(
       )
     : undefined
   const destination = parseIp(known?.address ?? "") ?? linkLocalOf(mac)
-  const neighbourhood = openNeighbourhood(link, "ipv6", environment)
-  if (!neighbourhood.ok) return undefined
-  const found = await neighbourhood.value.find(destination, findWithinMs)
-  neighbourhood.value.close()
+  const found = await resolveMac(link, destination, context)
   return found === formatMac(mac) ? { source: own, destination } : undefined
 }
 

@@ -1,13 +1,13 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { ProbeTargets } from "../../diagnosis/observations.ts"
 import type { AboutService, KnownService } from "../announcer/about-service.ts"
 import type { SessionReport } from "../session/messages.ts"
 import type { AskedEndpoint, Leader, Subject } from "./messages.ts"
 
 /** So that no question takes long, or floods anybody. */
-const mostEndpoints = 64
-const mostAddresses = 4
-const mostPorts = 4
-const mostOthers = 64
+const maxEndpoints = 512
+const maxAddresses = 4
+const maxPorts = 128
 
 /** All that may be looked at for the sake of one Service. */
 export function subjectOf(
@@ -15,6 +15,7 @@ export function subjectOf(
   { members, nodes }: Pick<AboutService, "members" | "nodes">,
   sessions: readonly SessionReport[],
   nodeName: string,
+  targets: ProbeTargets,
 ): Subject {
   const endpoints = known.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
     addresses.flatMap((address) =>
@@ -25,21 +26,19 @@ export function subjectOf(
   const here = (endpoint: AskedEndpoint) => Number(endpoint.node === nodeName)
   endpoints.sort((a, b) => here(b) - here(a))
   return omitUndefined({
-    addresses: known.addresses.slice(0, mostAddresses),
-    tcpPorts: known.tcpPorts.slice(0, mostPorts),
-    endpoints: endpoints.slice(0, mostEndpoints),
-    endpointsLeftOut: Math.max(0, endpoints.length - mostEndpoints),
-    leader: leaderOf(known, members, nodes, nodeName),
-    otherMacs: [...members.values()]
-      .filter(({ name }) => name !== nodeName && name !== known.leader)
-      .flatMap(({ mark }) => mark?.macs ?? [])
-      .slice(0, mostOthers),
+    addresses: known.addresses.slice(0, maxAddresses),
+    ports: known.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),
+    endpoints: endpoints.slice(0, maxEndpoints),
+    endpointsLeftOut: Math.max(0, endpoints.length - maxEndpoints),
+    leader: leaderOf(known, targets, members, nodes, nodeName),
+    nextHopAddresses: nodes.get(targets.nextHop ?? "")?.internalIPs ?? [],
     sessions,
   })
 }
 
 function leaderOf(
-  { leader: node, leaderInterfaces: interfaces }: KnownService,
+  known: KnownService,
+  { leader: node = known.leader, interfaces }: ProbeTargets,
   members: AboutService["members"],
   nodes: AboutService["nodes"],
   nodeName: string,

@@ -42,7 +42,7 @@ export interface Found {
  * on this host.
  */
 export async function withDaemons<T>(options: DaemonOptions, use: (found: Found) => Promise<T>): Promise<T> {
-  const { socket, address, kubeconfig, context, lab, node } = options
+  const { socket, address, node } = options
   if (socket !== undefined || address !== undefined) {
     if (node !== undefined) throw new UserError("--node beside --socket or --address: they name a speaker already")
     return use({ daemons: [{ name: "", at: socket ?? hostPort(address ?? "") }], missing: [] })
@@ -52,9 +52,7 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: Found)
     const daemons = only(node, labDaemons(place.lab), labTitle(place.lab))
     return use({ daemons, missing: [], lab: place.lab })
   }
-  const usual = usualConfig()
-  const named = [kubeconfig, context, lab, place.kubeconfig].some((option) => option !== undefined)
-  if (!named && (usual === undefined || usual === "pod")) {
+  if (isLocalSpeaker(options, place)) {
     if (node !== undefined)
       throw new UserError(`--node ${node}: of which cluster? Give --kubeconfig, --context or --lab`)
     const token = async () => (await tokenFromEnvironment()) ?? readPodToken()
@@ -62,6 +60,17 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: Found)
   }
   return withCluster(options, async (cluster) => use(await clusterDaemons(cluster, options)))
 }
+
+/** Returns true if there is no cluster or lab to connect to, or the command runs in a Pod. */
+function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, place: Place): boolean {
+  const usual = usualConfig()
+  const isNamed = [kubeconfig, context, lab, place.kubeconfig, place.lab].some((option) => option !== undefined)
+  return !isNamed && (usual === undefined || usual === "pod")
+}
+
+/** Returns true if the options select all daemons of a cluster or lab, and not a single one. */
+export const isWholeCluster = async (options: DaemonOptions): Promise<boolean> =>
+  (options.socket ?? options.address ?? options.node) === undefined && !isLocalSpeaker(options, await placeOf(options))
 
 /** Of a lab by their sockets, of a cluster by port forwarding to their Pods. */
 export const daemonsIn = async (cluster: Cluster, place: Place, options: DaemonOptions): Promise<Found> =>

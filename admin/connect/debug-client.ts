@@ -7,7 +7,7 @@ import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
 import type { Heard } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
 import type { RoutesReport } from "../../actors/session/messages.ts"
-import type { Observations, Question } from "../../diagnosis/observations.ts"
+import type { Observations, ProbeTargets, Question } from "../../diagnosis/observations.ts"
 import type { SystemCounters, TreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { reasonOf } from "../../common/output.ts"
@@ -75,10 +75,20 @@ export async function askDrain(at: DebugAt, what: "status" | "drain" | "undo", f
 }
 
 /** What a speaker sees of a Service on the network. A UserError when it cannot look. */
-export async function probe(at: DebugAt, service: string, questions: readonly Question[]): Promise<Observations> {
-  const path = `/debug/probe?service=${encodeURIComponent(service)}&ask=${questions.join(",")}`
-  return JSON.parse(await ask(at, "POST", path)) as Observations
+export async function probe(
+  at: DebugAt,
+  service: string,
+  questions: readonly Question[],
+  targets: ProbeTargets = {},
+  signal?: AbortSignal,
+): Promise<Observations> {
+  const query = new URLSearchParams({ service, ask: questions.join() })
+  for (const [name, value] of Object.entries(targets)) query.set(name, String(value))
+  return JSON.parse(await ask(at, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal)) as Observations
 }
+
+/** A probe may have to wait for the speaker's ARP rate limit. */
+const probeTimeoutMs = 30_000
 
 /** The frames that a node has captured since the last question with the same `id`. */
 export async function capture(at: DebugAt, id: string, address: string): Promise<Captured> {

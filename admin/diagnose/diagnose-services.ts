@@ -1,59 +1,87 @@
+import { setMaxListeners } from "node:events"
+import { UserError } from "../../common/user-error.ts"
+import type { ServiceKey } from "../../config/facts.ts"
+import { combineAttempts, isSettled } from "../../diagnosis/attempts.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../diagnosis/judge.ts"
+import type { Known } from "../../diagnosis/known.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { UserError } from "../../common/user-error.ts"
 import { type ClusterOptions, placeOf, withCluster } from "../connect/cluster.ts"
 import { serviceNamed } from "../connect/service-name.ts"
 import { gather } from "./gather.ts"
 import { knowledgeOf } from "./knowledge.ts"
-import { lookingBy } from "./look.ts"
+import { Prober } from "./prober.ts"
 
-export interface Asked extends ClusterOptions {
-  /** Of the Service, or of those that are looked at. */
+export interface DiagnoseRequest extends ClusterOptions {
+  /** The namespace of the Services. */
   readonly namespace?: string
-  /** Keys of the Services to test. Default: all. */
-  readonly only?: ReadonlySet<string>
+  /** Restricts the diagnosis to these Services. */
+  readonly only?: ReadonlySet<ServiceKey>
   readonly troupeNamespace: string
   readonly lbClass?: string
-  /** A client's address. */
+  /** The address of a client. */
   readonly from?: string
+  /** Set to false to read state only. */
+  readonly probe?: boolean
+  /** Ends the probes early. The Services that are left have the state `unknown`. */
+  readonly signal?: AbortSignal
+  readonly onProgress?: (done: number, total: number) => void
 }
 
-/** After this time the network is not looked at any more, however many Services there are; and for one alone. */
-const endMs = { all: 3_000, one: 15_000 }
-/** Reading a large cluster may take long: then there is still so much time for the network. */
-const leastNetworkMs = 1_500
-
-/** One Service, or all of them. */
-export async function diagnoseServices(name: string | undefined, asked: Asked): Promise<readonly Diagnosis[]> {
-  const fromMs = performance.now()
-  const { namespace, from, troupeNamespace, lbClass } = asked
+/**
+ * Diagnoses the named Service, or all LoadBalancer Services in key order. A Service that does not pass is tested again with
+ * fresh state, so that a lost packet, a roll-out or a fail-over in progress is not reported as a failure.
+ * @throws {UserError} if the cluster cannot be read, or the Service or namespace does not exist.
+ */
+export async function diagnoseServices(
+  name: string | undefined,
+  request: DiagnoseRequest,
+): Promise<readonly Diagnosis[]> {
+  const { namespace, only, from, troupeNamespace: home, lbClass, signal = new AbortController().signal } = request
   const keyIn = name === undefined ? undefined : serviceNamed(name, namespace)
   const client = from === undefined ? undefined : parseIp(from)
-  if (from !== undefined && client === undefined) throw new UserError(`--from ${from}: give an IP address`)
-  const place = await placeOf(asked)
-  return withCluster(asked, async (cluster) => {
-    const gathered = await gather(cluster, place, troupeNamespace, lbClass, client, keyIn)
-    const knowledge = knowledgeOf(gathered)
-    const look = lookingBy({
-      ...gathered,
-      deadlineMs: Math.max(fromMs + endMs[name === undefined ? "all" : "one"], performance.now() + leastNetworkMs),
-    })
-    const wanted = keyIn?.(gathered.namespace)
-    const keys =
-      wanted === undefined
-        ? knowledge.services.filter((key) => isIn(key, namespace) && (asked.only?.has(key) ?? true))
-        : [wanted]
-    return Promise.all(
-      keys.map(async (key) => {
+  if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)
+  setMaxListeners(0, signal)
+  const place = await placeOf(request)
+  return withCluster(request, async (cluster) => {
+    const service = keyIn?.(cluster.namespace ?? "default")
+    const isSelected = (key: ServiceKey) =>
+      (only?.has(key) ?? true) && (namespace === undefined || key.startsWith(`${namespace}/`))
+    const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
+    let pending: Set<ServiceKey> | undefined
+    do {
+      const gathered = await gather(cluster, place, { home, lbClass, client, service })
+      const knowledge = knowledgeOf(gathered)
+      if (namespace !== undefined && !knowledge.hasNamespace(namespace))
+        throw new UserError(`there is no namespace ${namespace}`)
+      const keys = (pending ??= new Set(service === undefined ? knowledge.services.filter(isSelected) : [service]))
+      const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
+      const prober = new Prober(gathered.speakers, signal)
+      for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
+      const tests = [...keys].map(async (key) => {
         const known = knowledge.about(key)
-        if (known === undefined) throw new UserError(`there is no Service ${key}`)
-        const found = diagnose({ ...known, network: await look(known) })
-        return { ...found, notes: [...found.notes, ...gathered.unread] }
-      }),
-    )
+        if (known === undefined && key === service) throw new UserError(`there is no Service ${key}`)
+        // The Service was deleted since the last attempt.
+        if (known === undefined) return void (attempts.delete(key) && keys.delete(key))
+        const earlier = attempts.get(key) ?? []
+        const found =
+          skipped === undefined
+            ? await test(known, prober, earlier.at(-1))
+            : diagnose({ ...known, network: { kind: "not-asked", because: skipped } })
+        const all = [...earlier, { ...found, warnings: [...found.warnings, ...gathered.unread] }]
+        attempts.set(key, all)
+        if (skipped !== undefined || isSettled(all)) keys.delete(key)
+        request.onProgress?.(attempts.size - keys.size, attempts.size)
+      })
+      await Promise.all(tests)
+    } while (pending.size > 0 && !signal.aborted)
+    return [...attempts.values()].map((all) => all.reduce(combineAttempts))
   })
 }
 
-const isIn = (key: string, namespace: string | undefined): boolean =>
-  namespace === undefined || key.startsWith(`${namespace}/`)
+async function test(known: Known, prober: Prober, previous: Diagnosis | undefined): Promise<Diagnosis> {
+  const fromState = diagnose(known)
+  const isAnnounced = fromState.steps.some(({ step, result }) => step === "announced" && result === "passed")
+  if (!isAnnounced && fromState.cause !== "bgp-session-down") return fromState
+  return diagnose({ ...known, network: await prober.probe(known, previous?.cause?.startsWith("arp-") === true) })
+}

@@ -2,17 +2,23 @@ import { poolOf } from "../../decisions/announcement/service.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { Allocation as Allocated, Announced, Change, Known, KnownSession } from "../../diagnosis/known.ts"
+import type { Allocation as Allocated, Announced, Known, KnownSession } from "../../diagnosis/known.ts"
 import { isObject, type JsonObject, listOf, numberOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
+import { sliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { ourPods } from "../connect/pods.ts"
 import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
 import { type ObjectSet } from "../manifests/objects.ts"
-import { type SaidSession, saidIn, statusWriters } from "../manifests/said.ts"
+import { type SaidSession, saidIn } from "../manifests/said.ts"
 import { Allocation } from "../planning/allocation.ts"
 import { announced, inForce } from "../planning/announcements.ts"
 import { toldBy } from "../planning/told.ts"
+import type { History } from "../../actors/history/messages.ts"
+import { addressesOf, unique } from "../../diagnosis/words.ts"
+import { lostMembersOf } from "../status/checks.ts"
+import { gossipCutsIn, withActualLeader } from "./speaker-views.ts"
+import { disruptionsIn } from "./disruptions.ts"
 
 /** All that was read and asked about a cluster. */
 export interface Gathered {
@@ -25,11 +31,15 @@ export interface Gathered {
   readonly statuses: readonly SpeakerStatus[]
   /** Speakers that should have answered, by node, each with a sentence. */
   readonly silent: ReadonlyMap<string, string>
+  readonly histories?: readonly Pick<History, "name" | "nowMs" | "entries">[]
+  readonly missingHistories?: readonly string[]
+  readonly misplaced?: Known["misplaced"]
   readonly nowMs: number
   readonly client?: Ip
 }
 
-export interface Knowledge {
+export interface Knowledge extends Pick<Known, "configurationFaults" | "gossipCuts"> {
+  readonly hasNamespace: (name: string) => boolean
   /** In key order, those of type LoadBalancer. */
   readonly services: readonly ServiceKey[]
   /** Without the network: nobody has looked there yet. Undefined: there is no such Service. */
@@ -46,15 +56,27 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
   const told = toldBy(statuses)
   const { sessions } = saidIn(objects.values())
   const speakers = readySpeakers(facts.speakers, objects)
-  const pods = podsIn(objects)
-  const changes = changesIn(objects, nowMs)
-  const writers = new Map(
-    [...objects.values()].flatMap((object) =>
-      object["kind"] === "Service" ? [[keyOf(object), statusWriters(object)] as const] : [],
-    ),
-  )
+  const disruptions = disruptionsIn(gathered.histories ?? [])
+  const ofKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
+  const specs = new Map(ofKind("Service").map((object) => [keyOf(object), objectAt(object, "spec")]))
+  const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => sliceFacts(slice)?.service)
   const faults = force.faults.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
-  const stale = statuses.flatMap(({ node, configuration }) => configuration.faults.map((text) => `${node}: ${text}`))
+  const rejected = unique(statuses.flatMap(({ configuration }) => configuration.faults))
+  const shared = {
+    home,
+    nowMs,
+    controller,
+    nodes: facts.nodes,
+    pools: [...(force.whole?.pools.values() ?? [])],
+    peers: facts.configuration.peers.map(({ name }) => name),
+    missingHistories: gathered.missingHistories ?? [],
+    misplaced: gathered.misplaced ?? [],
+    configurationFaults: rejected.length > 0 ? rejected : faults,
+    speakers: [...statuses.map(({ node }) => node), ...silent.keys()].sort(),
+    silentSpeakers: silent,
+    lostMembers: new Map(statuses.map((status) => [status.node, lostMembersOf(status)])),
+    gossipCuts: gossipCutsIn(statuses),
+  }
 
   function allocated(service: ServiceFacts): Allocated {
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
@@ -71,30 +93,37 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
 
   return {
     services: [...facts.services.values()].flatMap(({ key, type }) => (type === "LoadBalancer" ? [key] : [])).sort(),
+    configurationFaults: shared.configurationFaults,
+    gossipCuts: shared.gossipCuts,
+    hasNamespace: (namespace) => facts.configuration.namespaces.some(({ name }) => name === namespace),
     about(key) {
       const service = facts.services.get(key)
       if (service === undefined) return undefined
       const endpoints = facts.endpoints.get(key)
       const { nodes } = facts
-      const who = announced(service, endpoints, force, omitUndefined({ nodes, speakers, loadBalancerClass, told }))
+      const elected = announced(service, endpoints, force, omitUndefined({ nodes, speakers, loadBalancerClass, told }))
       const pool = poolFor(service)
+      const who = withActualLeader(elected, service, pool, statuses)
       const known = sessionsOf(who, statuses, sessions)
+      const [spec = {}, ownSlices = []] = [specs.get(key), slices.get(key)]
+      const historyKeys = [
+        key,
+        ...addressesOf({ service }).slice(0, 1),
+        ...known.map(({ node, peer }) => `${node} ${peer}`),
+      ]
       return omitUndefined({
+        ...shared,
         service,
         endpoints: endpoints?.endpoints ?? [],
-        pods,
-        home,
+        pods: podsIn(ownSlices),
+        backedPorts: backedPortsIn(spec, ownSlices),
+        sourceRanges: textsOf(spec["loadBalancerSourceRanges"]).map((range) => range.trim()),
         allocation: allocated(service),
         announced: who,
         pool,
         ...(known.length > 0 && { sessions: known }),
-        configurationFaults: stale.length > 0 ? stale : faults,
-        controller,
-        statusWriters: writers.get(key) ?? [],
-        silentSpeakers: silent,
-        changes: changes.get(key) ?? [],
-        network: { kind: "not-asked", because: "no speaker was asked" },
-        nowMs,
+        disruptions: historyKeys.flatMap((one) => disruptions.get(one) ?? []),
+        network: { kind: "not-asked", because: "only the state was read" },
         client,
       })
     },
@@ -144,32 +173,33 @@ function sessionsOf(
   })
 }
 
-/** Names of Pods by their address, as EndpointSlices have them. */
-function podsIn(objects: ObjectSet): ReadonlyMap<string, string> {
-  const names = new Map<string, string>()
-  for (const object of objects.values()) {
-    if (object["kind"] !== "EndpointSlice") continue
-    for (const endpoint of listOf(object["endpoints"]).filter(isObject)) {
+/** Maps endpoint addresses to Pod names. The API server does not validate these names, and they end up in commands. */
+function podsIn(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
+  const endpoints = slices.flatMap((slice) => listOf(slice["endpoints"]).filter(isObject))
+  return new Map(
+    endpoints.flatMap((endpoint) => {
       const { kind, name } = objectAt(endpoint, "targetRef")
-      if (kind === "Pod") for (const address of textsOf(endpoint["addresses"])) names.set(address, textOf(name))
-    }
-  }
-  return names
+      const isPod = kind === "Pod" && /^[a-z0-9][a-z0-9.-]*$/.test(textOf(name))
+      return isPod ? textsOf(endpoint["addresses"]).map((address) => [address, textOf(name)] as const) : []
+    }),
+  )
 }
 
-/** Announcements by layer 2 that began, as the speakers' Events tell. */
-function changesIn(objects: ObjectSet, nowMs: number): ReadonlyMap<ServiceKey, readonly Change[]> {
-  const changes = new Map<ServiceKey, Change[]>()
-  for (const object of objects.values()) {
-    const { kind, reason, message, count, lastTimestamp } = object
-    if (kind !== "Event" || reason !== "nodeAssigned") continue
-    const node = /^announcing from node "([^"]+)" with protocol "layer2"$/.exec(textOf(message))?.[1]
-    const { namespace, name } = objectAt(object, "involvedObject")
-    const atMs = Date.parse(textOf(lastTimestamp))
-    if (node === undefined || Number.isNaN(atMs)) continue
-    const key = `${textOf(namespace)}/${textOf(name)}`
-    const change = { node, times: Math.max(1, numberOf(count)), lastAgoMs: nowMs - atMs }
-    changes.set(key, [...(changes.get(key) ?? []), change])
-  }
-  return changes
+/** Matches the ports of a Service with those of its EndpointSlices by name and protocol, as kube-proxy does. */
+function backedPortsIn(spec: JsonObject, slices: readonly JsonObject[]): Known["backedPorts"] {
+  const portsOf = ({ ports }: JsonObject) =>
+    listOf(ports)
+      .filter(isObject)
+      .map(({ name, protocol, port }) => ({
+        name: textOf(name),
+        protocol: textOf(protocol) || "TCP",
+        port: numberOf(port),
+      }))
+  return slices
+    .filter(({ endpoints }) => listOf(endpoints).length > 0)
+    .flatMap((slice) =>
+      portsOf(spec)
+        .filter(({ name, protocol }) => portsOf(slice).some((one) => one.name === name && one.protocol === protocol))
+        .map(({ protocol, port }) => ({ protocol, port, isIpv6: slice["addressType"] === "IPv6" })),
+    )
 }

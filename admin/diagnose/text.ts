@@ -1,88 +1,106 @@
 import type { Advice, Diagnosis, Step } from "../../diagnosis/diagnosis.ts"
+import { summarize } from "../../diagnosis/summary.ts"
+import { list, plural, sentence, unique, verb } from "../../diagnosis/words.ts"
 import { filled } from "../status/table.ts"
 
-const signs = { ok: "ok", fail: "FAIL", unseen: "-" } as const
-const margin = "      "
+const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 
-/** The first line, and where something is wrong all that is known of it. Commands are never cut: they are to be copied. */
+/** Formats one diagnosis. Commands are never wrapped, so that they can be copied. */
 export function describeDiagnosis(diagnosis: Diagnosis, width: number, verbose: boolean): string {
-  const { state, line, steps, why, fix, see, notes } = diagnosis
-  const lines = [line]
-  const shown = state === "broken" || verbose ? together(steps) : []
-  const column = Math.max(...shown.map(({ name }) => name.length)) + 2
-  if (shown.length > 0) lines.push("", ...shown.flatMap((step) => describeStep(step, column, width)))
-  const parts = [
-    why.flatMap((text) => filled(text, width - margin.length, "", "")),
-    fix.flatMap((advice) => describeAdvice(advice, width)),
-    see.flatMap((advice) => describeAdvice(advice, width)),
-    notes.flatMap((text) => filled(text, width - margin.length, "", "")),
+  const { state, line, steps, why, candidates, fix, see, warnings } = diagnosis
+  const shown = state !== "works" || verbose ? steps : []
+  const column = Math.max(...shown.map(({ step }) => step.length)) + 2
+  const section = (title: string, items: readonly Advice[]) =>
+    items.length === 0 ? [] : [`${title}:`, ...items.flatMap((item) => describeAdvice(item, width))]
+  return [
+    [line],
+    shown.flatMap((step) => describeStep(step, column, width)),
+    section(
+      "Evidence",
+      why.map((text) => ({ text })),
+    ),
+    section("Possible causes", candidates),
+    section("Fix", fix),
+    section("Inspect", see),
+    section(
+      "Warnings",
+      warnings.map((text) => ({ text })),
+    ),
   ]
-  for (const [i, part] of parts.entries()) {
-    if (part.length === 0) continue
-    lines.push(
-      "",
-      ...part.map(
-        (text, at) => `${at === 0 ? ["why", "fix", "see", "note"][i]?.padEnd(margin.length) : margin}${text}`,
-      ),
-    )
-  }
-  return lines.join("\n")
+    .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
+    .join("\n\n")
 }
 
-/** A line for each Service that does not work, then a count. */
+/** Returns one line for each reason, however many Services share it. */
+function groupedLines(
+  all: readonly Diagnosis[],
+  state: string,
+  reasonOf: (one: Diagnosis) => string | undefined,
+): readonly string[] {
+  return [...Map.groupBy(all, reasonOf)].flatMap(([reason, group]) =>
+    group.length === 1
+      ? group.map(({ line }) => line)
+      : `${group.length} Services ${state} because ${reason} (${list(
+          group.map(({ service }) => service),
+          3,
+        )})`,
+  )
+}
+
+/** Describes the broken Services, with one line for each cause. */
+export const failureLines = (all: readonly Diagnosis[]): readonly string[] =>
+  groupedLines(
+    all.filter(({ state }) => state === "broken"),
+    "are broken",
+    ({ reason }) => reason,
+  )
+
+/** Formats the failures, the untested Services, the warnings and a summary line. */
 export function describeAll(all: readonly Diagnosis[], width: number, verbose: boolean): string {
-  const ours = all.filter(({ state }) => state !== "not-ours")
-  const broken = ours.filter(({ state }) => state === "broken")
-  const unseen = ours.filter(({ state }) => state === "unseen")
-  const services = `${ours.length} ${ours.length === 1 ? "Service" : "Services"}`
-  const verdict =
-    broken.length > 0
-      ? `${broken.length} ${broken.length === 1 ? "does" : "do"} not work`
-      : unseen.length > 0
-        ? "all are announced"
-        : ours.length === 1
-          ? "it works"
-          : `${ours.length} work`
-  const lines = verbose ? ours.map((one) => `${describeDiagnosis(one, width, true)}\n`) : broken.map(({ line }) => line)
-  return [...lines, `${services} looked at, ${verdict}`, ...notLooked(unseen, ours.length), ...notesOf(ours)].join("\n")
+  if (all.length === 0) return "No LoadBalancer Services found. Nothing was tested."
+  const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(all, ({ state }) => state)
+  const details = verbose
+    ? all.map((one) => `${describeDiagnosis(one, width, true)}\n`)
+    : [
+        ...failureLines(all),
+        ...groupedLines(unknown, "were not fully tested", ({ checks }) => summarize(checks).unknown[0]),
+        ...warningLines(all),
+      ]
+  const counts = (
+    [
+      [works, verb(works, "works", "work")],
+      [broken, "broken"],
+      [unknown, "not fully tested"],
+      [unmanaged, "not managed by Troupe"],
+    ] as const
+  ).flatMap(([some, state]) => (some.length === 0 ? [] : `${some.length} ${state}`))
+  const { untestable } = summarize(works.flatMap(({ checks }) => checks))
+  const limits = untestable.length === 0 ? "" : ` Cannot be tested from here: ${list(untestable)}.`
+  const hint = verbose
+    ? []
+    : broken.slice(0, 1).map(({ service }) => `For details, run: troupe diagnose service ${service}`)
+  return [...details, `${plural(all.length, "Service")}: ${counts.join(", ")}.${limits}`, ...hint].join("\n")
 }
 
-const mostNotes = 5
+const maxWarnings = 5
 
-/** What is said of many is said once. */
-function notesOf(all: readonly Diagnosis[]): readonly string[] {
-  const notes = [...new Set(all.flatMap((one) => one.notes))]
-  const more = notes.length > mostNotes ? [`note: ${notes.length - mostNotes} more, with --verbose`] : []
-  return [...notes.slice(0, mostNotes).map((note) => `note: ${note}`), ...more]
+function warningLines(all: readonly Diagnosis[]): readonly string[] {
+  const warnings = unique(all.flatMap((one) => one.warnings))
+  const lines = warnings.slice(0, maxWarnings).map((warning) => {
+    const services = all.flatMap((one) => (one.warnings.includes(warning) ? one.service : []))
+    return `Warning${services.length === all.length ? "" : ` for ${list(services, 2)}`}: ${sentence(warning)}`
+  })
+  return warnings.length > maxWarnings ? [...lines, `Use --verbose to see all ${warnings.length} warnings.`] : lines
 }
 
-function notLooked([first, ...others]: readonly Diagnosis[], all: number): readonly string[] {
-  if (first?.notLooked === undefined) return []
-  const count = others.length + 1
-  return [`not looked at the network${count === all ? "" : ` for ${count} of them`}: ${first.notLooked}`]
-}
-
-interface Shown extends Pick<Step, "result" | "text"> {
-  /** Of one step, or of several. */
-  readonly name: string
-}
-
-function describeStep({ name, result, text }: Shown, column: number, width: number): readonly string[] {
+function describeStep({ step: name, result, text }: Step, column: number, width: number): readonly string[] {
   const head = `  ${signs[result].padEnd(6)}${name.padEnd(column)}`
   return filled(text, width - head.length, "", "").map(
     (line, i) => `${i === 0 ? head : " ".repeat(head.length)}${line}`,
   )
 }
 
-/** Steps that say the same stand on one line. */
-const together = (steps: readonly Step[]): readonly Shown[] =>
-  steps.reduce<readonly Shown[]>((lines, { step, result, text }) => {
-    const last = lines.at(-1)
-    if (last === undefined || last.text !== text) return [...lines, { name: step, result, text }]
-    return [...lines.slice(0, -1), { ...last, name: `${last.name}, ${step}` }]
-  }, [])
-
 function describeAdvice({ text, run }: Advice, width: number): readonly string[] {
-  const said = text === undefined ? [] : filled(run === undefined ? text : `${text}:`, width - margin.length, "", "")
-  return [...said, ...(run === undefined ? [] : [`${text === undefined ? "" : "  "}${run}`])]
+  const lines = text === undefined ? [] : filled(run === undefined ? sentence(text) : `${text}:`, width, "  - ", "    ")
+  return run === undefined ? lines : [...lines, `      ${run}`]
 }

@@ -17,6 +17,7 @@ import { keepSecret } from "../../kubernetes/client/facts/secret.ts"
 import { serviceFacts } from "../../kubernetes/client/facts/service.ts"
 import { type JsonObject, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
 import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
+import { ignoresExcludeLabel } from "./load-balancer-class.ts"
 import { idOf, isOurs, type ObjectId, type ObjectSet } from "./objects.ts"
 
 /** Everything a decision is made on, read once. */
@@ -27,6 +28,8 @@ export interface ClusterFacts {
   readonly configuration: ConfigurationFacts
   /** Nodes with a speaker Pod that has an address. `off`: no such Pod is known, so every node counts. */
   readonly speakers: ReadonlySet<string> | "off"
+  /** The speakers run with `--ignore-exclude-lb`. */
+  readonly ignoresExcludeLabel: boolean
   /** Resources that their schema refuses: nobody reads them. */
   readonly unreadable: readonly { readonly id: ObjectId; readonly text: string }[]
 }
@@ -66,6 +69,7 @@ export function clusterFacts(objects: ObjectSet, home: string, withSecrets = fal
       namespaces,
     },
     speakers: speakers.size === 0 ? "off" : speakers,
+    ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), home),
     unreadable,
   }
 }

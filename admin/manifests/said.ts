@@ -1,6 +1,6 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import { type Collection, custom, sessionStateCollection } from "../../kubernetes/client/collections.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
+import { type JsonObject, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
 
 /** What speakers have written down of themselves: it tells what is in force, whatever the newest configuration is. */
 export interface Said {
@@ -79,13 +79,3 @@ const sessionIn = (status: JsonObject): SaidSession => ({
   state: textOf(status["bgpStatus"]),
   lastError: textOf(status["lastError"]),
 })
-
-/** Who writes an object's status, by the names of field managers. */
-export const statusWriters = (object: JsonObject): readonly string[] => [
-  ...new Set(
-    listOf(objectAt(object, "metadata")["managedFields"])
-      .filter(isObject)
-      .filter(({ subresource }) => subresource === "status")
-      .map(({ manager }) => textOf(manager)),
-  ),
-]

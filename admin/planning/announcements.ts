@@ -13,7 +13,7 @@ import type { ClusterFacts } from "../manifests/facts.ts"
 import type { Told } from "./told.ts"
 
 /** What a speaker on each node has in force. */
-export interface InForce {
+export interface InForce extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, Snapshot>
   /** The configuration of all nodes together, and of what is for no node. Absent: no configuration is valid. */
   readonly whole?: Snapshot
@@ -40,6 +40,7 @@ export function inForce(facts: ClusterFacts, namespace: string, before?: InForce
   }
   return omitUndefined({
     snapshots,
+    ignoresExcludeLabel: facts.ignoresExcludeLabel,
     whole: everywhere.ok ? everywhere.value : (before?.whole ?? sound?.snapshot),
     faults: everywhere.ok ? [] : everywhere.error,
     without: sound?.without,
@@ -89,7 +90,7 @@ export const unannounced: Announced = { bgp: [], verdicts: new Map() }
 export function announced(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
-  { snapshots }: InForce,
+  { snapshots, ignoresExcludeLabel }: InForce,
   watching: Watching,
   inFull = false,
 ): Announced {
@@ -100,7 +101,7 @@ export function announced(
   const speakers = speakerNodes(watching, snapshots)
   const ask = (nodeName: string, snapshot: Snapshot, elect: boolean) =>
     watching.told?.verdict(nodeName, service.key) ??
-    decideService(service, endpoints, view(nodeName, snapshot, watching, elect))
+    decideService(service, endpoints, view(nodeName, snapshot, watching, elect, ignoresExcludeLabel))
   for (const node of speakers) {
     const snapshot = snapshots.get(node)
     if (snapshot === undefined) continue
@@ -137,7 +138,13 @@ function speakerNodes({ nodes, speakers, told }: Watching, snapshots: InForce["s
 export const leaderIn = (because: readonly Layer2Reason[]): string | undefined =>
   because.flatMap((reason) => (reason.rule === "election" ? reason.candidates : []))[0]?.node
 
-function view(nodeName: string, snapshot: Snapshot, watching: Watching, elect: boolean): ClusterView {
+function view(
+  nodeName: string,
+  snapshot: Snapshot,
+  watching: Watching,
+  elect: boolean,
+  ignoreExcludeLoadBalancer: boolean,
+): ClusterView {
   const { nodes, loadBalancerClass, told } = watching
   const speakers = told?.speakers ?? watching.speakers
   return {
@@ -146,7 +153,7 @@ function view(nodeName: string, snapshot: Snapshot, watching: Watching, elect: b
     nodes,
     speakers: elect ? speakers : "unknown",
     ...(loadBalancerClass !== "" && { loadBalancerClass }),
-    ignoreExcludeLoadBalancer: false,
+    ignoreExcludeLoadBalancer,
   }
 }
 

@@ -17,6 +17,8 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
 import { idText, type ObjectSet } from "../manifests/objects.ts"
 import { type Said, type SaidSession, saidIn } from "../manifests/said.ts"
+import { singleLine } from "../../common/plain-text.ts"
+import { annotationWarnings } from "../../diagnosis/annotations.ts"
 import { orderIn } from "../status/layer2.ts"
 import { isUp } from "../status/session-states.ts"
 import { Allocation } from "./allocation.ts"
@@ -107,7 +109,7 @@ function explainOne(
     service: key,
     addresses,
     pool,
-    asks: asksOf(service),
+    asks: [...asksOf(service).map(singleLine), ...annotationWarnings(service).map((text) => `warning: ${text}`)],
     allocation: explainAllocation(service, allocation, options),
     sharesWith: [...facts.services.values()]
       .filter((other) => other.key !== key && other.ingress.some(({ ip }) => addresses.includes(ip)))

@@ -37,7 +37,7 @@ export function describeSessions(views: readonly SessionView[], nowMs: number): 
     session.bfd ?? (bfd.map(({ state }) => state).join() || "-"),
   ])
   const errors = views.flatMap(({ node, session: { name, state, lastError } }) =>
-    lastError === undefined ? [] : [`${name} on ${node}${state === "established" ? ", before" : ""}: ${lastError}`],
+    lastError === undefined ? [] : [`${name} on ${node}${state === "established" ? " (resolved)" : ""}: ${lastError}`],
   )
   return [table([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
 }
@@ -71,7 +71,7 @@ export function describeSession({ node, session, bfd, routes }: SessionView, now
     ...(session.bfd !== undefined
       ? [["BFD", session.bfd]]
       : bfd.length === 0
-        ? [["BFD", "not watched"]]
+        ? [["BFD", "disabled"]]
         : bfd.map((one) => ["BFD", bfdText(one, nowMs)])),
   ]
   lines.push(table(items.map(([what = "", text = ""]) => [`  ${what}`, text])), "")
@@ -85,7 +85,7 @@ const times = (count: number): string => (count === 1 ? "once" : `${count} times
 
 function aboutPeer({ transport, myASN, peerASN, agreed }: SessionReport): string[][] {
   const { local, remote, authentication, ttlSecurityHops, interface: device, vrf } = transport
-  const signed = { none: "not signed", md5: "signed with TCP MD5", ao: "signed with TCP-AO" }[authentication]
+  const signed = { none: "no authentication", md5: "signed with TCP MD5", ao: "signed with TCP-AO" }[authentication]
   const ttl = ttlSecurityHops === undefined ? "no TTL security" : `TTL security within ${ttlSecurityHops} hops`
   return [
     ["transport", `${local === undefined ? "not connected" : withPort(local)} to ${withPort(remote)}`],
@@ -98,7 +98,7 @@ function aboutPeer({ transport, myASN, peerASN, agreed }: SessionReport): string
         ...(vrf === undefined ? [] : [`VRF ${vrf}`]),
       ].join(", "),
     ],
-    ["AS numbers", `${myASN} here, ${agreed?.peerASN ?? peerASN} there`],
+    ["AS numbers", `local ${myASN}, remote ${agreed?.peerASN ?? peerASN}`],
     ...(agreed === undefined ? [] : [["router id", agreed.peerRouterId]]),
   ]
 }
@@ -110,7 +110,7 @@ function aboutImport({ imported }: SessionReport): string[][] {
   const more = surplus ? ", and there are more" : ""
   return [
     ["imported", `${accepted} routes of at most ${maximum}${more}`],
-    ...(left.length === 0 ? [] : [["not taken", left.map(([reason, count]) => `${count} ${reason}`).join(", ")]]),
+    ...(left.length === 0 ? [] : [["rejected", left.map(([reason, count]) => `${count} ${reason}`).join(", ")]]),
   ]
 }
 
@@ -126,24 +126,21 @@ function aboutAgreed(agreed: Agreed): string[][] {
     holdSeconds === 0
       ? "none: the hold time is 0"
       : `hold ${holdSeconds} s, KEEPALIVE every ${round(keepaliveSeconds)} s`
-  const kept = restart === undefined ? "" : `, over NOTIFICATIONs ${restart.notifications ? "too" : "not"}`
+  const kept = restart === undefined ? "" : `, ${restart.notifications ? "also" : "but not"} after a NOTIFICATION`
   const refresh = { no: "no", plain: "plain", enhanced: "enhanced" }[agreed.routeRefresh]
   return [
     ["timers", timers],
-    ["families", families.map(familyName).join(", ") || "none that both speak"],
+    ["families", families.map(familyName).join(", ") || "none in common"],
     [
-      "agreed",
+      "negotiated",
       [
         `4-octet AS ${yes(agreed.fourOctetAs)}`,
         `route refresh ${refresh}`,
         `extended messages ${yes(agreed.extendedMessage)}`,
-        `IPv4 by IPv6 next hops ${yes(agreed.extendedNextHop)}`,
+        `extended next hop ${yes(agreed.extendedNextHop)}`,
       ].join(", "),
     ],
-    [
-      "graceful restart",
-      restart === undefined ? "no: routes go with the session" : `routes stay for ${restart.seconds} s${kept}`,
-    ],
+    ["graceful restart", restart === undefined ? "disabled" : `routes stay for ${restart.seconds} s${kept}`],
   ]
 }
 
@@ -158,7 +155,7 @@ function bfdText(
   { state, sinceMs, diagnostic, key, transmitIntervalMs, detectionTimeMs }: BfdSessionReport,
   nowMs: number,
 ) {
-  const detects = detectionTimeMs === undefined ? "" : `, silence noticed after ${round(detectionTimeMs)} ms`
+  const detects = detectionTimeMs === undefined ? "" : `, detection time ${round(detectionTimeMs)} ms`
   const every = `a packet every ${round(transmitIntervalMs)} ms${detects}`
   return `${state} for ${elapsed(nowMs - sinceMs)} (${diagnostic}), ${every}, ${key}`
 }

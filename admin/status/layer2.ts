@@ -2,7 +2,6 @@ import type { PoliciesStatus, ServiceStatus, SpeakerStatus, WitnessStatus } from
 import { describeNodeFault } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { table } from "./table.ts"
-import { wrongWith } from "./wrong.ts"
 
 /** One Service and what the speakers that were asked say of it, taken together. */
 interface Answering {
@@ -22,10 +21,10 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
     statuses.flatMap(({ services }) => services.flatMap(({ key, bgp }) => (bgp.announced ? key : []))),
   )
   const all = answering(statuses).filter(({ service, nodes }) => nodes.length > 0 || !byBgp.has(service))
-  if (all.length === 0) return "no address is announced by layer 2"
-  const head = ["SERVICE", "ADDRESS", "ANSWERS", "INTERFACES", "NEXT IN LINE"]
+  if (all.length === 0) return "No address is announced by layer 2."
+  const head = ["SERVICE", "ADDRESS", "NODE", "INTERFACES", "STANDBY"]
   const rows = all.flatMap(({ service, ips, nodes, interfaces, next }) =>
-    ips.map((ip) => [service, ip, nodes.join(", ") || "nobody", interfaces, next.slice(0, 2).join(", ") || "-"]),
+    ips.map((ip) => [service, ip, nodes.join(", ") || "<none>", interfaces, next.slice(0, 2).join(", ") || "-"]),
   )
   const silent = all.flatMap(({ service, because }) => because.map((why) => `${service}: ${why}`))
   return [table([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")
@@ -62,26 +61,25 @@ export function orderIn({ decision }: ServiceStatus["verdict"]): readonly string
 /** What a speaker is and does, in a few lines. */
 export function describeSpeaker(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
-  const configured = configuration.loaded ? (configuration.stale ? "an older one is in force" : "in force") : "none yet"
+  const configured = configuration.loaded
+    ? configuration.stale
+      ? "invalid, the last valid one stays active"
+      : "valid"
+    : "not loaded yet"
   const up = sessions.filter(({ state }) => state === "established").length
   const items = [
     ["API server", connectionText(synced, connection)],
     ...(status.fault === undefined ? [] : [["announces", `no: ${describeNodeFault(status.fault)}`]]),
     ["configuration", [configured, ...configuration.faults].join("; ")],
     ["gossip", gossipText(gossip)],
-    [
-      "liveness",
-      liveness === undefined ? "not looked at" : [liveness.state, liveness.reason].filter(Boolean).join(": "),
-    ],
+    ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
     ...(policies === undefined ? [] : [["elections", policiesText(policies)]]),
     ...(witness === undefined ? [] : [["witness", witnessText(witness)]]),
-    ["layer 2", `${counts.layer2} Services answered for, interfaces ${status.interfaces.join(", ") || "none"}`],
+    ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
     ["BGP", `${counts.bgp} Services announced, ${up} of ${sessions.length} sessions established`],
-    ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} paths up`],
+    ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`],
   ]
-  const wrong = wrongWith(status).map((text) => `  ${node} ${text}`)
-  const told = `${node}\n${table(items.map(([what = "", text = ""]) => [`  ${what}`, text]))}`
-  return [told, ...(wrong.length === 0 ? [] : ["", "what is wrong", ...wrong])].join("\n")
+  return `${node}\n${table(items.map(([what = "", text = ""]) => [`  ${what}`, text]))}`
 }
 
 function policiesText({ state, reason, claims }: PoliciesStatus): string {
@@ -92,12 +90,12 @@ function policiesText({ state, reason, claims }: PoliciesStatus): string {
 function witnessText({ where, up, claims, conflicts, left }: WitnessStatus): string {
   if (up !== true) return `${where} ${up === undefined ? "has not answered yet" : "does not answer"}`
   const also = conflicts.map(({ ip, node }) => `${ip} announced by ${node} too`)
-  return [`${claims} addresses claimed at ${where}`, ...also, ...left.map((ip) => `${ip} left to it`)].join("; ")
+  return [`${claims} addresses claimed at ${where}`, ...also, ...left.map((ip) => `${ip} yielded`)].join("; ")
 }
 
 function connectionText(synced: boolean, connection: SpeakerStatus["connection"]): string {
-  if (connection?.connected === false) return `away: ${connection.reason}`
-  return synced ? "connected" : "has not told everything yet"
+  if (connection?.connected === false) return `unreachable (${connection.reason})`
+  return synced ? "connected" : "initial sync in progress"
 }
 
 function gossipText(gossip: SpeakerStatus["gossip"]): string {

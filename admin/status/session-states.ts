@@ -35,7 +35,7 @@ export function describeSessionStates(states: readonly SeenState[], nowMs: numbe
     return [node, peerName, peer, bgpStatus, Number.isNaN(sinceMs) ? "-" : elapsed(nowMs - sinceMs), bfdStatus]
   })
   const errors = sorted.flatMap(({ node, peerName, bgpStatus, lastError }) =>
-    lastError === "" ? [] : [`${peerName} on ${node}${isUp(bgpStatus) ? ", before" : ""}: ${lastError}`],
+    lastError === "" ? [] : [`${peerName} on ${node}${isUp(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],
   )
   const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "BFD"]
   return [table([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")

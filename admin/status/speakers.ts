@@ -1,11 +1,24 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
+import { singleLine } from "../../common/plain-text.ts"
 import { describeNodeFault } from "../../decisions/announcement/node-eligibility.ts"
-import { plural, verb } from "../../diagnosis/words.ts"
+import type { Summary } from "../../diagnosis/summary.ts"
+import { plural, sentence } from "../../diagnosis/words.ts"
 import { table } from "./table.ts"
-import { wrongWith } from "./wrong.ts"
 
-/** First what is wrong, or that nothing is, then a line for each speaker. `silent`: how many more did not answer. */
-export function describeSpeakers(statuses: readonly SpeakerStatus[], silent: number): string {
+/** Formats the verdict of `troupe status`. `scope` names what was checked. */
+export function describeSummary({ state, failed, unknown }: Summary, scope: string): string {
+  if (state === "works")
+    return `No problems found in ${scope}.\nTraffic was not tested. To test it, run: troupe diagnose`
+  const section = (title: string, messages: readonly string[]) =>
+    messages.length === 0 ? [] : [title, ...messages.map((message) => `  ${sentence(singleLine(message))}`)]
+  return [
+    ...section(`${plural(failed.length, "problem")} found:`, failed),
+    ...section("Could not be checked:", unknown),
+  ].join("\n")
+}
+
+/** Formats a table with one row for each speaker, followed by the nodes that may not announce. */
+export function describeSpeakers(statuses: readonly SpeakerStatus[]): string {
   const rows = statuses.map((status) => {
     const { node, sessions, gossip } = status
     const up = sessions.filter(({ state }) => state === "established").length
@@ -21,19 +34,10 @@ export function describeSpeakers(statuses: readonly SpeakerStatus[], silent: num
       String(heard),
     ]
   })
-  const wrong = statuses.flatMap((status) => wrongWith(status).map((text) => `${status.node} ${text}`))
-  // Somebody wants it so, as with a drained node.
-  const notes = statuses.flatMap((status) => {
-    const { node, fault } = status
-    const isWanted = fault !== undefined && wrongWith(status).length === 0
-    return isWanted ? [`${node} announces nothing: ${describeNodeFault(fault)}`] : []
-  })
-  const head = ["NODE", "SERVICES BY LAYER 2", "BY BGP", "BGP SESSIONS", "SPEAKERS HEARD"]
-  const services = Math.max(0, ...statuses.map(({ counts }) => counts.services))
-  const fine = silent === 0 ? "nothing is wrong" : "nothing is wrong on these nodes; not every speaker answered"
-  const verdict =
-    wrong.length === 0
-      ? [`${plural(statuses.length, "node")}, ${plural(services, "Service")}: ${fine}`]
-      : [`${plural(wrong.length, "thing")} ${verb(wrong, "needs", "need")} you:`, ...wrong.map((text) => `  ${text}`)]
-  return [...verdict, ...notes, "", table([head, ...rows])].join("\n")
+  const notes = statuses.flatMap(({ node, fault }) =>
+    fault === undefined ? [] : `${node} announces nothing: ${describeNodeFault(fault)}`,
+  )
+  return [table([["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"], ...rows]), ...notes].join(
+    "\n",
+  )
 }

@@ -5,15 +5,17 @@ import {
   loadBalancerClass,
   output,
   serviceOptions,
-  waitOptions,
 } from "../connect-options.ts"
 
 /** Adds `troupe diagnose`. */
 export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  waitOptions(serviceOptions(installationOptions(program.command("diagnose [service...]"))))
+  serviceOptions(installationOptions(program.command("diagnose [service...]")))
     .description("Test Services, and show the cause and fix of each failure")
     .addOption(loadBalancerClass())
     .option("--from <ip>", "Check the return path to this client (default: the last client seen by ARP)")
+    .option("--no-probe", "Read the state only, and send no packets")
+    .option("--wait", "Repeat until every check passes")
+    .option("--timeout <duration>", "Stop after this time (default: none, but --wait stops repeating after 5m)")
     .option("--verbose", "Also show the checks that passed (same as -o wide)")
     .addOption(output())
     .notes(`${howToNameServices}
@@ -21,7 +23,7 @@ Without a name, tests the LoadBalancer Services of all namespaces, or those that
 
 Follows the path of a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
 
-Rights: list services, endpointslices, nodes, namespaces, pods, events and the resources of metallb.io; create
+Rights: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
 pods/portforward. The output names missing rights.
 
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`)

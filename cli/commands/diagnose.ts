@@ -1,33 +1,51 @@
-import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
-import { type Asked, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
+import { type DiagnoseRequest, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
 import { describeAll, describeDiagnosis } from "../../admin/diagnose/text.ts"
-import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
-import type { Output } from "../connect-options.ts"
-import { untilFine, type Waiting } from "../waiting.ts"
+import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
+import { summarize } from "../../diagnosis/summary.ts"
 import { isStructured, printStructured } from "../output.ts"
+import type { Output } from "../connect-options.ts"
+import { timeoutMsOf, untilFine, type Waiting } from "../waiting.ts"
 
-export interface DiagnoseOptions extends Asked, Waiting {
+export interface DiagnoseOptions extends DiagnoseRequest, Partial<Waiting> {
   readonly verbose?: boolean
   readonly output: Output
 }
 
-/** Gives the exit code. */
+/** Runs `troupe diagnose` and returns the exit code. */
 export async function diagnoseCommand(name: string | undefined, options: DiagnoseOptions): Promise<number> {
-  const { output, verbose = false } = options
-  const found = await untilFine(options, () => diagnoseServices(name, options), isFine)
+  const { output, verbose = false, timeout } = options
+  const signal =
+    timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(timeoutMsOf({ timeout })))
+  let found: readonly Diagnosis[] = []
+  async function attempt() {
+    const earlier = new Map(found.map((one) => [one.service, one]))
+    const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)
+    // An attempt that the timeout cut short must not hide what the one before it found.
+    found = later.map((one) => (signal.aborted && one.state === "unknown" ? (earlier.get(one.service) ?? one) : one))
+    return summarize(found.flatMap(({ checks }) => checks))
+  }
+  const { exitCode } = await untilFine(
+    { ...options, timeout: timeout ?? "5m" },
+    attempt,
+    ({ state }) => state === "works" || (options.probe === false && state === "unknown"),
+  )
   const width = Math.min(process.stdout.columns ?? 100, 120)
   const [only] = found
   if (isStructured(output)) printStructured(output, name === undefined ? found : only)
   else if (name !== undefined && only !== undefined) print(describeDiagnosis(only, width, verbose))
   else print(describeAll(found, width, verbose))
-  return codeFor(found)
+  return exitCode
 }
 
-/** If no Service could be looked at on the network, nobody knows whether all is well. */
-export function codeFor(found: readonly Pick<Diagnosis, "state">[]): number {
-  if (!isFine(found)) return exitCode.wrong
-  return found.length > 0 && found.every(({ state }) => state === "unseen") ? exitCode.unknown : exitCode.fine
+const barWidth = 30
+
+function showProgress(done: number, total: number): void {
+  if (!process.stderr.isTTY || total < 2) return
+  const bar = "#".repeat(Math.floor((barWidth * done) / total)).padEnd(barWidth, "-")
+  process.stderr.write(`\rTesting Services [${bar}] ${done}/${total}`)
 }
 
-const isFine = (found: readonly Pick<Diagnosis, "state">[]): boolean => found.every(({ state }) => state !== "broken")
+function clearProgress(): void {
+  if (process.stderr.isTTY) process.stderr.write("\r\u001b[K")
+}

@@ -1,107 +1,135 @@
 import type { SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import { sessionStateCollection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
-import { bgpRoutes, speakerStatus } from "../../admin/connect/debug-client.ts"
+import { bgpRoutes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { list } from "../../admin/manifests/cluster.ts"
 import { complain, print } from "../../common/output.ts"
-import { withCluster } from "../../admin/connect/cluster.ts"
-import { type Daemon, type DaemonOptions, type Found, withDaemons } from "../../admin/connect/daemons.ts"
+import { placeOf, withCluster } from "../../admin/connect/cluster.ts"
+import { type DaemonOptions, isWholeCluster, withDaemons } from "../../admin/connect/daemons.ts"
+import { isStructured, printStructured } from "../output.ts"
 import type { Output } from "../connect-options.ts"
 import { describeSession, describeSessions, sessionsIn, type SessionView } from "../../admin/status/bgp.ts"
 import { describeLayer2, describeSpeaker, orderIn } from "../../admin/status/layer2.ts"
-import { describeSpeakers } from "../../admin/status/speakers.ts"
+import { describeSpeakers, describeSummary } from "../../admin/status/speakers.ts"
 import { describeSessionStates, isUp, sessionStateIn } from "../../admin/status/session-states.ts"
-import { wrongWith } from "../../admin/status/wrong.ts"
+import { gather } from "../../admin/diagnose/gather.ts"
+import { speakerChecks } from "../../admin/status/checks.ts"
+import { clusterChecks } from "../../admin/status/cluster.ts"
+import { readStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
+import { type Check, summarize } from "../../diagnosis/summary.ts"
 import { untilFine, type Waiting } from "../waiting.ts"
-import { isStructured, printStructured } from "../output.ts"
 
 export interface StatusOptions extends DaemonOptions, Waiting {
   readonly output: Output
 }
 
-interface Asked {
-  readonly daemon: Daemon
-  readonly status: SpeakerStatus
+interface Report {
+  readonly statuses: readonly SpeakerStatus[]
+  readonly checks: readonly Check[]
+  /** Names what was checked. */
+  readonly scope: string
 }
 
-interface Answers {
-  readonly asked: readonly Asked[]
-  /** Speakers that said nothing, each a sentence. */
-  readonly silent: readonly string[]
-}
-
-// Each is a connection of its own through the API server.
-const askedAtOnce = 16
-
-/** Asks the speakers that the options name, lets `show` print what they say, and gives the exit code. */
-async function ask(
+/** Reads the speakers that the options select. `errors` describes those that did not respond. */
+const withSpeakers = <T>(
   options: StatusOptions,
-  show: (answers: Answers) => Promise<boolean> | boolean,
+  use: (answers: SpeakerStatuses["answers"], errors: readonly string[]) => T | Promise<T>,
   query?: StatusQuery,
-): Promise<number> {
-  if (options.wait === true) await untilFine(options, () => isQuiet(options), Boolean)
-  return withDaemons(options, async (found) => {
-    const answers = await answersOf(found, query)
-    const fine = answers.asked.length === 0 || (await show(answers))
-    for (const one of answers.silent) complain(`troupe: ${one}`)
-    return answers.silent.length > 0 ? exitCode.unknown : fine ? exitCode.fine : exitCode.wrong
+): Promise<T> =>
+  withDaemons(options, async ({ daemons, missing }) => {
+    const speakers = daemons.filter(({ component }) => component !== "controller")
+    if (speakers.length + missing.length === 0) throw new UserError("there is no speaker")
+    const { answers, silent } = await readStatuses(speakers, () => query)
+    const errors = [...missing, ...silent.values()]
+    if (answers.length === 0) throw new UserError(errors.join("\ntroupe: "))
+    return use(answers, errors)
   })
-}
 
-async function answersOf({ daemons, missing }: Found, query?: StatusQuery): Promise<Answers> {
-  const speakers = daemons.filter(({ component }) => component !== "controller")
-  if (speakers.length + missing.length === 0) throw new UserError("there is no speaker")
-  const answers = { asked: [] as Asked[], silent: [...missing] }
-  for (let from = 0; from < speakers.length; from += askedAtOnce)
-    for (const answer of await Promise.all(
-      speakers.slice(from, from + askedAtOnce).map((daemon) => askOne(daemon, query)),
-    ))
-      if (typeof answer === "string") answers.silent.push(answer)
-      else answers.asked.push(answer)
-  return answers
-}
+const speakerReport = (options: StatusOptions): Promise<Report> =>
+  withSpeakers(options, (answers, errors) => {
+    const statuses = answers.map(({ status }) => status)
+    return {
+      statuses,
+      checks: speakerChecks(statuses, errors),
+      scope: "this speaker. The rest of the cluster was not checked",
+    }
+  })
 
-/** Every speaker answers, and says of nothing that it is wrong. Speakers may only be starting. */
-async function isQuiet(options: StatusOptions): Promise<boolean> {
+async function clusterReport(options: StatusOptions): Promise<Report> {
+  const place = await placeOf(options)
   try {
-    const { asked, silent } = await withDaemons(options, answersOf)
-    return silent.length === 0 && isFine(asked.map(({ status }) => status))
-  } catch (thrown) {
-    if (thrown instanceof UserError) return false
-    throw thrown
-  }
-}
-
-async function askOne(daemon: Daemon, query: StatusQuery | undefined): Promise<Asked | string> {
-  try {
-    const status = await speakerStatus(daemon.at, query)
-    return status === null ? `${daemon.name || "the speaker"} does not answer in time` : { daemon, status }
+    const gathered = await withCluster(options, (cluster) =>
+      gather(cluster, place, { home: options.troupeNamespace ?? "metallb-system" }),
+    )
+    if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "there is no speaker")
+    return { statuses: gathered.statuses, ...clusterChecks(gathered) }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
-    return thrown.message
+    // The speakers may be reachable although the objects cannot be read.
+    const report = await speakerReport(options)
+    const message = `the Services, the controller and the configuration (${thrown.message})`
+    return { ...report, checks: [...report.checks, { result: "unknown", message }] }
   }
 }
 
-const isFine = (statuses: readonly SpeakerStatus[]): boolean =>
-  statuses.every((status) => wrongWith(status).length === 0)
+/** Implements `--wait`. Errors do not end the wait, because the daemons may still be starting. */
+async function waitUntilHealthy(
+  options: StatusOptions,
+  read: (options: StatusOptions) => Promise<Report>,
+): Promise<void> {
+  async function isHealthy(): Promise<boolean> {
+    try {
+      return summarize((await read(options)).checks).state === "works"
+    } catch (thrown) {
+      if (thrown instanceof UserError) return false
+      throw thrown
+    }
+  }
+  if (options.wait === true) await untilFine(options, isHealthy, Boolean)
+}
 
-export const statusCommand = (options: StatusOptions): Promise<number> =>
-  ask(options, ({ asked, silent }) => {
-    const statuses = asked.map(({ status }) => status)
-    const [only] = statuses
-    if (isStructured(options.output)) printStructured(options.output, statuses)
-    else
-      print(
-        only !== undefined && statuses.length === 1 ? describeSpeaker(only) : describeSpeakers(statuses, silent.length),
-      )
-    return isFine(statuses)
-  })
+/** Runs `troupe status` and returns the exit code. */
+export async function statusCommand(options: StatusOptions): Promise<number> {
+  const read = (await isWholeCluster(options)) ? clusterReport : speakerReport
+  await waitUntilHealthy(options, read)
+  const { statuses, checks, scope } = await read(options)
+  const summary = summarize(checks)
+  if (isStructured(options.output)) {
+    printStructured(
+      options.output,
+      statuses.map((status) => ({ ...status, services: [] })),
+    )
+    if (summary.state !== "works") complain(describeSummary(summary, scope))
+  } else {
+    const details = statuses.length > 1 ? [describeSpeakers(statuses)] : statuses.map(describeSpeaker)
+    print([describeSummary(summary, scope), ...details].join("\n\n"))
+  }
+  return summary.exitCode
+}
+
+/** Runs a subcommand. `show` prints the speakers' answers and returns its checks. */
+async function showSpeakers(
+  options: StatusOptions,
+  show: (answers: SpeakerStatuses["answers"]) => Promise<readonly Check[]> | readonly Check[],
+  query?: StatusQuery,
+): Promise<number> {
+  await waitUntilHealthy(options, speakerReport)
+  return withSpeakers(
+    options,
+    async (answers, errors) => {
+      const summary = summarize([...(await show(answers)), ...speakerChecks([], errors)])
+      for (const message of [...summary.failed, ...summary.unknown]) complain(`troupe: ${message}`)
+      return summary.exitCode
+    },
+    query,
+  )
+}
 
 export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
-  ask(
+  showSpeakers(
     options,
-    ({ asked }) => {
+    (asked) => {
       const statuses = asked.map(({ status }) => status)
       if (!isStructured(options.output)) print(describeLayer2(statuses))
       else
@@ -117,7 +145,7 @@ export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
             })),
           ),
         )
-      return isFine(statuses)
+      return speakerChecks(statuses)
     },
     { services: "all" },
   )
@@ -131,8 +159,8 @@ export interface StatusBgpOptions extends StatusOptions {
 export async function statusBgpCommand(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
   if (options.objects === true) return statusBgpByObjects(peer, options)
   if (options.routes === true && peer === undefined)
-    throw new UserError("--routes: of which peer? troupe status bgp PEER --routes")
-  return ask(options, async ({ asked }) => {
+    throw new UserError("--routes needs a peer. Run: troupe status bgp PEER --routes")
+  return showSpeakers(options, async (asked) => {
     const views: SessionView[] = []
     for (const { daemon, status } of asked) {
       for (const view of sessionsIn(status)) {
@@ -147,7 +175,7 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
     }
     const nowMs = Date.now()
     const problems = asked.flatMap(({ status: { node, problem } }) =>
-      problem === undefined ? [] : [`FRR on ${node} does not do what it is told: ${problem}`],
+      problem === undefined ? [] : [`FRR on ${node} has not applied the configuration: ${problem}`],
     )
     if (isStructured(options.output)) printStructured(options.output, views)
     else {
@@ -157,14 +185,16 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
     }
     const up = ({ session, bfd }: SessionView): boolean =>
       session.state === "established" && (session.bfd ?? "up") === "up" && bfd.every(({ state }) => state === "up")
-    return problems.length === 0 && views.every(up)
+    const isHealthy = problems.length === 0 && views.every(up)
+    return [{ result: isHealthy ? "passed" : "failed", message: "BGP is not healthy on all speakers" }]
   })
 }
 
 /** What speakers have written down. */
 function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
   const { troupeNamespace: namespace, node } = options
-  if (options.routes === true) throw new UserError("--routes: only a speaker knows them; ask it, without --objects")
+  if (options.routes === true)
+    throw new UserError("--routes cannot be combined with --objects, because only the speakers know the routes")
   return withCluster(options, async (cluster) => {
     const listed = await list(cluster, sessionStateCollection(namespace))
     if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)

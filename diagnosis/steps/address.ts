@@ -1,20 +1,43 @@
-import { type AllocationReason, describe, type Refusal } from "../../decisions/allocation/reasons.ts"
-import { poolAnnotation, requestedPool } from "../../decisions/allocation/request.ts"
-import type { Advice, Cause, Finding, Seen } from "../diagnosis.ts"
+import { type AllocationReason, describe, familyName, type Refusal } from "../../decisions/allocation/reasons.ts"
+import { requestedPool } from "../../decisions/allocation/request.ts"
+import { quoted } from "../../common/plain-text.ts"
+import type { Finding, ServiceCheck } from "../diagnosis.ts"
+import { statusConflict } from "../flapping.ts"
+import { misplacedResource } from "../misplaced.ts"
+import { failed, passed } from "../seen.ts"
 import type { Known } from "../known.ts"
-import { addressesOf, list } from "../words.ts"
+import { addressesOf, list, unique, verb } from "../words.ts"
 
-/** Whether the Service has an address, and if not, why the controller gives it none. */
-export function seeAddress(known: Known): Seen {
-  const { service, pool, allocation } = known
+/** Checks that the Service has usable addresses, and explains why the controller assigns none. */
+export function checkAddress(known: Known): readonly ServiceCheck[] {
+  const { allocation } = known
+  const conflict = statusConflict(known)
+  if (conflict !== undefined) return [failed({}, conflict)]
   const addresses = addressesOf(known)
-  const from = pool?.name ?? service.annotations[poolAnnotation]
-  if (addresses.length > 0) return { ok: `${list(addresses)}${from === undefined ? "" : ` from pool ${from}`}` }
-  if (allocation.kind === "no-valid-pools") return { fail: noValidPools(known, allocation.faults) }
-  if (allocation.kind === "other-class") return { unseen: "it belongs to another load balancer" }
+  if (addresses.length > 0 || allocation.kind === "other-class")
+    return addresses.map((address) => checkOwner(known, address))
+  if (allocation.kind === "no-valid-pools") return [failed({}, noValidPools(known, allocation.faults))]
   const { decision, because } = allocation.verdict
-  if (decision.state === "assigned") return { fail: notWritten(known, decision.ingress) }
-  return { fail: notGiven(known, because) }
+  return [failed({}, decision.state === "assigned" ? notWritten(known, decision.ingress) : notGiven(known, because))]
+}
+
+/** A node's own address works for a Service only while that node announces it. */
+function checkOwner({ nodes, pool, announced, home }: Known, address: string): ServiceCheck {
+  const owner = nodes.values().find(({ internalIPs }) => internalIPs.some((ip) => ip === address))?.name
+  const described = `${address}${pool === undefined ? "" : ` (pool ${pool.name})`}`
+  if (owner === undefined) return passed({ address }, described)
+  const measured = `${described} is the address of ${owner}`
+  if (owner === announced.layer2?.node || nodes.size === 1) return passed({ address }, measured)
+  return failed(
+    { address },
+    {
+      cause: "address-of-a-node",
+      effect: `is unreliable at ${address}`,
+      because: `the address belongs to the node ${owner}`,
+      measured,
+      fix: [{ text: "Remove the nodes' addresses from the pool", run: `kubectl -n ${home} edit ipaddresspools` }],
+    },
+  )
 }
 
 const effect = "has no address"
@@ -23,39 +46,37 @@ function noValidPools({ home }: Known, faults: readonly string[]): Finding {
   return {
     cause: "pools-invalid",
     effect,
-    because: "the configuration of the pools is not valid",
-    measured: "none: the controller takes no pools that are not valid",
+    because: "the pool configuration is invalid",
+    measured: "the controller has no valid pool configuration",
     why: faults.slice(0, 5),
-    fix: [{ text: "see object, field and rule", run: `troupe config check --troupe-namespace ${home}` }],
+    fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${home}` }],
   }
 }
 
 function notWritten({ home, controller }: Known, wanted: readonly string[]): Finding {
-  const measured = `none yet: it should have ${list(wanted)}, and the controller has not written that`
+  const measured = `${list(wanted)} is available but has not been assigned`
   if (controller === "does-not-run")
     return {
       cause: "controller-does-not-run",
       effect,
-      because: "no controller runs",
+      because: "no controller is running",
       measured,
-      fix: [{ text: "see why its Pod does not run", run: `kubectl -n ${home} get pods` }],
+      fix: [{ text: "Check the controller Pod", run: `kubectl -n ${home} get pods` }],
     }
   return {
     cause: "controller-does-not-write",
     certainty: "probable",
     effect,
-    because: "the controller has not given it one yet",
+    because: "the controller has not assigned one yet",
     measured,
-    why: ["A new Service has its address within a second. If this lasts, the controller hangs or may not write."],
-    fix: [{ text: "see whether it reports errors", run: `kubectl -n ${home} logs -l component=controller --tail=50` }],
+    why: [
+      "Assignment normally takes less than a second. The controller may hang, lack permissions or not be the leader.",
+    ],
+    fix: [{ text: "Check the controller's log", run: `kubectl -n ${home} logs -l component=controller --tail=50` }],
   }
 }
 
-interface Told {
-  readonly cause: Cause
-  readonly because: string
-  readonly fix: readonly Advice[]
-}
+type Told = Omit<Finding, "effect" | "measured">
 
 function notGiven(known: Known, reasons: readonly AllocationReason[]): Finding {
   const last = reasons.findLast(({ kind }) => kind !== "pool-passed-over")
@@ -63,9 +84,14 @@ function notGiven(known: Known, reasons: readonly AllocationReason[]): Finding {
   const passedOver = reasons.filter((reason) => reason.kind === "pool-passed-over")
   const named = requestedPool(known.service) !== ""
   return {
-    ...(told ?? { cause: "request-invalid", because: "the controller cannot judge it", fix: [] }),
+    ...(told ?? {
+      cause: "request-invalid",
+      certainty: "probable",
+      because: "the controller cannot process the Service",
+      fix: [],
+    }),
     effect,
-    measured: `none: ${last === undefined ? "nothing was decided" : describe(last)}`,
+    measured: last === undefined ? "no address was assigned" : describe(last),
     why: named ? [] : [...new Set(passedOver.map(describe))].slice(0, 8),
   }
 }
@@ -74,18 +100,20 @@ function toldBy(known: Known, last: AllocationReason, reasons: readonly Allocati
   const { home, service } = known
   switch (last.kind) {
     case "no-pools":
-      return {
-        cause: "no-pools",
-        because: "there is no IPAddressPool",
-        fix: [
-          { text: `create an IPAddressPool in namespace ${home}, and an L2Advertisement or BGPAdvertisement for it` },
-        ],
-      }
+      return (
+        misplacedResource(known, ["IPAddressPool"]) ?? {
+          cause: "no-pools",
+          because: "there is no IPAddressPool",
+          fix: [
+            { text: `Create an IPAddressPool in namespace ${home}, and an L2Advertisement or BGPAdvertisement for it` },
+          ],
+        }
+      )
     case "no-cluster-ips":
       return {
         cause: "no-cluster-ip",
         because: "it is a headless Service, without a cluster IP",
-        fix: [{ text: "create it anew without clusterIP: None" }],
+        fix: [{ text: "Recreate it without clusterIP: None" }],
       }
     case "dual-stack-needs-two-cluster-ips":
       return {
@@ -123,8 +151,8 @@ function toldBy(known: Known, last: AllocationReason, reasons: readonly Allocati
 
 const invalid = ({ service }: Known): Told => ({
   cause: "request-invalid",
-  because: "what it asks for makes no sense",
-  fix: [{ text: "correct it", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
+  because: "its address request is invalid",
+  fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
 /** It asks for something, and this stands against it. */
@@ -133,25 +161,27 @@ function refused(known: Known, refusal: Refusal): Told {
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
     case "pool-exhausted":
-      return poolFull(known, [refusal.pool])
+      return exhausted(known, [refusal])
     case "pool-unknown":
-      return {
-        cause: "pool-unknown",
-        because: `it asks for pool ${refusal.pool}, which does not exist`,
-        fix: [
-          {
-            text: "correct the annotation metallb.io/address-pool of the Service; these pools exist",
-            run: `kubectl -n ${home} get ipaddresspools`,
-          },
-        ],
-      }
+      return (
+        misplacedResource(known, ["IPAddressPool"], refusal.pool) ?? {
+          cause: "pool-unknown",
+          because: `the requested pool ${quoted(refusal.pool)} does not exist in namespace ${home}`,
+          fix: [
+            {
+              text: "Correct the annotation metallb.io/address-pool. To list the pools",
+              run: `kubectl -n ${home} get ipaddresspools`,
+            },
+          ],
+        }
+      )
     case "pool-incompatible":
       return {
         cause: "pool-for-others",
-        because: `pool ${refusal.pool} is for other ${refusal.because === "namespace" ? "namespaces" : "Services"}`,
+        because: `pool ${refusal.pool} is reserved for other ${refusal.because === "namespace" ? "namespaces" : "Services"}`,
         fix: [
           {
-            text: "ask for another pool, or extend serviceAllocation",
+            text: "Request another pool, or extend serviceAllocation",
             run: `kubectl -n ${home} edit ipaddresspool ${refusal.pool}`,
           },
         ],
@@ -159,32 +189,32 @@ function refused(known: Known, refusal: Refusal): Told {
     case "not-in-a-pool":
       return {
         cause: "address-in-no-pool",
-        because: `it asks for ${list(refusal.addresses)}, which no pool has`,
-        fix: [{ text: "ask for another address, or add it to a pool", run: `kubectl -n ${home} edit ipaddresspools` }],
+        because: `the requested address ${list(refusal.addresses)} is in no pool`,
+        fix: [{ text: "Request another address, or add it to a pool", run: `kubectl -n ${home} edit ipaddresspools` }],
       }
     case "sharing-conflict":
       if (refusal.because === "pods")
         return {
           cause: "shared-address-other-pods",
-          because: `it would share the address of ${list(refusal.others)}, which leads to other Pods`,
+          because: `it cannot share an address with ${list(refusal.others)}, whose traffic policy or selector differs`,
           fix: [
-            { text: "give both the same externalTrafficPolicy: Cluster, or Local with the same selector", run: edit },
+            { text: "Give both the same externalTrafficPolicy: Cluster, or Local with the same selector", run: edit },
           ],
         }
       return {
         cause: "address-taken",
-        because: `${list(refusal.others)} has the address that it asks for`,
+        because: `the requested address is in use by ${list(refusal.others)}`,
         fix: [
           {
-            text: "ask for another address, or let both share it: the same metallb.io/allow-shared-ip and other ports on both",
+            text: "Request another address, or give both Services the same metallb.io/allow-shared-ip and different ports",
           },
         ],
       }
     case "port-taken":
       return {
         cause: "port-taken",
-        because: `${refusal.holder} has port ${refusal.port} of the address already`,
-        fix: [{ text: "use another port, or another address", run: edit }],
+        because: `${refusal.holder} already uses port ${refusal.port} on the shared address`,
+        fix: [{ text: "Use another port, or another address", run: edit }],
       }
     case "address-excluded":
     case "address-conflict":
@@ -196,14 +226,14 @@ function refused(known: Known, refusal: Refusal): Told {
     case "request-family":
       return {
         cause: "request-invalid",
-        because: "it asks for addresses of another IP family than its own",
-        fix: [{ text: "ask for addresses of the families in spec.ipFamilies", run: edit }],
+        because: "the requested addresses do not match its IP families",
+        fix: [{ text: "Request addresses of the families in spec.ipFamilies", run: edit }],
       }
     case "request-pool":
       return {
         cause: "request-invalid",
-        because: `it asks for pool ${refusal.pool} and for an address of another pool`,
-        fix: [{ text: "remove one of the two", run: edit }],
+        because: `the requested address is not in the requested pool ${quoted(refusal.pool)}`,
+        fix: [{ text: "Remove one of the two", run: edit }],
       }
     case "none-available":
     case "probe-pending":
@@ -217,25 +247,50 @@ function refused(known: Known, refusal: Refusal): Told {
   }
 }
 
-const poolFull = ({ home }: Known, pools: readonly string[]): Told => ({
-  cause: "pool-full",
-  because: `${pools.length === 1 ? "pool" : "pools"} ${list(pools)} ${pools.length === 1 ? "has" : "have"} no free address for it`,
-  fix: [{ text: "add addresses", run: `kubectl -n ${home} edit ipaddresspool ${pools[0] ?? ""}` }],
-})
+/** Tells a pool that is full from one that never had addresses of a required family. */
+function exhausted(
+  { home, pools, service }: Known,
+  refusals: readonly Extract<Refusal, { kind: "pool-exhausted" }>[],
+): Told {
+  const lacking = refusals.map(({ pool, wanted }) => {
+    const blocks = pools.find(({ name }) => name === pool)?.blocks
+    const families = wanted.filter((family) => blocks?.every((block) => block.family !== family))
+    const isOptional = service.ipFamilyPolicy !== "RequireDualStack" && families.length < wanted.length
+    return { pool, families: isOptional ? [] : families }
+  })
+  const full = lacking.filter(({ families }) => families.length === 0)
+  const names = unique((full.length > 0 ? full : lacking).map(({ pool }) => pool))
+  const subject = `${verb(names, "pool", "pools")} ${list(names)} ${verb(names, "has", "have")}`
+  const run = `kubectl -n ${home} edit ipaddresspool ${names[0] ?? ""}`
+  if (full.length > 0)
+    return { cause: "pool-full", because: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }
+  const families = unique(lacking.flatMap((one) => one.families.map((family) => familyName[family])))
+  return {
+    cause: "pool-lacks-family",
+    because:
+      families.length > 1
+        ? "it requires IPv4 and IPv6 from one pool, and no available pool has both"
+        : `it requires an ${families.join()} address, and ${subject} no ${families.join()} range`,
+    fix: [
+      { text: "Add a range of the missing family", run },
+      { text: "Or change ipFamilyPolicy and ipFamilies of the Service" },
+    ],
+  }
+}
 
 /** It asks for nothing, and no pool gives it an address by itself. */
 function noneOf(known: Known, reasons: readonly AllocationReason[]): Told {
-  const passed = reasons.filter((reason) => reason.kind === "pool-passed-over")
-  const full = passed.flatMap(({ pool, because }) =>
-    because !== "auto-assign-off" && because.kind === "pool-exhausted" ? [pool] : [],
+  const skipped = reasons.filter((reason) => reason.kind === "pool-passed-over")
+  const full = skipped.flatMap(({ because }) =>
+    because !== "auto-assign-off" && because.kind === "pool-exhausted" ? [because] : [],
   )
-  if (full.length > 0) return poolFull(known, [...new Set(full)])
+  if (full.length > 0) return exhausted(known, full)
   const { home, service } = known
-  const manual = passed.flatMap(({ pool, because }) => (because === "auto-assign-off" ? [pool] : []))
+  const manual = skipped.flatMap(({ pool, because }) => (because === "auto-assign-off" ? [pool] : []))
   if (manual.length > 0)
     return {
       cause: "pool-not-automatic",
-      because: `pool ${list(manual)} gives addresses only to Services that ask for it (autoAssign: false)`,
+      because: `pool ${list(manual)} must be requested by name (autoAssign: false)`,
       fix: [
         {
           run: `kubectl -n ${service.namespace} annotate service ${service.name} metallb.io/address-pool=${manual[0] ?? ""}`,
@@ -244,7 +299,7 @@ function noneOf(known: Known, reasons: readonly AllocationReason[]): Told {
     }
   return {
     cause: "pool-for-others",
-    because: "all pools are for other namespaces or Services",
-    fix: [{ text: "add a pool for it, or extend serviceAllocation", run: `kubectl -n ${home} edit ipaddresspools` }],
+    because: "all pools are reserved for other namespaces or Services",
+    fix: [{ text: "Add a pool for it, or extend serviceAllocation", run: `kubectl -n ${home} edit ipaddresspools` }],
   }
 }

@@ -1,114 +1,107 @@
-import { servable } from "../../decisions/announcement/endpoints.ts"
-import type { Finding, Seen } from "../diagnosis.ts"
+import type { Finding, ServiceCheck } from "../diagnosis.ts"
 import type { Known } from "../known.ts"
 import type { EndpointSeen } from "../observations.ts"
-import { answersTo, whyUnseen } from "../seen.ts"
-import { addressesOf, list, plural, unique, verb } from "../words.ts"
+import type { ProbePlan } from "../plan.ts"
+import { failed, notProbed, passed, seenBy, unknown } from "../seen.ts"
+import { isSameFamily } from "../subnets.ts"
+import { addressesOf, list, plural, silentAt, unique, verb } from "../words.ts"
 
-export type Endpoints =
-  | { readonly kind: "unseen" }
-  | {
-      readonly kind: "looked"
-      /** From which node they were asked. */
-      readonly from: string
-      readonly accepting: number
-      readonly bad: readonly EndpointSeen[]
-      readonly ports: readonly number[]
-      readonly all: number
-    }
-
-/** The endpoints as a node that announces reaches them: it is the one whose traffic goes there. */
-export function judgeEndpoints(known: Known): Endpoints {
-  const { layer2, bgp } = known.announced
-  const announcing = [...(layer2 === undefined ? [] : [layer2.node]), ...bgp.map(({ node }) => node)]
-  const answers = answersTo(known, "endpoints").filter(({ seen }) => seen.endpoints.length > 0)
-  const asked = answers.find(({ node }) => announcing.includes(node)) ?? answers[0]
-  if (asked === undefined) return { kind: "unseen" }
-  const local = known.service.externalTrafficPolicy === "Local"
-  const ready = asked.seen.endpoints.filter((one) => one.ready && (!local || one.node === asked.node))
-  if (ready.length === 0) return { kind: "unseen" }
-  // One that a newer look found good is good: Pods come and go.
-  const bad = ready.filter(({ outcome }) => outcome !== "accepted")
-  const ports = unique(ready.map(({ port }) => port))
-  return { kind: "looked", from: asked.node, accepting: ready.length - bad.length, bad, ports, all: ready.length }
+/** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port. */
+export function checkEndpoints(known: Known, { announcers }: ProbePlan): readonly ServiceCheck[] {
+  const { ports, externalTrafficPolicy } = known.service
+  if (!ports.some(({ protocol }) => protocol === "TCP"))
+    return [{ result: "not-applicable", message: "the Service has no TCP port" }]
+  return announcers.flatMap((node) => {
+    const seen = seenBy(known, node, "endpoints")
+    if (seen === undefined) return notProbed(known, node, "endpoints", { node })
+    const used = seen.endpoints.filter(
+      (one) =>
+        one.ready &&
+        (externalTrafficPolicy !== "Local" || one.node === node) &&
+        addressesOf(known).some((address) => isSameFamily(address, one.address)),
+    )
+    const checks = [...Map.groupBy(used, ({ port }) => port)].map(([port, all]) => {
+      const subject = { node, protocol: "TCP", port }
+      return all.every(({ outcome }) => outcome === "accepted")
+        ? passed(subject, `${all.length} of ${all.length} accept connections on port ${port}`)
+        : failed(subject, endpointFailure(known, node, port, all))
+    })
+    if (seen.leftOut > 0)
+      return [unknown({ node }, `${plural(seen.leftOut, "endpoint port")} exceeded the probe limit`), ...checks]
+    // Terminating endpoints may still serve. The ingress checks show whether they do.
+    return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
+  })
 }
 
-export function seeEndpoints(known: Known): Seen {
-  const { endpoints, service } = known
-  const ready = servable({ key: service.key, endpoints }).length
-  const looked = judgeEndpoints(known)
-  if (known.network.kind === "not-asked") return { unseen: `${ready} of ${endpoints.length} ready` }
-  if (looked.kind === "unseen")
-    return { unseen: `${ready} of ${endpoints.length} ready; not asked: ${whyUnseen(known, "endpoints")}` }
-  const { from, accepting, bad, ports, all } = looked
-  const port = `port ${list(ports.map(String))}`
-  if (bad.length === 0) return { ok: `${all} of ${all} accept on ${port}, asked from ${from}` }
-  return { fail: finding(known, looked, `${accepting} of ${all} accept`, port) }
-}
-
-type Looked = Extract<Endpoints, { kind: "looked" }>
-
-function finding(known: Known, { from, accepting, bad, all }: Looked, count: string, port: string): Finding {
-  const { service } = known
-  const nameOf = ({ address }: EndpointSeen): string => known.pods.get(address) ?? address
-  // Of a Pod with two addresses each is asked.
-  const named = list(unique(bad.map((one) => `${nameOf(one)}${one.node === undefined ? "" : ` (${one.node})`}`)))
-  const some = accepting > 0
-  const addresses = list(addressesOf(known))
-  const partly = `answers ${plural(accepting, "time")} of ${all} at ${addresses}`
-  const [first] = bad
-  const pod = first === undefined ? "POD" : nameOf(first)
-  const refusing = bad.filter(({ outcome }) => outcome === "refused")
-  if (refusing.length === bad.length)
+function endpointFailure(known: Known, from: string, port: number, all: readonly EndpointSeen[]): Finding {
+  const { namespace } = known.service
+  const bad = all.filter(({ outcome }) => outcome !== "accepted")
+  const names = unique(
+    bad.map(({ address, node }) => `${known.pods.get(address) ?? address}${node === undefined ? "" : ` (${node})`}`),
+  )
+  const pod = known.pods.get(bad[0]?.address ?? "") ?? "POD"
+  const isPartial = bad.length < all.length
+  const common = {
+    effect: isPartial ? `is unreliable at ${list(addressesOf(known))}` : silentAt(addressesOf(known)),
+    measured: `${all.length - bad.length} of ${all.length} accept connections from ${from} on port ${port}`,
+    fix: [],
+  }
+  const nodes = unique(bad.flatMap(({ node }) => node ?? []))
+  const policy = { text: "A NetworkPolicy blocks the traffic", run: `kubectl -n ${namespace} get networkpolicies` }
+  const nodeDown = {
+    text: "The node of an endpoint is down or cut off from the network",
+    run: "troupe status; kubectl get nodes",
+  }
+  const podNetwork = {
+    text: "The CNI or a firewall drops traffic between the nodes. Tunnels need UDP 4789 or 8472 (VXLAN), protocol 4 (IP-in-IP) or UDP 51820 (WireGuard). On both nodes",
+    run: `tcpdump -ni any host ${bad[0]?.address ?? ""}`,
+  }
+  const lost = nodes.filter((node) => known.lostMembers.get(from)?.includes(node))
+  if (lost.length > 0 && bad.every(({ outcome }) => outcome !== "refused"))
     return {
-      cause: some ? "some-endpoints-refuse" : "endpoints-refuse",
-      effect: some ? partly : `is reached at ${addresses} and refused by the application`,
-      because: some ? `${named} ${verb(bad, "refuses", "refuse")} ${port}` : `nothing listens on ${port} of its Pods`,
-      measured: `${count}: ${named} ${verb(bad, "refuses", "refuse")} ${port}`,
-      why: [
-        "The way to the Pods is in order; the refusals come from them. Kubernetes calls them ready: they have no readiness probe, or one that asks for something else.",
-      ],
-      fix: [
-        {
-          text: "compare the port that it listens on with targetPort of the Service",
-          run: `kubectl -n ${service.namespace} logs ${pod}`,
-        },
-      ],
+      ...common,
+      cause: "endpoint-node-unreachable",
+      certainty: "probable",
+      because: `${from} reaches neither the endpoints nor the speaker on ${list(lost)}`,
+      why: ["Kubernetes still lists these endpoints as ready."],
+      candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
-  const own = answersTo(known, "endpoints")
-  const fromOwnNode = (one: EndpointSeen): EndpointSeen | undefined =>
-    own
-      .find(({ node }) => node === one.node)
-      ?.seen.endpoints.find((other) => other.address === one.address && other.port === one.port)
-  const reachedAtHome = bad.filter((one) => one.node !== from && fromOwnNode(one)?.outcome === "accepted")
-  if (reachedAtHome.length > 0)
+  const acceptsLocally = ({ node = "", address }: EndpointSeen) =>
+    seenBy(known, node, "endpoints")?.endpoints.some(
+      (one) => one.address === address && one.port === port && one.outcome === "accepted",
+    )
+  if (bad.some(acceptsLocally))
     return {
-      cause: "pod-network-broken",
-      effect: some ? partly : `does not answer at ${addresses}`,
-      because: `the Pod network does not carry traffic from ${from} to ${list(unique(reachedAtHome.flatMap(({ node }) => node ?? [])))}`,
-      measured: `${count}: ${named} ${verb(bad, "gives", "give")} no answer to ${from}, and accept on their own node`,
-      why: [
-        "The CNI, or a firewall between the nodes, drops it. Tunnels need their port: VXLAN UDP 4789 or 8472, IP-in-IP protocol 4, WireGuard UDP 51820.",
-      ],
-      fix: [
+      ...common,
+      cause: "endpoints-unreachable-from-node",
+      certainty: "probable",
+      because: `${from} cannot reach the endpoints on ${list(nodes)}, which accept local connections`,
+      candidates: [podNetwork, policy, nodeDown],
+    }
+  if (bad.every(({ outcome }) => outcome === "refused"))
+    return {
+      ...common,
+      cause: isPartial ? "some-endpoints-refuse" : "endpoints-refuse",
+      because: `${isPartial ? `${list(names)} ${verb(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
+      candidates: [
         {
-          text: `look at the CNI's Pods on ${from} and on the other node`,
-          run: `kubectl -n kube-system get pods -o wide`,
+          text: "The application listens on another port than targetPort, or only on localhost",
+          run: `kubectl -n ${namespace} logs ${pod}`,
         },
+        policy,
       ],
-      see: [{ text: "on both nodes", run: `tcpdump -ni any host ${first?.address ?? ""}` }],
+      fix: [{ text: "Add a readiness probe for this port, so that Kubernetes removes such Pods from the Service" }],
     }
   return {
-    cause: some ? "some-endpoints-silent" : "endpoints-silent",
-    effect: some ? partly : `does not answer at ${addresses}`,
-    because: `${named} ${verb(bad, "gives", "give")} no answer`,
-    measured: `${count}: no answer from ${named}, asked from ${from}`,
-    why: [
-      "A refusal would come from the application. Silence comes from a network policy, a firewall, the CNI, or a process that hangs.",
-    ],
-    fix: [
-      { run: `kubectl -n ${service.namespace} get networkpolicies` },
-      { run: `kubectl -n ${service.namespace} describe pod ${pod}` },
+    ...common,
+    cause: isPartial ? "some-endpoints-silent" : "endpoints-silent",
+    certainty: "probable",
+    because: `${list(names)} ${verb(names, "does", "do")} not answer on port ${port}`,
+    candidates: [
+      { text: "The Pod hangs or no longer exists", run: `kubectl -n ${namespace} describe pod ${pod}` },
+      policy,
+      podNetwork,
+      nodeDown,
     ],
   }
 }

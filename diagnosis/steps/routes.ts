@@ -1,58 +1,67 @@
-import type { Finding, Seen } from "../diagnosis.ts"
+import { icmpReasons } from "../../protocols/tcp/answer.ts"
+import type { Finding, ServiceCheck } from "../diagnosis.ts"
 import type { Known } from "../known.ts"
 import type { RouterSeen } from "../observations.ts"
-import { answersTo, whyUnseen } from "../seen.ts"
-import { addressesOf, list, unique, verb } from "../words.ts"
+import type { ProbePlan } from "../plan.ts"
+import { failed, isInapplicable, notProbed, passed, seenBy, untestable } from "../seen.ts"
+import { addressesOf, silentAt, unique } from "../words.ts"
 
-/** What became of packets that nodes have sent for the Service to the routers with which they have a session. */
-export function triedByRouters(known: Known): readonly (RouterSeen & { readonly node: string })[] {
+/** The probes of one address that went through one router. */
+export interface RouterProbes {
+  readonly address: string
+  readonly peer: string
+  readonly probes: readonly (RouterSeen & { readonly from: string })[]
+}
+
+const probersOf = ({ questions }: ProbePlan): readonly string[] =>
+  [...questions].flatMap(([node, names]) => (names.includes("routers") ? node : []))
+
+/** Groups the router probes by address and by each peer that should have a route to it. */
+export function routerProbes(known: Known, plan: ProbePlan): readonly RouterProbes[] {
+  const { sessions = [], announced } = known
   const isDown = (node: string, peer: string) =>
-    known.sessions?.some((one) => one.node === node && one.peer === peer && one.state !== "established") === true
-  return answersTo(known, "routers").flatMap(({ node, seen }) =>
-    seen.flatMap((one) => (isDown(node, one.peer) ? [] : [{ ...one, node }])),
+    sessions.some((one) => one.node === node && one.peer === peer && one.state !== "established")
+  const peers = unique(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
+  const all = probersOf(plan).flatMap((from) => (seenBy(known, from, "routers") ?? []).map((one) => ({ ...one, from })))
+  return addressesOf(known).flatMap((address) =>
+    peers.map((peer) => ({ address, peer, probes: all.filter((one) => one.address === address && one.peer === peer) })),
   )
 }
 
-/** Whether the routers have the route: a BGP session does not say that. */
-export function seeRoutes(known: Known): Seen {
-  const tried = triedByRouters(known)
-  if (tried.length === 0) return { unseen: `not looked at: ${whyUnseen(known, "routers")}` }
-  for (const address of addressesOf(known)) {
-    const about = tried.filter((one) => one.address === address)
-    const brought = about.filter(({ outcome }) => outcome !== "unreachable" && outcome !== "silent")
-    if (about.length > 0 && brought.length === 0 && about.some(({ outcome }) => outcome === "unreachable"))
-      return { fail: noRoute(address, about) }
-  }
-  const silent = tried.every(({ outcome }) => outcome === "silent")
-  if (silent) return { unseen: `packets by way of ${routers(tried)} get no answer; the steps below say more` }
-  const [one] = tried.filter(({ outcome }) => outcome !== "silent")
-  const to = one?.outcome === "came-back" ? one.node : one?.broughtTo
-  return {
-    ok: `${routers(tried)} brings packets for ${list(addressesOf(known))}${to === undefined ? "" : ` to ${to}`} (tried from ${list(unique(tried.map(({ node }) => node)))})`,
-  }
+/** Checks that each router has a route to each address. An established session does not prove that. */
+export function checkRoutes(known: Known, plan: ProbePlan): readonly ServiceCheck[] {
+  const missing = probersOf(plan)
+    .filter((node) => seenBy(known, node, "routers") === undefined && !isInapplicable(known, node, "routers"))
+    .map((node) => notProbed(known, node, "routers", {}))
+  const checks = routerProbes(known, plan).map(({ address, peer, probes }) => {
+    if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "came-back"))
+      return passed({ address }, `${peer} forwards packets for ${address}`)
+    const filtered: readonly string[] = [icmpReasons.portClosed, icmpReasons.prohibited]
+    const rejected = probes.find(({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.why))
+    if (rejected !== undefined) return failed({ address }, noRoute(rejected))
+    // The ingress checks fail if a probe should have been answered.
+    return untestable({ address }, `the route on ${peer}`, `no probe confirmed the route on ${peer}`)
+  })
+  return [...missing, ...checks]
 }
 
-const routers = (tried: readonly RouterSeen[]): string => list(unique(tried.map(({ peer }) => peer)))
-
-function noRoute(address: string, about: ReturnType<typeof triedByRouters>): Finding {
-  const [first] = about
-  const says = about.flatMap(({ unreachable }) =>
-    unreachable === undefined ? [] : [`${unreachable.by} says: ${unreachable.why}`],
-  )
+function noRoute({ address, peer, router, unreachable }: RouterSeen): Finding {
+  const isCertain = unreachable?.by === router && unreachable.why === icmpReasons.noRoute
   return {
     cause: "router-has-no-route",
-    effect: `does not answer at ${address}`,
-    because: `${routers(about)} ${verb(unique(about.map(({ peer }) => peer)), "has", "have")} no route to it, though the BGP session is up`,
-    measured: `${routers(about)} refuses packets for ${address} (tried from ${list(unique(about.map(({ node }) => node)))})`,
-    why: [
-      ...unique(says),
-      "A router can keep a session and refuse its routes: by an import filter, a prefix limit or a next hop it cannot reach.",
-    ],
-    fix: [
+    certainty: isCertain ? "certain" : "probable",
+    effect: silentAt([address]),
+    because: `${peer} ${isCertain ? "has no" : "probably has no working"} route to the address, although the BGP session is up`,
+    measured: `${unreachable?.by} replies with an ICMP error (${unreachable?.why})`,
+    candidates: [
       {
-        text: `on the router: look for the route among those received from ${first?.node ?? "the node"}, and at the import filter`,
+        text: "The router rejects the route because of an import policy, a prefix limit or the next hop. Check its received routes",
+      },
+      {
+        text: "The route is not sent, for example because the session lacks the address family",
+        run: `troupe status bgp ${peer} --routes`,
       },
     ],
-    see: [{ text: "what the nodes have sent", run: `troupe status bgp ${first?.peer ?? ""} --routes` }],
+    fix: [],
   }
 }

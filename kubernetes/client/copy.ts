@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { type JsonObject, objectAt, textOf } from "./json.ts"
+import { type JsonObject, listOf, objectAt, textOf } from "./json.ts"
 
 /** What is known of one collection, by key: `namespace/name`, or the name alone outside namespaces. */
 export interface Copy<T> {
@@ -59,10 +59,11 @@ export function emptyCopy<T>(
   }
 }
 
-/** Who set which field, kept by the server for server-side apply: often larger than the rest of the object. */
+/** Drops `managedFields`, which is often larger than the rest. Only the owners of a Service's addresses are kept. */
 function withoutManagedFields(object: JsonObject): JsonObject {
-  const { managedFields: _, ...metadata } = objectAt(object, "metadata")
-  return { ...object, metadata }
+  const { managedFields, ...metadata } = objectAt(object, "metadata")
+  const kept = listOf(managedFields).filter((entry) => "f:loadBalancer" in objectAt(entry, "fieldsV1", "f:status"))
+  return { ...object, metadata: kept.length === 0 ? metadata : { ...metadata, managedFields: kept } }
 }
 
 export function keyOf(object: unknown): string | undefined {

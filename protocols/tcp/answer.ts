@@ -14,7 +14,7 @@ export type Answer =
       readonly mac: Uint8Array
     }
   /** ICMP: a packet did not arrive. */
-  | { readonly kind: "undelivered"; readonly by: Ip; readonly why: string; readonly flow: Flow }
+  | { readonly kind: "undelivered"; readonly by: Ip; readonly why: string; readonly flow: Flow; readonly isUdp?: true }
 
 export type AnswerError =
   | Truncated
@@ -82,27 +82,34 @@ function decodePacket(bytes: Uint8Array): Result<Packet, AnswerError> {
 
 const ipAt = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
 
+/** The values of `why` that callers tell apart. */
+export const icmpReasons = {
+  noRoute: "no route to the network",
+  portClosed: "the port is closed",
+  prohibited: "forbidden by a firewall",
+} as const
+
 /** By type, then by code: https://www.iana.org/assignments/icmp-parameters and icmpv6-parameters. */
 type Reasons = Readonly<Record<number, { readonly other: string; readonly [code: number]: string }>>
 const reasonsIpv4: Reasons = {
   3: {
-    0: "no route to the network",
+    0: icmpReasons.noRoute,
     1: "the host does not answer",
     2: "the host does not speak TCP",
-    3: "the port is closed",
-    9: "forbidden by a firewall",
-    10: "forbidden by a firewall",
-    13: "forbidden by a firewall",
+    3: icmpReasons.portClosed,
+    9: icmpReasons.prohibited,
+    10: icmpReasons.prohibited,
+    13: icmpReasons.prohibited,
     other: "the destination is unreachable",
   },
   11: { other: "the packet went in a circle" },
 }
 const reasonsIpv6: Reasons = {
   1: {
-    0: "no route to the network",
-    1: "forbidden by a firewall",
+    0: icmpReasons.noRoute,
+    1: icmpReasons.prohibited,
     3: "the host does not answer",
-    4: "the port is closed",
+    4: icmpReasons.portClosed,
     other: "the destination is unreachable",
   },
   3: { other: "the packet went in a circle" },
@@ -117,9 +124,10 @@ function decodeIcmp({ source: by, payload }: Packet, reasons: Reasons): Result<A
   const about = decodePacket(payload.subarray(8))
   if (!about.ok) return about
   const { source, destination, protocol, payload: begun } = about.value
-  if (protocol !== protocolNumbers.tcp) return err({ kind: "protocol", got: protocol })
+  const isUdp = protocol === protocolNumbers.udp
+  if (protocol !== protocolNumbers.tcp && !isUdp) return err({ kind: "protocol", got: protocol })
   if (begun.length < 4) return err({ kind: "truncated", need: 4, got: begun.length })
   const view = new DataView(begun.buffer, begun.byteOffset, begun.byteLength)
   const flow = { source, destination, sourcePort: view.getUint16(0), destinationPort: view.getUint16(2) }
-  return ok({ kind: "undelivered", by, why: known[code] ?? known.other, flow })
+  return ok({ kind: "undelivered", by, why: known[code] ?? known.other, flow, ...(isUdp && { isUdp }) })
 }

@@ -17,7 +17,7 @@ export interface Segment {
 }
 
 export const flagBits = { syn: 2, rst: 4, ack: 16 } as const
-export const protocolNumbers = { icmp: 1, tcp: 6, icmpv6: 58 } as const
+export const protocolNumbers = { icmp: 1, tcp: 6, udp: 17, icmpv6: 58 } as const
 export const tcpHeaderLength = 20
 /** RFC 5082 §3: so that a router with TTL security takes it as well. */
 const hopLimit = 255
@@ -25,13 +25,22 @@ const window = 64_240
 
 /** The whole frame. Both MACs are six bytes. */
 export function segmentFrame(to: Uint8Array, from: Uint8Array, segment: Segment): Uint8Array {
+  return ipFrame(to, from, segment, "tcp")
+}
+
+/** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
+export function emptyDatagramFrame(to: Uint8Array, from: Uint8Array, flow: Segment): Uint8Array {
+  return ipFrame(to, from, flow, "udp")
+}
+
+function ipFrame(to: Uint8Array, from: Uint8Array, segment: Segment, protocol: "tcp" | "udp"): Uint8Array {
   const six = familyOf(segment.source) === "ipv6"
   const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
-  const tcp = encodeTcp(segment, source, destination)
-  const header = six ? headerIpv6(source, destination, tcp.length) : headerIpv4(source, destination, tcp.length)
-  const payload = new Uint8Array(header.length + tcp.length)
+  const content = (protocol === "tcp" ? encodeTcp : encodeUdp)(segment, source, destination)
+  const header = (six ? headerIpv6 : headerIpv4)(source, destination, content.length, protocolNumbers[protocol])
+  const payload = new Uint8Array(header.length + content.length)
   payload.set(header)
-  payload.set(tcp, header.length)
+  payload.set(content, header.length)
   return encodeFrame({ destination: to, source: from, etherType: six ? etherTypes.ipv6 : etherTypes.ipv4, payload })
 }
 
@@ -51,15 +60,26 @@ function encodeTcp(segment: Segment, source: Uint8Array, destination: Uint8Array
   return bytes
 }
 
+function encodeUdp({ sourcePort, destinationPort }: Segment, source: Uint8Array, destination: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(8)
+  const view = new DataView(bytes.buffer)
+  view.setUint16(0, sourcePort)
+  view.setUint16(2, destinationPort)
+  view.setUint16(4, bytes.length)
+  // Zero would mean that there is no checksum.
+  view.setUint16(6, internetChecksum(protocolNumbers.udp + bytes.length, source, destination, bytes) || 0xffff)
+  return bytes
+}
+
 /** RFC 791 §3.1. Not to be fragmented. */
-function headerIpv4(source: Uint8Array, destination: Uint8Array, length: number): Uint8Array {
+function headerIpv4(source: Uint8Array, destination: Uint8Array, length: number, protocol: number): Uint8Array {
   const bytes = new Uint8Array(20)
   const view = new DataView(bytes.buffer)
   view.setUint8(0, 0x45)
   view.setUint16(2, bytes.length + length)
   view.setUint16(6, 0x4000)
   view.setUint8(8, hopLimit)
-  view.setUint8(9, protocolNumbers.tcp)
+  view.setUint8(9, protocol)
   bytes.set(source, 12)
   bytes.set(destination, 16)
   view.setUint16(10, internetChecksum(0, bytes))
@@ -67,12 +87,12 @@ function headerIpv4(source: Uint8Array, destination: Uint8Array, length: number)
 }
 
 /** RFC 8200 §3. */
-function headerIpv6(source: Uint8Array, destination: Uint8Array, length: number): Uint8Array {
+function headerIpv6(source: Uint8Array, destination: Uint8Array, length: number, protocol: number): Uint8Array {
   const bytes = new Uint8Array(40)
   const view = new DataView(bytes.buffer)
   view.setUint8(0, 6 << 4)
   view.setUint16(4, length)
-  view.setUint8(6, protocolNumbers.tcp)
+  view.setUint8(6, protocol)
   view.setUint8(7, hopLimit)
   bytes.set(source, 8)
   bytes.set(destination, 24)

@@ -1,125 +1,81 @@
-import type { AnswerersSeen, Asked, Looked, ReplySeen } from "../../../diagnosis/observations.ts"
-import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import type { AnswerersSeen, Asked, Looked } from "../../../diagnosis/observations.ts"
+import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip, parseIp } from "../../../protocols/ip.ts"
-import type { Environment } from "../../../supervision/environment.ts"
 import { hindered, type Link, type Looking, pause, refused, seen, tenths, together } from "../looking.ts"
-import type { Leader } from "../messages.ts"
-import { type Neighbourhood, openNeighbourhood, type Sent } from "../neighbourhood.ts"
+import { type Neighbourhood, openNeighbourhood, ownAddress, type Sent } from "../neighbourhood.ts"
 import { leaderOn, linksFor } from "../segments.ts"
 
-const requests = 3
-/** A host that is asked all the time still sees three questions. */
-const betweenMs = 30
-/** Hosts answer within a millisecond; a second answer may come from a slow one. Without any the time is doubled. */
-const roundMs = 25
-const rounds = 20
+/** Linux delays a proxy ARP reply to a broadcast by up to 800 ms (`proxy_delay`). */
+const proxyDelayMs = 850
+const promptMs = 20
+const replyTimeoutMs = 400
 
-/** Who answers ARP and NDP for the Service's addresses: everybody is asked, then the leader alone. */
-export async function lookForAnswerers(looking: Looking): Promise<Looked<readonly AnswerersSeen[]>> {
-  const { subject, links } = looking
-  const { leader } = subject
-  // Whoever answers would contradict this node, which may then have to give the address up (RFC 5227 §2.4).
-  if (leader?.isThisNode === true) return hindered("not-applicable", "this node leads: others must ask")
-  const asked = subject.addresses
-    .flatMap((text) => parseIp(text) ?? [])
-    .flatMap((address) => linksFor(address, links, leader).map((link) => ({ address, link })))
-  if (asked.length === 0) return hindered("not-known", "this node has no interface on which it could ask")
-  const looked = await Promise.all(
-    asked.map(async ({ address, link }): Promise<Looked<AnswerersSeen>> => {
-      const opened = openNeighbourhood(link, familyOf(address), looking.environment)
-      if (!opened.ok) return refused(opened.error)
-      try {
-        return seen(await askOn(link, address, opened.value, looking))
-      } finally {
-        opened.value.close()
-      }
-    }),
-  )
-  return together(looked)
+const results = new WeakMap<Looking, Promise<Looked<readonly AnswerersSeen[]>>>()
+
+/**
+ * Finds the hosts that answer ARP or NDP for the Service's addresses. A healthy address costs one request on each segment.
+ * The probe runs once for each context, so the ingress probe reuses its result.
+ */
+export function probeAnswerers(context: Looking): Promise<Looked<readonly AnswerersSeen[]>> {
+  const result = results.get(context) ?? probeAll(context)
+  results.set(context, result)
+  return result
 }
 
-async function askOn(
+async function probeAll(context: Looking): Promise<Looked<readonly AnswerersSeen[]>> {
+  const { addresses, leader } = context.subject
+  // A reply would conflict with this node's own claim (RFC 5227 §2.4).
+  if (leader?.isThisNode === true) return hindered("not-known", "the announcing node cannot probe itself")
+  const probes = addresses
+    .flatMap((text) => parseIp(text) ?? [])
+    .flatMap((address) =>
+      linksFor(address, context.links, leader).map(async (link): Promise<Looked<AnswerersSeen>> => {
+        const opened = openNeighbourhood(link, familyOf(address), context)
+        if (!opened.ok) return refused(opened.error)
+        try {
+          return seen(await probeLink(link, address, opened.value, context))
+        } finally {
+          opened.value.close()
+        }
+      }),
+    )
+  return together(await Promise.all(probes))
+}
+
+async function probeLink(
   link: Link,
   address: Ip,
   neighbourhood: Neighbourhood,
-  { subject: { leader, otherMacs }, environment }: Looking,
+  { subject: { leader }, environment }: Looking,
 ): Promise<AnswerersSeen> {
-  const leaderAddress = leaderOn(link, familyOf(address), leader)
-  const [anonymously, ownAnswer] = await Promise.all([
-    ask(neighbourhood, environment, address, undefined),
-    leaderAddress === undefined ? undefined : ask(neighbourhood, environment, leaderAddress, undefined),
-  ])
-  const mac = leaderMac(leader, ownAnswer, anonymously)
-  const introduced = familyOf(address) === "ipv4" ? neighbourhood.ask(address, undefined, true) : undefined
-  // A kernel with proxy_arp waits up to a second before it answers a question to everybody.
-  if (introduced !== undefined) for (const other of otherMacs) neighbourhood.ask(address, other, true)
-  const toLeaderAlone =
-    mac === undefined ? await nothing(environment) : await ask(neighbourhood, environment, address, mac)
-  const byBroadcast = {
-    ...anonymously,
-    replies: [...anonymously.replies, ...proxies(neighbourhood, address, introduced)],
+  async function collect(target: Ip, sent: Sent, waitMs = replyTimeoutMs): Promise<Asked> {
+    await pause(environment, waitMs)
+    const replies = neighbourhood.replies
+      .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)
+      .map(({ mac, atMs }) => ({ mac, afterMs: tenths(atMs - sent.atMs) }))
+    return { requestsSent: 1, replies }
   }
+  const request = async (target: Ip, to?: string) => collect(target, await neighbourhood.ask(target, to))
+
+  // The first request has a sender address, like a client's. Proxies ignore requests without one.
+  const first = await collect(address, await neighbourhood.ask(address, undefined, true), proxyDelayMs)
+  const isInSubnet = ownAddress(link, address) !== undefined
+  const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
+  // A late reply of the announcing node may answer a unicast request of this node's kernel or speaker instead.
+  const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
+  if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
+
+  // No other ARP request lacks a sender address, so these replies are unambiguous.
+  const second = await request(address)
+  if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
+  const nodeAddress = leaderOn(link, familyOf(address), leader)
+  const forNode = nodeAddress && (await request(nodeAddress))
+  const mac = forNode?.replies[0]?.mac ?? (leader.macs.length === 1 ? leader.macs[0] : undefined)
   return omitUndefined({
-    address,
-    interface: link.name,
-    ownMac: formatMac(link.mac),
-    ...(leader && { leader: { node: leader.node, macs: leader.macs } }),
-    byBroadcast,
-    toLeaderAlone,
-    ...(ownAnswer && leaderAddress && { forLeadersOwnAddress: { address: leaderAddress, ...ownAnswer } }),
+    ...common,
+    byBroadcast: { requestsSent: 2, replies: [] },
+    toLeaderAlone: mac === undefined ? undefined : await request(address, mac),
+    forLeadersOwnAddress: forNode && nodeAddress && { address: nodeAddress, ...forNode },
   })
-}
-
-/** Gives those who answer late the time that a question to the leader would take. */
-const nothing = (environment: Environment): Promise<undefined> => pause(environment, roundMs * 4).then(() => undefined)
-
-/** A kernel with proxy_arp answers only a question that says who asks. Everybody else has answered before. */
-function proxies({ replies }: Neighbourhood, address: Ip, introduced: Sent | undefined): readonly ReplySeen[] {
-  if (introduced === undefined) return []
-  const known = new Set(replies.filter(({ to }) => to !== introduced.sender).map(({ mac }) => mac))
-  return replies
-    .filter(
-      ({ ip, mac, to, atMs }) =>
-        ip === address && to === introduced.sender && atMs >= introduced.atMs && !known.has(mac),
-    )
-    .map(({ mac, atMs }) => ({ mac, afterMs: tenths(atMs - introduced.atMs) }))
-}
-
-/** With several interfaces, the one that has answered here. */
-function leaderMac(leader: Leader | undefined, ...answers: readonly (Asked | undefined)[]): string | undefined {
-  const heard = answers.flatMap((asked) => asked?.replies ?? []).map(({ mac }) => mac)
-  if (leader === undefined) return undefined
-  // A speaker that does not tell its MACs: the kernel of that node has told its own.
-  if (leader.macs.length === 0) return answers[0]?.replies[0]?.mac
-  return leader.macs.find((mac) => heard.includes(mac)) ?? (leader.macs.length === 1 ? leader.macs[0] : undefined)
-}
-
-async function ask(
-  neighbourhood: Neighbourhood,
-  environment: Environment,
-  target: Ip,
-  to: string | undefined,
-): Promise<Asked> {
-  const from = neighbourhood.replies.length
-  const sent: Sent[] = []
-  // The kernel and the watch for silent leaders ask as well: their answers are not for us.
-  const heard = () =>
-    neighbourhood.replies.slice(from).filter(({ ip, to }) => ip === target && to === (sent[0]?.sender ?? to))
-  for (let i = 0; i < requests; i++) {
-    const one = neighbourhood.ask(target, to)
-    if (one !== undefined) sent.push(one)
-    await pause(environment, betweenMs)
-  }
-  // One MAC has one answer; of everybody a second one may still come. On a busy machine a short silence means little.
-  const enough = () => to !== undefined && heard().length >= requests
-  for (let i = 0; i < rounds && !enough() && (i < rounds / 2 || heard().length === 0); i++)
-    await pause(environment, roundMs)
-  return {
-    requestsSent: sent.length,
-    replies: heard().map(({ mac, atMs }) => {
-      const before = sent.findLast((one) => one.atMs <= atMs)?.atMs ?? atMs
-      return { mac, afterMs: tenths(atMs - before) }
-    }),
-  }
 }

@@ -9,7 +9,8 @@ const patienceMs = 500
 /** Connects to each endpoint, and closes the connection at once. */
 export async function lookAtEndpoints({ environment, subject }: Looking): Promise<Looked<EndpointsSeen>> {
   const { endpoints, endpointsLeftOut: leftOut } = subject
-  if (subject.tcpPorts.length === 0) return hindered("not-applicable", "the Service has no TCP port")
+  if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
+    return hindered("not-applicable", "the Service has no TCP port")
   const asked = endpoints.map(async (endpoint): Promise<EndpointSeen> => {
     const first = await connect(environment, endpoint)
     if (first.outcome !== "silent") return { ...endpoint, ...first }

@@ -1,6 +1,9 @@
 import type { InterfaceSeen, InterfacesSeen, Looked, NeighbourSeen } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
-import { hindered, type Link, type Looking, refused, seen } from "../looking.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { parseIp } from "../../../protocols/ip.ts"
+import { type Link, type Looking, refused, seen } from "../looking.ts"
+import { ownAddress } from "../neighbourhood.ts"
 
 const mostInterfaces = 32
 /** In IPVS mode a node has the addresses of all Services on one interface. */
@@ -12,18 +15,23 @@ const mostRead = 20_000
 /** How the kernel is set up where the Service's traffic arrives, and whom it knows there. */
 export function lookAtInterfaces({ host, links, subject }: Looking): Looked<InterfacesSeen> {
   const own = new Set(subject.addresses)
-  const concerned = links
-    .filter(({ canAnnounce, addresses }) => canAnnounce || addresses.some(({ address }) => own.has(address)))
-    .slice(0, mostInterfaces)
+  const ips = subject.addresses.flatMap((text) => parseIp(text) ?? [])
+  const relevant = links.filter(
+    (link) => subject.leader?.interfaces?.includes(link.name) || ips.some((ip) => ownAddress(link, ip) !== undefined),
+  )
+  const concerned = [...new Set([...relevant, ...links.filter(({ canAnnounce }) => canAnnounce)])].slice(
+    0,
+    mostInterfaces,
+  )
   const interfaces: InterfaceSeen[] = []
   for (const link of concerned) {
     const settings = host.settings(link.name)
     // Gone since the list was made.
     if (!settings.ok && settings.error.code === "ENOENT") continue
     if (!settings.ok) return refused(settings.error)
-    interfaces.push({ ...shown(link, own), ...settings.value })
+    const master = links.find(({ index }) => index === link.masterIndex)?.name
+    interfaces.push(omitUndefined({ ...shown(link, own), ...settings.value, restriction: link.restriction, master }))
   }
-  if (interfaces.length === 0) return hindered("not-known", "this node has no interface on which it can announce")
   const neighbours = host.neighbours(mostRead)
   if (!neighbours.ok) return refused(neighbours.error)
   const names = new Map(concerned.map(({ index, name }) => [index, name]))

@@ -38,6 +38,7 @@ async function lookAt(session: SessionReport, looking: Looking): Promise<Session
     lostMs,
     passwordChangedMs,
     authentication: transport.authentication,
+    vrf: transport.vrf,
     lastError,
     lastNotification,
     path: way,

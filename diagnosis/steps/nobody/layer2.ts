@@ -3,6 +3,7 @@ import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
 import type { Known } from "../../known.ts"
 import { list } from "../../words.ts"
+import { missingInterface } from "../interfaces.ts"
 import { nodesDropped } from "./nodes.ts"
 import { layer2Because } from "./reasons.ts"
 
@@ -15,13 +16,7 @@ export function interfaceMissing(known: Known): Omit<Finding, "effect"> | undefi
   )[0]
   if (found === undefined) return undefined
   const { node, missing } = found
-  return {
-    cause: "interface-missing",
-    because: `${node} should announce it and has no interface ${list(missing)}`,
-    measured: `by nobody: ${node} leads, and none of the interfaces ${missing.join(", ")} exists there`,
-    fix: [{ text: "correct spec.interfaces", run: `kubectl -n ${known.home} edit l2advertisements` }],
-    see: [{ text: `on ${node}`, run: `ip -br link` }],
-  }
+  return { ...missingInterface(known, node, missing), measured: `${node} is elected but cannot answer` }
 }
 
 /** Why no node answers ARP and NDP for the Service. Undefined: the rules for layer 2 do not say why. */
@@ -31,28 +26,38 @@ export function layer2Nobody(known: Known, verdicts: readonly ServiceVerdict[]):
   const has = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${home} edit l2advertisement ${advertisements[0] ?? ""}`
-  const said = (reason: Layer2Reason) => `by nobody: ${describeLayer2(reason)}`
+  const said = (reason: Layer2Reason) => describeLayer2(reason)
   const shared = has("shared-ip-with-service-selector")
   if (shared !== undefined)
     return {
       cause: "shared-address-and-service-selectors",
-      because: "it shares its address, and its L2Advertisement selects by Service",
+      because: "it shares its address, and its L2Advertisement has serviceSelectors",
       measured: said(shared),
       why: [
         "One node must announce all Services that share an address. With serviceSelectors it could be several nodes.",
       ],
       fix: [
-        { text: "remove serviceSelectors", run: edit },
-        { text: "or remove the annotation metallb.io/allow-shared-ip from the Service" },
+        { text: "Remove serviceSelectors", run: edit },
+        { text: "Or remove the annotation metallb.io/allow-shared-ip from the Service" },
+      ],
+    }
+  const lacking = reasons.find((reason) => reason.rule === "leader-lacks-endpoint")
+  if (lacking !== undefined)
+    return {
+      cause: "no-local-endpoint",
+      because: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
+      measured: said(lacking),
+      fix: [
+        { text: `Run the Pods on the same nodes as those of ${list(lacking.services)}, or use separate addresses` },
       ],
     }
   const others = has("no-advertisement-selects-service")
   if (others !== undefined)
     return {
       cause: "advertisement-for-other-services",
-      because: `L2Advertisement ${list(advertisements)} is for other Services`,
+      because: `L2Advertisement ${list(advertisements)} does not select the Service`,
       measured: said(others),
-      fix: [{ text: "give the Service the labels that serviceSelectors wants, or change them", run: edit }],
+      fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
   const dropped = new Map(
     reasons.flatMap((reason) => (reason.rule === "node-dropped" ? [[reason.node, reason.why] as const] : [])),
@@ -65,8 +70,8 @@ export function layer2Nobody(known: Known, verdicts: readonly ServiceVerdict[]):
       because: `L2Advertisement ${list(advertisements)} selects no node that has a speaker`,
       measured: said(uncovered),
       fix: [
-        { text: "correct nodeSelectors", run: edit },
-        { text: "these are the labels", run: "kubectl get nodes --show-labels" },
+        { text: "Correct nodeSelectors", run: edit },
+        { text: "Show the labels of the nodes", run: "kubectl get nodes --show-labels" },
       ],
     }
   return undefined

@@ -1,7 +1,8 @@
 import { describeDropped, type Dropped } from "../../../decisions/announcement/candidates.ts"
+import { canServe, isLocal, nodesOf } from "../../../decisions/announcement/endpoints.ts"
 import type { Cause, Finding } from "../../diagnosis.ts"
 import type { Known } from "../../known.ts"
-import { list, plural, unique, verb } from "../../words.ts"
+import { list, unique, verb } from "../../words.ts"
 
 const key = (why: Dropped): string => (typeof why === "string" ? why : why.kind)
 
@@ -38,18 +39,28 @@ const droppedCauses: Readonly<Record<string, NodeCause>> = {
  */
 export function nodesDropped(
   known: Known,
-  dropped: ReadonlyMap<string, Dropped>,
+  all: ReadonlyMap<string, Dropped>,
   advertisements: "l2advertisements" | "bgpadvertisements",
 ): Omit<Finding, "effect"> {
+  const dropped = relevantNodes(known, all)
   const found = new Set([...dropped.values()].map((why) => droppedCauses[key(why)]))
   const [cause = "no-speaker"] = unique(Object.values(droppedCauses)).filter((one) => found.has(one))
   const nodes = [...dropped].flatMap(([node, why]) => (droppedCauses[key(why)] === cause ? [node] : []))
   return {
     ...wordsFor(known, cause, nodes, advertisements),
     cause,
-    measured: `by nobody: none of ${plural(dropped.size, "node")} may`,
+    measured: "no node is eligible to announce the address",
     why: [...dropped].slice(0, 8).map(([node, why]) => `${node}: ${describeDropped(why)}`),
   }
+}
+
+/** With `externalTrafficPolicy: Local`, the cause is whatever excludes the nodes that have an endpoint. */
+function relevantNodes({ service, endpoints }: Known, all: ReadonlyMap<string, Dropped>): ReadonlyMap<string, Dropped> {
+  if (!isLocal(service)) return all
+  const hosts = [...nodesOf(endpoints.filter(canServe))]
+    .map((node) => [node, all.get(node) ?? "not-a-member"] as const)
+    .filter(([, reason]) => reason !== "not-covered")
+  return hosts.length > 0 ? new Map(hosts) : all
 }
 
 function wordsFor(
@@ -62,31 +73,34 @@ function wordsFor(
   switch (cause) {
     case "no-local-endpoint":
       return {
-        because: "externalTrafficPolicy is Local, and no node that may announce it has a Pod of it",
+        because: "externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
         fix: [
-          { text: "let a Pod run on a node that may announce" },
+          { text: "Schedule a Pod on a selected node, or extend nodeSelectors" },
           {
-            text: "or allow all nodes",
+            text: "Or allow all nodes",
             run: `kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'`,
           },
         ],
       }
     case "node-excluded":
       return {
-        because: `${list(nodes)} may serve no load balancer, by label`,
+        because: `${list(nodes)} ${verb(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
         fix: [{ run: `kubectl label node ${node} node.kubernetes.io/exclude-from-external-load-balancers-` }],
       }
     case "node-network-unavailable":
       return {
-        because: `the network of ${list(nodes)} is not available`,
-        fix: [
-          { text: "see the condition NetworkUnavailable; the CNI writes it", run: `kubectl describe node ${node}` },
-        ],
+        because: `${list(nodes)} ${verb(nodes, "has", "have")} the condition NetworkUnavailable`,
+        fix: [{ text: "Check the CNI, which sets this condition", run: `kubectl describe node ${node}` }],
       }
     case "node-out-of-service":
       return {
-        because: `${list(nodes)} ${verb(nodes, "is", "are")} out of service, by taint`,
-        fix: [{ text: "if it runs again", run: `kubectl taint node ${node} node.kubernetes.io/out-of-service-` }],
+        because: `${list(nodes)} ${verb(nodes, "has", "have")} the taint out-of-service`,
+        fix: [
+          {
+            text: "Remove the taint when the node is back",
+            run: `kubectl taint node ${node} node.kubernetes.io/out-of-service-`,
+          },
+        ],
       }
     case "node-drained":
       return {
@@ -98,7 +112,7 @@ function wordsFor(
         because: "no node has an interface in the subnet of the address",
         fix: [
           {
-            text: "take an address of the nodes' subnet, or remove the policy subnet-aware",
+            text: "Use an address from the nodes' subnet, or remove the policy subnet-aware",
             run: `kubectl -n ${home} edit l2advertisements`,
           },
         ],
@@ -106,12 +120,12 @@ function wordsFor(
     case "advertisement-for-no-node":
       return {
         because: "its advertisement selects no node that has a speaker",
-        fix: [{ text: "correct nodeSelectors", run: `kubectl -n ${home} edit ${advertisements}` }],
+        fix: [{ text: "Correct nodeSelectors", run: `kubectl -n ${home} edit ${advertisements}` }],
       }
     case "no-speaker":
       return {
-        because: `the speaker of ${list(nodes)} does not run`,
-        fix: [{ text: "see why its Pods do not run", run: `kubectl -n ${home} get pods -o wide` }],
+        because: `the speaker on ${list(nodes)} is not running or not responding${service.externalTrafficPolicy === "Local" ? ", and no other eligible node has a local endpoint" : ""}`,
+        fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${home} get pods -o wide` }],
       }
   }
 }

@@ -44,9 +44,19 @@ export function serviceFacts(service: JsonObject): ServiceFacts {
     ingress: listOf(objectAt(service, "status", "loadBalancer")["ingress"])
       .filter(isObject)
       .map((entry) => ({ ip: textOf(entry["ip"]) })),
+    ...optionalText("foreignStatusWriter", foreignStatusWriter(metadata)),
     ...(Object.keys(conditions).length > 0 && { conditions }),
   }
 }
+
+/** MetalLB's field manager is the name of its binary. */
+const ownManagers = new Set(["troupe", "controller"])
+
+const foreignStatusWriter = ({ managedFields }: JsonObject): string | undefined =>
+  listOf(managedFields)
+    .filter((entry) => "f:ingress" in objectAt(entry, "fieldsV1", "f:status", "f:loadBalancer"))
+    .map((entry) => textOf(objectAt(entry)["manager"]))
+    .find((manager) => !ownManagers.has(manager))
 
 function serviceConditions(service: JsonObject): Readonly<Record<string, ServiceCondition>> {
   const found = listOf(objectAt(service, "status")["conditions"]).filter(isObject)

@@ -23,16 +23,16 @@ const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"):
 })
 
 /** Given only to those who ask for it. */
-const pool = (name: string, address: string, more: object = {}): KubeObject =>
+export const pool = (name: string, address: string, more: object = {}): KubeObject =>
   custom("IPAddressPool", name, { addresses: [address], autoAssign: false, ...more })
 
-const layer2 = (name: string, more: object = {}): KubeObject =>
+export const layer2 = (name: string, more: object = {}): KubeObject =>
   custom("L2Advertisement", name, { ipAddressPools: [name], ...more })
 
-const bgp = (name: string, more: object = {}): KubeObject =>
+export const bgp = (name: string, more: object = {}): KubeObject =>
   custom("BGPAdvertisement", name, { ipAddressPools: [name], ...more })
 
-const peer = (name: string, more: object): KubeObject =>
+export const peer = (name: string, more: object): KubeObject =>
   custom("BGPPeer", name, { myASN: 64512, peerASN: 64999, ...more }, "v1beta2")
 
 interface Asking {
@@ -42,7 +42,7 @@ interface Asking {
 }
 
 /** Without a selector the lab gives it no endpoints. */
-const service = (name: string, { annotations = {}, labels = {}, spec = {} }: Asking = {}): KubeObject => ({
+export const service = (name: string, { annotations = {}, labels = {}, spec = {} }: Asking = {}): KubeObject => ({
   apiVersion: "v1",
   kind: "Service",
   metadata: {
@@ -60,7 +60,7 @@ interface At {
   readonly ready?: boolean
 }
 
-const slice = (name: string, endpoints: readonly At[], port = 80): KubeObject => ({
+export const slice = (name: string, endpoints: readonly At[], port = 80): KubeObject => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
   metadata: { name: `${name}-own`, namespace: "default", labels: { "kubernetes.io/service-name": name } },
@@ -87,12 +87,12 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
   return {
     "unknown-pool": {
       cause: "pool-unknown",
-      line: "has no address: it asks for pool segmnt, which does not exist",
+      line: 'has no address: the requested pool "segmnt" does not exist in namespace metallb-system',
       objects: [service("unknown-pool", { annotations: { "address-pool": "segmnt" } })],
     },
     "full-pool": {
       cause: "pool-full",
-      line: "has no address: pool full has no free address for it",
+      line: "has no address: pool full has no free address",
       objects: [
         pool("full", "192.0.2.130/32"),
         layer2("full"),
@@ -102,7 +102,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "pool-of-others": {
       cause: "pool-for-others",
-      line: "has no address: pool others is for other namespaces",
+      line: "has no address: pool others is reserved for other namespaces",
       objects: [
         pool("others", "192.0.2.131/32", { serviceAllocation: { namespaces: ["kube-system"] } }),
         layer2("others"),
@@ -111,12 +111,12 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "no-pool-has-it": {
       cause: "address-in-no-pool",
-      line: "has no address: it asks for 10.0.0.1, which no pool has",
+      line: "has no address: the requested address 10.0.0.1 is in no pool",
       objects: [service("no-pool-has-it", { annotations: { loadBalancerIPs: "10.0.0.1" } })],
     },
     taken: {
       cause: "address-taken",
-      line: "has no address: default/first-taker has the address that it asks for",
+      line: "has no address: the requested address is in use by default/first-taker",
       objects: [
         pool("taken", "192.0.2.132/32"),
         layer2("taken"),
@@ -126,7 +126,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "taken-port": {
       cause: "port-taken",
-      line: "has no address: default/first-port has port TCP/80 of the address already",
+      line: "has no address: default/first-port already uses port TCP/80 on the shared address",
       objects: [
         pool("port", "192.0.2.133/32"),
         layer2("port"),
@@ -136,7 +136,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "other-pods": {
       cause: "shared-address-other-pods",
-      line: "has no address: it would share the address of default/first-pods, which leads to other Pods",
+      line: "has no address: it cannot share an address with default/first-pods, whose traffic policy or selector differs",
       objects: [
         pool("pods", "192.0.2.134/32"),
         layer2("pods"),
@@ -152,12 +152,12 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     nonsense: {
       cause: "request-invalid",
-      line: "has no address: what it asks for makes no sense",
+      line: "has no address: its address request is invalid",
       objects: [service("nonsense", { annotations: { loadBalancerIPs: "192.0.2.300" } })],
     },
     "other-family": {
       cause: "request-invalid",
-      line: "has no address: it asks for addresses of another IP family than its own",
+      line: "has no address: the requested addresses do not match its IP families",
       objects: [service("other-family", { annotations: { loadBalancerIPs: "2001:db8:1::200" } })],
     },
     "no-endpoints": {
@@ -172,7 +172,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "not-advertised": {
       cause: "pool-not-advertised",
-      line: "does not answer at ADDRESS: no advertisement is for pool silent",
+      line: "does not answer at ADDRESS: no advertisement selects pool silent",
       objects: [
         pool("silent", "192.0.2.135/32"),
         service("not-advertised", { annotations: { "address-pool": "silent" } }),
@@ -180,7 +180,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "for-others": {
       cause: "advertisement-for-other-services",
-      line: "does not answer at ADDRESS: L2Advertisement selective is for other Services",
+      line: "does not answer at ADDRESS: L2Advertisement selective does not select the Service",
       objects: [
         pool("selective", "192.0.2.136/32"),
         layer2("selective", { serviceSelectors: [{ matchLabels: { tier: "db" } }] }),
@@ -198,7 +198,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "shared-and-selected": {
       cause: "shared-address-and-service-selectors",
-      line: "does not answer at ADDRESS: it shares its address, and its L2Advertisement selects by Service",
+      line: "does not answer at ADDRESS: it shares its address, and its L2Advertisement has serviceSelectors",
       objects: [
         pool("shared", "192.0.2.138/32"),
         layer2("shared", { serviceSelectors: [{ matchLabels: { tier: "web" } }] }),
@@ -210,7 +210,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "no-interface": {
       cause: "interface-missing",
-      line: "does not answer at ADDRESS: NODE should announce it and has no interface eth9",
+      line: "does not answer at ADDRESS: the elected node NODE has no usable interface eth9",
       objects: [
         pool("eth9", "192.0.2.139/32"),
         layer2("eth9", { interfaces: ["eth9"] }),
@@ -219,7 +219,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "local-elsewhere": {
       cause: "no-local-endpoint",
-      line: "does not answer at ADDRESS: externalTrafficPolicy is Local, and no node that may announce it has a Pod of it",
+      line: "does not answer at ADDRESS: externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
       objects: [
         pool("elsewhere", "192.0.2.140/32"),
         layer2("elsewhere", { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": second?.name } }] }),
@@ -244,7 +244,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "no-peer": {
       cause: "no-bgp-peer",
-      line: "does not answer at ADDRESS: there is no BGPPeer to tell",
+      line: "does not answer at ADDRESS: BGPAdvertisement no-peer names the peer nobody, which does not exist",
       objects: [
         pool("no-peer", "198.51.100.131/32"),
         bgp("no-peer", { peers: ["nobody"] }),
@@ -253,7 +253,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "no-bgp-there": {
       cause: "bgp-port-closed",
-      line: `does not answer at ADDRESS: no BGP session with client (${client.address}), because nothing listens on its port 179`,
+      line: `does not answer at ADDRESS: the BGP session to client (${client.address}) is down, because connections to port 179 are refused`,
       objects: [
         pool("no-bgp", "198.51.100.132/32"),
         bgp("no-bgp", { peers: ["client"] }),
@@ -263,22 +263,22 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     refuses: {
       cause: "endpoints-refuse",
-      line: "is reached at ADDRESS and refused by the application: nothing listens on port 81 of its Pods",
+      line: "does not answer at ADDRESS: the endpoints refuse connections on port 81",
       objects: [service("refuses", own), slice("refuses", everywhere, 81)],
     },
     "no-answer": {
       cause: "endpoints-silent",
-      line: `does not answer at ADDRESS: ${nobody} gives no answer`,
+      line: `does not answer at ADDRESS: ${nobody} does not answer on port 80`,
       objects: [service("no-answer", own), slice("no-answer", [{ address: nobody }])],
     },
     "one-silent": {
       cause: "some-endpoints-silent",
-      line: `answers ${nodes.length} times of ${nodes.length + 1} at ADDRESS: ${nobody} gives no answer`,
+      line: `is unreliable at ADDRESS: ${nobody} does not answer on port 80`,
       objects: [service("one-silent", own), slice("one-silent", [...everywhere, { address: nobody }])],
     },
     "one-refuses": {
       cause: "some-endpoints-refuse",
-      line: `answers ${nodes.length} times of ${nodes.length + 1} at ADDRESS: ${router.address} refuses port 80`,
+      line: `is unreliable at ADDRESS: ${router.address} refuses connections on port 80`,
       objects: [service("one-refuses", own), slice("one-refuses", [...everywhere, { address: router.address }])],
     },
   }

@@ -65,9 +65,9 @@ async function sideBySide(t: ExecutionContext, lab: Lab): Promise<void> {
   t.deepEqual(causes(), expected)
   for (const [name, { line }] of Object.entries(broken)) {
     const one = found.find(({ service }) => service === `default/${name}`)
-    const said = one?.line.replace(/ at \d+\.\d+\.\d+\.\d+/, " at ADDRESS").replace(/node-\d should/, "NODE should")
+    const said = one?.line.replace(/ at \d+\.\d+\.\d+\.\d+/, " at ADDRESS").replace(/node node-\d/, "node NODE")
     t.is(said, `default/${name} ${line}`)
-    t.true((one?.fix.length ?? 0) > 0, name)
+    t.true(one !== undefined && one.fix.length + one.candidates.length > 0, name)
   }
 }
 
@@ -94,8 +94,6 @@ async function oneByOne(t: ExecutionContext, lab: Lab, web: string, unheard: () 
     await until(fault, 15_000, isNamed).catch(() => wrong.push(`${fault}: ${found?.cause}, ${found?.line}`))
     await mend?.()
     const isQuiet = async () => {
-      // That the address moves back and forth is the test's doing.
-      await fetch(`${lab.kube.url}/api/v1/namespaces/default/events`, { method: "DELETE" })
       found = (await lookAt(lab, service, from))[0]
       return found?.state === "works"
     }

@@ -2,18 +2,22 @@
 import fs from "node:fs"
 import type { ExecutionContext } from "ava"
 import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
 import type { KubeObject } from "../../../lab/kube.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { debugSocket } from "../../../admin/connect/local-labs.ts"
 import { layout } from "../../../lab/layout.ts"
 import { layer2Pool, service, systemNamespace } from "../../../lab/objects.ts"
-import { ipBatch } from "../../../lab/run.ts"
+import { ipBatch, run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { labTest } from "../../support/lab/support.ts"
+import { rule } from "./injected-faults.ts"
 import { lookAt } from "./look.ts"
+import { listen } from "./scenario.ts"
+import { fileURLToPath } from "node:url"
 
 const test = labTest("bird", "birdc")
 
@@ -30,8 +34,8 @@ test("one node", async (t) => {
   }
 })
 
-test("three nodes, and Services of many shapes: before and after a fail-over, from anywhere, and 200 of them", async (t) => {
-  t.timeout(120_000)
+test("three nodes, and Services of many shapes: before and after a fail-over, from anywhere, and the last of 43 dead", async (t) => {
+  t.timeout(180_000)
   const lab = await startLab(layout(`healthy${process.pid}`, 3), { said: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
@@ -42,6 +46,8 @@ test("three nodes, and Services of many shapes: before and after a fail-over, fr
     await actions.arpAnswerer(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.routedVia(lab, `${shop}/32`, nodes)
+    for (const server of await Promise.all(lab.layout.nodes.map((node) => listen(node, 53))))
+      t.teardown(() => void server.kill())
     const shapes = otherShapes()
     for (const object of shapes) await lab.kube.apply(object)
     const all = 3 + shapes.length
@@ -52,7 +58,7 @@ test("three nodes, and Services of many shapes: before and after a fail-over, fr
     const leader = await actions.arpAnswerer(lab, web)
     await lab.processes.kill(leader)
     await actions.arpAnswerer(lab, web, { not: leader })
-    await isQuiet(t, lab, all)
+    await isQuiet(t, lab, all, [`the speaker on ${leader} did not respond`])
     lab.startSpeaker(leader)
     await actions.speakersAgree(lab)
     await actions.answersAgain(lab, web, leader)
@@ -61,8 +67,8 @@ test("three nodes, and Services of many shapes: before and after a fail-over, fr
     const ours = routes.filter((route) => !route.includes(lab.layout.client.address))
     for (const { namespace } of lab.layout.nodes) await ipBatch(namespace, ours)
     for (const object of layer2Pool("wide", wide)) await lab.kube.apply(object)
-    await Promise.all(Array.from({ length: 200 - all }, (_, i) => lab.kube.apply(service(`many-${i}`, "wide"))))
-    await isQuiet(t, lab, 200)
+    await Promise.all(Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(service(`many-${i}`, "wide"))))
+    await lastIsDead(t, lab)
   } finally {
     await lab.stop()
   }
@@ -71,18 +77,58 @@ test("three nodes, and Services of many shapes: before and after a fail-over, fr
 /** The segment, without its hosts and the pool that is there. */
 const wide = ["192.0.2.20-192.0.2.99", "192.0.2.101-192.0.2.199", "192.0.2.220-192.0.2.250"]
 
-async function isQuiet(t: ExecutionContext, lab: Lab, services: number): Promise<void> {
-  let loud: readonly string[] = []
-  let seen = 0
-  await until("no word of alarm", 20_000, async () => {
-    const found = await lookAt(lab)
-    // Of many Services the network is looked at for some only.
-    seen = found.filter(({ state }) => state === "works").length
-    loud = found.flatMap(({ state, line, notes }) => (state === "broken" || notes.length > 0 ? [line, ...notes] : []))
-    return found.length === services && loud.length === 0 && seen > 0
+async function isQuiet(
+  t: ExecutionContext,
+  lab: Lab,
+  services: number,
+  warnings: readonly string[] = [],
+): Promise<void> {
+  let found: readonly Diagnosis[] = []
+  const alarms = () => found.flatMap(({ state, line }) => (state === "works" ? [] : line))
+  await until("no alarm", 20_000, async () => {
+    found = await lookAt(lab)
+    return found.length === services && alarms().length === 0
   }).catch(() => undefined)
-  t.deepEqual(loud, [])
-  t.true(services > 20 ? seen > 0 : seen === services, `${seen} of ${services} work`)
+  t.deepEqual(alarms(), [])
+  t.is(found.length, services)
+  // Services that were created a moment ago may need a second attempt.
+  const others = found.flatMap((one) => one.warnings).filter((text) => !text.startsWith("an earlier attempt"))
+  t.deepEqual([...new Set(others)], warnings)
+}
+
+const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+
+/** All Services are tested. Untested ones give exit code 1. */
+async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
+  const troupe = (...args: readonly string[]) =>
+    run(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
+  const dead = await actions.addService(lab, "zulu")
+  await actions.arpAnswerer(lab, dead)
+  for (const node of lab.layout.nodes) await rule(node, "inet", "input", `ip daddr ${dead} drop`).inject()
+  const runs = [
+    [
+      ["diagnose", "--no-probe"],
+      1,
+      /^43 Services were not fully tested because the network was not probed \(--no-probe\)/,
+    ],
+    [["diagnose", "--timeout", "1s"], 1, /--timeout was reached/],
+    [["diagnose", "-n", "nope"], 1, /there is no namespace nope/],
+    [
+      ["status"],
+      0,
+      /^No problems found in 43 Services, 3 speakers, the controller and the configuration\.\nTraffic was not tested/,
+    ],
+    [["diagnose"], 2, /^default\/zulu does not answer[^]*\n43 Services: 42 work, 1 broken\./],
+  ] as const
+  for (const [args, code, text] of runs) {
+    const ran = await troupe(...args)
+    t.regex(ran.out + ran.error, text)
+    t.is(ran.code, code, args.join(" "))
+  }
+  await lab.kube.apply(service("pending", "missing"))
+  const status = await troupe("status")
+  t.regex(status.out, /^1 problem found:\n {2}default\/pending has no address/)
+  t.is(status.code, 2)
 }
 
 /** Two that share an address, and one whose traffic stays on the node. */
@@ -90,7 +136,7 @@ function otherShapes(): readonly KubeObject[] {
   const sharing = (name: string, protocol: "TCP" | "UDP"): KubeObject => {
     const one = service(name)
     const annotations = { "metallb.io/allow-shared-ip": "one", "metallb.io/loadBalancerIPs": "192.0.2.219" }
-    const ports = [{ name: "http", port: 80, protocol }]
+    const ports = [{ name: "http", port: protocol === "TCP" ? 80 : 53, protocol }]
     return { ...one, metadata: { ...one.metadata, annotations }, spec: { ...(one["spec"] as object), ports } }
   }
   const local = service("local")
@@ -109,8 +155,8 @@ async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
   const ask = () => diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: systemNamespace })
   try {
     const [without] = await ask()
-    t.is(without?.state, "unseen")
-    t.regex(without?.line ?? "", /not looked at the network: .*you may not forward ports to Pods of metallb-system/)
+    t.is(without?.state, "unknown")
+    t.regex(without?.line ?? "", /the network was not probed .*you may not forward ports to Pods of metallb-system/)
     for (const { name } of lab.layout.nodes) gateway.forwards.set(`speaker-${name}`, debugSocket(lab.layout, name))
     const [found] = await ask()
     t.is(found?.state, "works", found?.line)

@@ -28,7 +28,7 @@ interface Where {
   readonly other: Host
 }
 
-async function sh(host: Host, script: string): Promise<void> {
+export async function sh(host: Host, script: string): Promise<void> {
   // A test's PATH begins with the programs of npm packages, and one of them is called nft.
   const own = `export PATH=/usr/sbin:/usr/bin:/sbin:/bin\n${script}`
   const ran = await run("ip", ["netns", "exec", host.namespace, "sh", "-ec", own])
@@ -103,7 +103,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
     "a switch that loses broadcasts": {
       service: "web",
       cause: "arp-broadcasts-lost",
-      line: /^does not answer at [\d.]+: node-\d does not get ARP requests that are sent to all$/,
+      line: /^does not answer at [\d.]+: node-\d answers unicast ARP requests, but broadcast requests are lost$/,
       ...rule(
         bridge,
         "bridge",
@@ -114,14 +114,16 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
     "another host with the same address": {
       service: "web",
       cause: "address-used-by-another-host",
-      line: /^answers now and then at [\d.]+: another host has that address too, MAC [0-9a-f:]{17}$/,
+      line: /^is unreliable at [\d.]+: another host answers for the address \(MAC [0-9a-f:]{17}\)$/,
       inject: () => sh(client, `ip address add ${web}/32 dev eth0`),
       mend: () => sh(client, `ip address del ${web}/32 dev eth0`),
     },
     "a node whose kernel answers, as with kube-proxy in IPVS mode": {
       service: "web",
       cause: "node-kernel-answers",
-      line: new RegExp(`^answers now and then at [\\d.]+: the kernel of ${other.name} answers for it too$`),
+      line: new RegExp(
+        `^is unreliable at [\\d.]+: the kernel of ${other.name} also answers for the address, which is assigned to lo$`,
+      ),
       inject: () =>
         sh(
           other,
@@ -136,7 +138,9 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
     "a node with proxy_arp that has another way to the address": {
       service: "web",
       cause: "node-proxies-arp",
-      line: new RegExp(`^answers now and then at [\\d.]+: ${other.name} answers ARP for others \\(proxy_arp\\)$`),
+      line: new RegExp(
+        `^is unreliable at [\\d.]+: ${other.name} also answers for the address, probably because proxy_arp is on$`,
+      ),
       inject: () =>
         sh(
           other,
@@ -149,28 +153,26 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
       service: "web",
       cause: "segment-split",
       line: new RegExp(
-        `^does not answer at [\\d.]+: node-\\d and node-\\d do not reach ${leader.name} on the segment$`,
+        `^does not answer at [\\d.]+: node-\\d and node-\\d cannot reach ${leader.name} by ARP on eth0$`,
       ),
       ...rule(bridge, "bridge", "forward", `arp operation reply arp saddr ip { ${web}, ${leader.address} } drop`),
     },
     "a firewall on the node that drops": {
       service: "web",
       cause: "node-drops-traffic",
-      line: new RegExp(`^does not answer at [\\d.]+: ${leader.name} drops what comes in for port 80$`),
+      line: new RegExp(`^does not answer at [\\d.]+: TCP port 80 times out on ${leader.name}$`),
       ...rule(leader, "inet", "input", `ip daddr ${web} tcp dport 80 drop`),
     },
     "a firewall on the node that refuses": {
       service: "web",
       cause: "node-refuses-traffic",
-      line: new RegExp(
-        `^is refused at [\\d.]+: ${leader.name} refuses connections to port 80, though the Pods accept them$`,
-      ),
+      line: new RegExp(`^does not answer at [\\d.]+: TCP port 80 is rejected on ${leader.name}$`),
       ...rule(leader, "inet", "input", `ip daddr ${web} tcp dport 80 reject with tcp reset`),
     },
     "a router that takes the session and not the routes": {
       service: "shop",
       cause: "router-has-no-route",
-      line: /^does not answer at [\d.]+: router has no route to it, though the BGP session is up$/,
+      line: /^does not answer at [\d.]+: router has no route to the address, although the BGP session is up$/,
       inject: async () => {
         // It says that there is no route to whoever asks, however often.
         await sh(router, "echo 0 > /proc/sys/net/ipv4/icmp_ratelimit")
@@ -181,7 +183,7 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
     "a way back by another interface, with rp_filter": {
       service: "shop",
       cause: "reverse-path-filter",
-      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 drop what clients send, by reverse path filter on eth0$/,
+      line: /^does not answer [\d.]+ at [\d.]+: the reverse path filter on eth0 of node-1 drops client traffic$/,
       from: lab.layout.subnets.wan.client,
       inject: async () => {
         for (const node of nodes)
@@ -202,7 +204,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a router that shuts the sessions down": {
       service: "shop",
       cause: "bgp-shut-down-by-router",
-      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), because the router has shut it down$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the router has shut it down$/,
       inject: async () => {
         for (const name of protocols) await birdc("disable", name)
       },
@@ -213,7 +215,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a wrong AS number": {
       service: "shop",
       cause: "bgp-wrong-as",
-      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), because the AS numbers do not fit$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers do not match$/,
       inject: peer({ peerASN: 64999 }),
       mend: async () => {
         await peer({ peerASN: routerAs })()
@@ -223,7 +225,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a password that the router does not have": {
       service: "shop",
       cause: "bgp-password-unexpected",
-      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), probably because the router has no password for it$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the router expects no password$/,
       inject: peer({ password: "secret" }),
       mend: async () => {
         await peer({ password: null })()
@@ -233,7 +235,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "another password than the router's": {
       service: "shop",
       cause: "bgp-wrong-password",
-      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), probably for a wrong password$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because of a wrong password$/,
       inject: async () => {
         await reconfigured((text) => text.replaceAll("  passive on;", '  passive on;\n  password "theirs";'))
         await peer({ password: "ours" })()
@@ -247,7 +249,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a firewall before port 179": {
       service: "shop",
       cause: "bgp-filtered",
-      line: /^does not answer at [\d.]+: no BGP session with router \([\d.]+\), probably because a firewall drops TCP port 179/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because a firewall blocks TCP port 179/,
       inject: async () => {
         await rule(router, "inet", "input", "tcp dport 179 drop").inject()
         // Another hold time makes a new session.
@@ -262,28 +264,28 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "nodes that are excluded by label": {
       service: "web",
       cause: "node-excluded",
-      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 may serve no load balancer, by label$/,
+      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 have the label exclude-from-external-load-balancers$/,
       inject: labelled(""),
       mend: labelled(null),
     },
     "nodes that are out of service": {
       service: "web",
       cause: "node-out-of-service",
-      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 are out of service, by taint$/,
+      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 have the taint out-of-service$/,
       inject: tainted([{ key: "node.kubernetes.io/out-of-service", value: "", effect: "NoExecute" }]),
       mend: tainted([]),
     },
     "nodes without a network": {
       service: "web",
       cause: "node-network-unavailable",
-      line: /^does not answer at [\d.]+: the network of node-1, node-2 and node-3 is not available$/,
+      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 have the condition NetworkUnavailable$/,
       inject: conditions([{ type: "NetworkUnavailable", status: "True" }]),
       mend: conditions([]),
     },
     "no controller": {
       service: "late",
       cause: "controller-does-not-run",
-      line: /^has no address: no controller runs$/,
+      line: /^has no address: no controller is running$/,
       inject: async () => {
         await lab.processes.kill("controller")
         await lab.kube.apply(service("late"))
@@ -292,7 +294,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "no speaker": {
       service: "web",
       cause: "no-speaker",
-      line: /^does not answer at [\d.]+: no speaker runs$/,
+      line: /^does not answer at [\d.]+: no speaker is ready$/,
       inject: async () => {
         for (const { name } of nodes) await lab.processes.kill(name)
       },

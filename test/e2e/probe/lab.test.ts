@@ -30,27 +30,18 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
     const [asker = "", other = ""] = ["node-1", "node-2", "node-3"].filter((name) => name !== leader)
     const macOf = (node: string) => [...lab.macs].find(([, name]) => name === node)?.[0]
     const macs = (replies: readonly { readonly mac: string }[]) => new Set(replies.map(({ mac }) => mac))
-    const three = { requestsSent: 3 }
 
     const found = await see(lab, asker, "default/web", "answerers")
-    const heard = await see(lab, leader, "default/web", "requestsHeard")
     for (const address of [web, web6]) {
       const answers = found.find((one) => one.address === address)
-      t.like(answers, { interface: "eth0", byBroadcast: three, toLeaderAlone: three, leader: { node: leader } })
-      t.deepEqual(
-        answers?.byBroadcast.replies.map(({ node }) => node),
-        [leader, leader, leader],
-      )
-      t.is(answers?.toLeaderAlone?.replies.length, 3)
-      const probes = heard.find((one) => one.address === address)?.probes
-      t.like(probes?.[0], { mac: macOf(asker), byBroadcast: 3, toThisNodeAlone: 3, repliesSent: 6 }, address)
+      t.like(answers, { interface: "eth0", toLeaderAlone: undefined })
+      t.deepEqual([...macs(answers?.byBroadcast.replies ?? [])], [macOf(leader)])
     }
     const asking = await see(lab, leader, "default/web", "clients")
     t.deepEqual([...new Set(asking.map(({ client }) => client))], [lab.layout.client.address])
-    t.like((await see(lab, asker, "default/web", "wayIn"))[0], { outcome: "accepted", port: 80, node: leader })
+    t.like((await see(lab, asker, "default/web", "ingress"))[0], { outcome: "accepted", port: 80, mac: macOf(leader) })
     const [brought] = await see(lab, asker, "default/shop", "routers")
     t.true(brought?.outcome === "accepted" || brought?.outcome === "came-back", JSON.stringify(brought))
-    t.regex(brought?.broughtTo ?? "", /^node-[123]$/)
     const healthy = await see(lab, asker, "default/web", "endpoints")
     t.deepEqual(
       [healthy.endpoints.length, new Set(healthy.endpoints.map(({ outcome }) => outcome))],
@@ -69,12 +60,12 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
     }`,
     )
     const [lost] = await see(lab, other, "default/web", "answerers")
-    t.deepEqual([lost?.byBroadcast.replies, lost?.toLeaderAlone], [[], { requestsSent: 3, replies: [] }])
+    t.deepEqual([lost?.byBroadcast.replies, lost?.toLeaderAlone], [[], { requestsSent: 1, replies: [] }])
     t.deepEqual([...macs(lost?.forLeadersOwnAddress?.replies ?? [])], [macOf(leader)])
     const [unheard] = await see(lab, leader, "default/web", "requestsHeard")
     t.like(
       unheard?.probes.find(({ mac }) => mac === macOf(other)),
-      { byBroadcast: 3, repliesSent: 6 },
+      { byBroadcast: 1, toThisNodeAlone: 1, repliesSent: 2 },
     )
     await nft(lab, "switch", "delete table bridge t")
 
@@ -82,17 +73,14 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
     await inside(lab, "client", "ip", "addr", "add", `${web}/32`, "dev", "eth0")
     const [double] = await see(lab, asker, "default/web", "answerers")
     t.is(macs(double?.byBroadcast.replies ?? []).size, 2)
-    t.is(double?.byBroadcast.replies.filter(({ node }) => node === undefined).length, 3)
+    t.true(double?.byBroadcast.replies.some(({ node }) => node === undefined))
     await inside(lab, "client", "ip", "addr", "del", `${web}/32`, "dev", "eth0")
 
     // The router's kernel answers for whatever it has a route to. Such answers come only to whoever says who asks.
     await inside(lab, "router", "ip", "route", "add", `${web}/32`, "dev", "wan")
-    await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=1", "net.ipv4.neigh.eth0.proxy_delay=0")
+    await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=1")
     const [proxied] = await see(lab, asker, "default/web", "answerers")
-    t.deepEqual(
-      proxied?.byBroadcast.replies.map(({ node }) => node),
-      [leader, leader, leader, undefined],
-    )
+    t.deepEqual(new Set(proxied?.byBroadcast.replies.map(({ node }) => node)), new Set([leader, undefined]))
     await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=0")
 
     // The application refuses, a firewall drops.
@@ -103,11 +91,11 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
       }
     }`
     await nft(lab, leader, filter("tcp dport 80 reject with tcp reset"))
-    t.like((await see(lab, asker, "default/web", "wayIn"))[0], { outcome: "refused" })
+    t.like((await see(lab, asker, "default/web", "ingress"))[0], { outcome: "refused" })
     const refusing = await see(lab, asker, "default/web", "endpoints")
     t.is(refusing.endpoints.find(({ node }) => node === leader)?.outcome, "refused")
     await nft(lab, leader, `flush chain inet t c; add rule inet t c tcp dport 80 drop`)
-    t.like((await see(lab, asker, "default/web", "wayIn"))[0], { outcome: "silent" })
+    t.like((await see(lab, asker, "default/web", "ingress"))[0], { outcome: "silent" })
     const silent = await see(lab, asker, "default/web", "endpoints")
     t.is(silent.endpoints.find(({ node }) => node === leader)?.outcome, "silent")
     await nft(lab, leader, "delete table inet t")
@@ -119,7 +107,7 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
 
     // The way back to the client is another interface than the way in.
     const { cidr, client } = lab.layout.subnets.wan
-    const before = await see(lab, other, "default/shop", "wayBack")
+    const before = await see(lab, other, "default/shop", "returnPath")
     t.like(before.arriving[0], { interface: "eth0", rpFilter: 0 })
     t.true(before.arriving[0]?.sources.every(({ accepted }) => accepted))
     await inside(lab, other, "ip", "link", "add", "eth1", "type", "veth", "peer", "name", "far")
@@ -127,7 +115,7 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
     await inside(lab, other, "ip", "addr", "add", "10.9.0.1/24", "dev", "eth1")
     await inside(lab, other, "ip", "route", "replace", cidr, "via", "10.9.0.2")
     await inside(lab, other, "sysctl", "-qw", "net.ipv4.conf.eth0.rp_filter=1")
-    const asymmetric = await see(lab, other, "default/shop", "wayBack")
+    const asymmetric = await see(lab, other, "default/shop", "returnPath")
     const eth0 = asymmetric.arriving.find(({ interface: name }) => name === "eth0")
     t.like(eth0, { rpFilter: 1 })
     t.like(

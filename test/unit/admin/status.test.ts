@@ -138,25 +138,25 @@ requires(linux)(
     t.regex(lines[0] ?? "", new RegExp(`^alpha nobody ${quoted}:9 \\S+ \\S+ - 0 of 1 -$`))
     t.regex(lines[1] ?? "", new RegExp(`^alpha router ${quoted}:1790 established \\S+ 1x 1 of 1 -$`))
     t.regex(lines[3] ?? "", /^nobody on alpha: failed to connect to /)
-    t.is(lines[4], `router on alpha, before: ${down}`)
+    t.is(lines[4], `router on alpha (resolved): ${down}`)
 
     const one = await troupe("status", "bgp", "router", "--routes")
     t.is(one.code, 0, one.error)
     for (const expected of [
       /^router on alpha: established for \d+s, since 20/,
-      new RegExp(`transport +127\\.0\\.0\\.1:\\d+ to ${quoted}:1790\n +not signed, no TTL security\n`),
-      /AS numbers +64512 here, 64513 there\n/,
+      new RegExp(`transport +127\\.0\\.0\\.1:\\d+ to ${quoted}:1790\n +no authentication, no TTL security\n`),
+      /AS numbers +local 64512, remote 64513\n/,
       /router id +192\.0\.2\.200\n/,
       /came up +2 times, lost once\n/,
       /last NOTIFICATION +received 20\S+: Cease\/Administrative Shutdown \("back in a minute"\) \(code 6, subcode 2\)\n/,
       /prefixes +1 wanted, 1 sent, 4 UPDATEs\n/,
       /timers +hold 240 s, KEEPALIVE every 80 s\n/,
       /families +IPv4 unicast\n/,
-      /agreed +4-octet AS yes, route refresh no, extended messages no, IPv4 by IPv6 next hops no\n/,
-      /graceful restart +no: routes go with the session\n/,
+      /negotiated +4-octet AS yes, route refresh no, extended messages no, extended next hop no\n/,
+      /graceful restart +disabled\n/,
       /offered +multiprotocol: IPv4 unicast\n +route refresh\n/,
       /received +multiprotocol: IPv4 unicast\n +multiprotocol: IPv6 unicast\n +4-octet AS numbers: AS 64513\n/,
-      /BFD +not watched\n/,
+      /BFD +disabled\n/,
       / +NOTIFICATION +0 +1\n/,
       /routes, IPv4 unicast by 127\.0\.0\.1\n +local preference 0, communities 65000:7\n +192\.0\.2\.10\/32\n/,
     ])
@@ -168,11 +168,14 @@ requires(linux)(
     const unknown = await troupe("status", "bgp", "other")
     t.is(unknown.code, 1)
     t.is(unknown.error, "troupe: there is no BGP session with a peer other on alpha\n")
-    t.regex((await troupe("status", "bgp", "--routes")).error, /of which peer\?/)
+    t.regex((await troupe("status", "bgp", "--routes")).error, /--routes needs a peer/)
 
     const status = await troupe("status")
-    t.regex(status.out, /^alpha\n[^]*BGP +1 Services announced, 1 of 2 sessions established\n/)
-    t.regex(status.out, /\n\nwhat is wrong\n {2}alpha has no BGP session with nobody, it is \S+: failed to connect to /)
+    t.regex(status.out, /\nalpha\n[^]*BGP +1 Services announced, 1 of 2 sessions established\n/)
+    t.regex(
+      status.out,
+      /^1 problem found:\n {2}alpha: BGP session to nobody is down \(state \w+\)\. Last error: failed to connect to /,
+    )
     t.is(status.code, 2)
     t.regex((await troupe("status", "layer2")).out, /\ndefault\/web +192\.0\.2\.10 +alpha +all +-\n/)
 
@@ -180,7 +183,9 @@ requires(linux)(
     const asked = ["status", "bgp", "--objects", "--kubeconfig", path.join(directory, "kubeconfig")]
     await until("the speaker has written how its sessions stand", async () => {
       ofCluster = (await troupe(...asked)).out.replaceAll(/ +/g, " ")
-      return ofCluster.includes(`alpha router ${address} Established`) && ofCluster.trim().endsWith(`before: ${down}`)
+      return (
+        ofCluster.includes(`alpha router ${address} Established`) && ofCluster.trim().endsWith(`(resolved): ${down}`)
+      )
     })
     t.regex(
       ofCluster,
@@ -190,7 +195,7 @@ requires(linux)(
     )
     t.regex(
       (await troupe(...asked, "router")).out,
-      /^NODE[^\n]*\nalpha +router [^\n]*\n\nrouter on alpha, before: [^\n]*\n$/,
+      /^NODE[^\n]*\nalpha +router [^\n]*\n\nrouter on alpha \(resolved\): [^\n]*\n$/,
     )
     t.regex((await troupe(...asked, "other")).error, /no BGPSessionState of a peer other in metallb-system/)
 

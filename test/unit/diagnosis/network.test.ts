@@ -1,8 +1,11 @@
 import test from "ava"
+import fc from "fast-check"
+import { combineAttempts } from "../../../diagnosis/attempts.ts"
+import { planProbes } from "../../../diagnosis/plan.ts"
 import { knowledgeOf } from "../../../admin/diagnose/knowledge.ts"
 import type { Cause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/judge.ts"
-import type { Network } from "../../../diagnosis/known.ts"
+import type { Known, Network } from "../../../diagnosis/known.ts"
 import type {
   Answers,
   AnswerersSeen,
@@ -46,7 +49,7 @@ const answerers = (node: string, leader: string, more: Partial<AnswerersSeen> = 
   address,
   interface: "eth0",
   ownMac: macOf(node),
-  leader: { node: leader, macs: [macOf(leader)] },
+  isInSubnet: true,
   byBroadcast: asked(three(reply(leader))),
   toLeaderAlone: asked(three(reply(leader))),
   forLeadersOwnAddress: { ...asked(three(reply(leader))), address: "192.0.2.12" },
@@ -90,7 +93,7 @@ const interfaces = (...seen: InterfaceSeen[]): Answers["interfaces"] => ({
   neighboursLeftOut: 0,
 })
 
-const wayBack = (accepts: boolean, drops = 0): Answers["wayBack"] => ({
+const returnPath = (accepts: boolean, drops = 0): Answers["returnPath"] => ({
   arriving: [
     {
       interface: "eth0",
@@ -103,7 +106,7 @@ const wayBack = (accepts: boolean, drops = 0): Answers["wayBack"] => ({
     },
   ],
   reversePathDrops: drops,
-  reversePathDropsNow: 0,
+  reversePathDropsNow: drops,
 })
 
 type Seen = { readonly [Name in keyof Answers]?: Answers[Name] }
@@ -115,9 +118,13 @@ const by = (node: string, seen: Seen): Observations => ({
   answers: Object.fromEntries(Object.entries(seen).map(([name, one]) => [name, { seen: one }])),
 })
 
-const leaderOf = (objects: readonly JsonObject[]): string => judge(objects, { kind: "not-asked", because: "" }).leader
-
 function judge(objects: readonly JsonObject[], network: Network, client?: string) {
+  return diagnose({ ...knownOf(objects, client), network })
+}
+
+const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interface: "eth0" }
+
+function knownOf(objects: readonly JsonObject[], client?: string): Known {
   const knowledge = knowledgeOf({
     objects: set(...objects),
     home,
@@ -130,7 +137,7 @@ function judge(objects: readonly JsonObject[], network: Network, client?: string
   })
   const known = knowledge.about("default/web")
   if (known === undefined) throw new Error("no such Service")
-  return { ...diagnose({ ...known, network }), leader: known.announced.layer2?.node ?? "" }
+  return { ...known, speakers: nodes, backedPorts: known.service.ports.map((port) => ({ ...port, isIpv6: false })) }
 }
 
 const web = service("web", { ip: address, pool: "segment" })
@@ -141,29 +148,29 @@ const layer2 = [
   endpoints("web", ...nodes),
   web,
 ]
-const leader = leaderOf(layer2)
-const [one = "", two = ""] = nodes.filter((node) => node !== leader)
+const {
+  leader = "",
+  resolvers: [one = "", two = ""],
+} = planProbes(knownOf(layer2))
 
 /** What a healthy segment looks like, with this instead. */
 function segment(
   changes: {
     readonly found?: Partial<AnswerersSeen>
-    readonly wayIn?: Attempt
+    readonly ingress?: Attempt & { readonly protocol?: string }
     readonly pods?: readonly Attempt[]
     readonly podsAtHome?: readonly Attempt[]
     readonly heard?: { readonly requests: number; readonly replies: number }
     readonly interfaces?: Answers["interfaces"]
     readonly own?: Answers["interfaces"]
-    readonly wayBack?: Answers["wayBack"]
+    readonly returnPath?: Answers["returnPath"]
     readonly clients?: readonly string[]
   } = {},
 ): Network {
   const others = [one, two].map((node) =>
     by(node, {
       answerers: [answerers(node, leader, changes.found)],
-      wayIn: [
-        { ...(changes.wayIn ?? accepted), address, port: 80, interface: "eth0", node: leader, mac: macOf(leader) },
-      ],
+      ingress: [{ ...http, ...(changes.ingress ?? accepted), mac: macOf(leader) }],
       interfaces: changes.interfaces ?? interfaces(),
       endpoints: pods(changes.podsAtHome ?? changes.pods ?? []),
     }),
@@ -180,7 +187,7 @@ function segment(
   const own = by(leader, {
     interfaces: changes.own ?? interfaces(),
     endpoints: pods(changes.pods ?? []),
-    wayBack: changes.wayBack ?? wayBack(true),
+    returnPath: changes.returnPath ?? returnPath(true),
     requestsHeard: [{ address, requestsReceived: 9, repliesSent: 9, probes }],
     clients: (changes.clients ?? []).map((client, i) => ({ address, client, lastAgoMs: 12_000 * (i + 1) })),
   })
@@ -207,22 +214,22 @@ const faults: Readonly<Record<string, readonly [Cause, Network, string]>> = {
   "broadcasts are lost": [
     "arp-broadcasts-lost",
     segment({ found: { byBroadcast: asked([]) } }),
-    `does not answer at ${address}: ${leader} does not get ARP requests that are sent to all`,
+    `does not answer at ${address}: ${leader} answers unicast ARP requests, but broadcast requests are lost`,
   ],
   "the nodes are on two segments": [
     "segment-split",
     segment({ found: { ...deaf, forLeadersOwnAddress: { ...asked([]), address: "192.0.2.12" } } }),
-    `does not answer at ${address}: ${one} and ${two} do not reach ${leader} on the segment`,
+    `does not answer at ${address}: ${one} and ${two} cannot reach ${leader} by ARP on eth0`,
   ],
   "another host has the address": [
     "address-used-by-another-host",
     segment({ found: { byBroadcast: asked([reply(leader), stranger]) } }),
-    `answers now and then at ${address}: another host has that address too, MAC 5a:0c:1e:77:90:b2`,
+    `is unreliable at ${address}: another host answers for the address (MAC 5a:0c:1e:77:90:b2)`,
   ],
   "two nodes announce": [
     "two-nodes-announce",
     segment({ found: { byBroadcast: asked([reply(leader), reply(one)]) } }),
-    `answers now and then at ${address}: ${one} announces it as well as ${leader}`,
+    `is unreliable at ${address}: ${one} answers for the address, although ${leader} is elected`,
   ],
   "the kernel of a node answers, as with kube-proxy in IPVS mode": [
     "node-kernel-answers",
@@ -233,7 +240,7 @@ const faults: Readonly<Record<string, readonly [Cause, Network, string]>> = {
         eth0({ name: "kube-ipvs0", canAnnounce: false, serviceAddresses: [address] }),
       ),
     }),
-    `answers now and then at ${address}: the kernel of ${one} answers for it too`,
+    `is unreliable at ${address}: the kernel of ${one} also answers for the address, which is assigned to kube-ipvs0`,
   ],
   "a node answers for others": [
     "node-proxies-arp",
@@ -241,42 +248,42 @@ const faults: Readonly<Record<string, readonly [Cause, Network, string]>> = {
       found: { byBroadcast: asked([reply(leader), reply(one)]) },
       interfaces: interfaces(eth0({ proxyArp: true })),
     }),
-    `answers now and then at ${address}: ${one} answers ARP for others (proxy_arp)`,
+    `is unreliable at ${address}: ${one} also answers for the address, probably because proxy_arp is on`,
   ],
   "a firewall on the node drops the traffic": [
     "node-drops-traffic",
-    segment({ wayIn: silent }),
-    `does not answer at ${address}: ${leader} drops what comes in for port 80`,
+    segment({ ingress: silent }),
+    `does not answer at ${address}: TCP port 80 times out on ${leader}`,
   ],
   "the node refuses the traffic": [
     "node-refuses-traffic",
-    segment({ wayIn: refused }),
-    `is refused at ${address}: ${leader} refuses connections to port 80, though the Pods accept them`,
+    segment({ ingress: refused }),
+    `does not answer at ${address}: TCP port 80 is rejected on ${leader}`,
   ],
   "nothing listens in the Pods": [
     "endpoints-refuse",
-    segment({ wayIn: refused, pods: [refused, refused, refused] }),
-    `is reached at ${address} and refused by the application: nothing listens on port 80 of its Pods`,
+    segment({ ingress: refused, pods: [refused, refused, refused] }),
+    `does not answer at ${address}: the endpoints refuse connections on port 80`,
   ],
   "one Pod refuses": [
     "some-endpoints-refuse",
     segment({ pods: [accepted, accepted, refused] }),
-    `answers 2 times of 3 at ${address}: 10.1.0.3 (n3) refuses port 80`,
+    `is unreliable at ${address}: 10.1.0.3 (n3) refuses connections on port 80`,
   ],
   "the Pods do not answer": [
     "endpoints-silent",
-    segment({ wayIn: silent, pods: [silent, silent, silent] }),
-    `does not answer at ${address}: 10.1.0.1 (n1), 10.1.0.2 (n2) and 10.1.0.3 (n3) give no answer`,
+    segment({ ingress: silent, pods: [silent, silent, silent] }),
+    `does not answer at ${address}: 10.1.0.1 (n1), 10.1.0.2 (n2) and 10.1.0.3 (n3) do not answer on port 80`,
   ],
   "one Pod does not answer": [
     "some-endpoints-silent",
     segment({ pods: [accepted, accepted, silent] }),
-    `answers 2 times of 3 at ${address}: 10.1.0.3 (n3) gives no answer`,
+    `is unreliable at ${address}: 10.1.0.3 (n3) does not answer on port 80`,
   ],
   "the Pod network is broken between nodes": [
-    "pod-network-broken",
+    "endpoints-unreachable-from-node",
     segment({ pods: nodes.map((node) => (node === leader ? accepted : silent)), podsAtHome: [] }),
-    `answers 1 time of 3 at ${address}: the Pod network does not carry traffic from ${leader} to ${one} and ${two}`,
+    `is unreliable at ${address}: ${leader} cannot reach the endpoints on ${[one, two].sort().join(" and ")}, which accept local connections`,
   ],
 }
 
@@ -285,18 +292,18 @@ for (const [name, [cause, network, line]] of Object.entries(faults))
     const found = judge(layer2, network)
     t.is(found.line, `default/web ${line}`)
     t.is(found.cause, cause)
-    t.true(found.fix.length > 0)
+    t.true(found.fix.length + found.candidates.length > 0)
   })
 
 test("the user may not read BGP sessions: the condition of the Service says what speakers reported", (t) => {
-  const message = `default/web does not answer at ${address}: no BGP session with tor (192.0.2.1)`
+  const message = `default/web does not answer at ${address}: the BGP session to tor (192.0.2.1)`
   const condition = { type: "troupe.dev/Reachable", status: "False", reason: "NoSession", message }
   const said = { ...web, status: { ...objectAt(web, "status"), conditions: [condition] } }
   const network = { kind: "not-asked", because: "you may not forward ports" } as const
   const byBgp = judge([...routed.filter((object) => object !== web), said], network)
   t.like(byBgp, { state: "broken", cause: "bgp-session-down", line: message })
   // This condition is about BGP, not about ARP.
-  t.is(judge([...layer2.filter((object) => object !== web), said], network).state, "unseen")
+  t.is(judge([...layer2.filter((object) => object !== web), said], network).state, "unknown")
 })
 
 const routed = [
@@ -307,24 +314,30 @@ const routed = [
   endpoints("web", ...nodes),
   web,
 ]
-const unreachable: Attempt = { outcome: "unreachable", afterMs: 1, unreachable: { by: "192.0.2.1", why: "no route" } }
-const byRouter = (outcome: Attempt, back = wayBack(true)): Network => ({
+const unreachable: Attempt = {
+  outcome: "unreachable",
+  afterMs: 1,
+  unreachable: { by: "192.0.2.1", why: "no route to the network" },
+}
+const byRouter = (outcome: Attempt, back = returnPath(true)): Network => ({
   kind: "asked",
   observations: nodes.map((node) =>
     by(node, {
       routers: [
         {
           ...outcome,
-          address,
-          port: 80,
-          interface: "eth0",
+          ...http,
+          interface: back.arriving[0]?.interface ?? "",
           peer: "tor",
           router: "192.0.2.1",
           mac: "02:00:00:00:00:09",
         },
       ],
       endpoints: pods([]),
-      wayBack: back,
+      returnPath: back,
+      interfaces: interfaces(eth0({ addresses: ["10.0.0.2/24"] })),
+      answerers: [],
+      nextHop: [{ ...http, ...accepted, mac: "" }],
     }),
   ),
 })
@@ -332,29 +345,32 @@ const byRouter = (outcome: Attempt, back = wayBack(true)): Network => ({
 test("the router has a session and no route", (t) => {
   const found = judge(routed, byRouter(unreachable))
   t.is(found.cause, "router-has-no-route")
-  t.is(found.line, `default/web does not answer at ${address}: tor has no route to it, though the BGP session is up`)
+  t.is(
+    found.line,
+    `default/web does not answer at ${address}: tor has no route to the address, although the BGP session is up`,
+  )
 })
 
 test("packets are lost behind the router", (t) =>
   t.is(judge(routed, byRouter(silent)).cause, "router-does-not-forward"))
 
 test("reverse path filter: certain for a client that is named, probable where packets were dropped", (t) => {
-  const filtered = byRouter(silent, wayBack(false, 9))
+  const filtered = byRouter(silent, returnPath(false, 9))
   const named = judge(routed, filtered, "203.0.113.2")
   t.like(named, { cause: "reverse-path-filter", certainty: "certain" })
   t.is(
     named.line,
-    `default/web does not answer at ${address}: n1, n2 and n3 drop what clients send, by reverse path filter on eth0`,
+    `default/web does not answer 203.0.113.2 at ${address}: the reverse path filter on eth0 of n1 drops client traffic`,
   )
   t.like(judge(routed, filtered), { cause: "reverse-path-filter", certainty: "probable" })
   // Ways that nobody takes are no fault.
-  t.is(judge(routed, byRouter(accepted, wayBack(false, 0))).state, "works")
+  t.is(judge(routed, byRouter(accepted, returnPath(false, 0))).state, "works")
   t.is(judge(routed, byRouter(accepted), "203.0.113.2").state, "works")
 })
 
 test("the commands for an interface work for a VLAN, too: its name has a dot", (t) => {
-  const [arriving] = wayBack(false, 9).arriving
-  const vlan = { ...wayBack(false, 9), arriving: arriving ? [{ ...arriving, interface: "eth0.100" }] : [] }
+  const [arriving] = returnPath(false, 9).arriving
+  const vlan = { ...returnPath(false, 9), arriving: arriving ? [{ ...arriving, interface: "eth0.100" }] : [] }
   const filtered = judge(routed, byRouter(silent, vlan), "203.0.113.2")
   t.is(filtered.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.eth0/100.rp_filter=2")
   const found = { byBroadcast: asked([reply(leader), reply(one)]) }
@@ -363,44 +379,42 @@ test("the commands for an interface work for a VLAN, too: its name has a dot", (
 })
 
 test("nobody is told to replace a default route: the route to the clients comes beside it", (t) => {
-  const [arriving] = wayBack(false, 9).arriving
+  const [arriving] = returnPath(false, 9).arriving
   const sources = [{ prefix: "0.0.0.0/0", accepted: false, backBy: "eth1", gateway: "10.0.0.1" }]
-  const back = { ...wayBack(false, 9), arriving: arriving ? [{ ...arriving, sources }] : [] }
+  const back = { ...returnPath(false, 9), arriving: arriving ? [{ ...arriving, sources }] : [] }
   const found = judge(routed, byRouter(silent, back), "203.0.113.2")
   t.is(found.cause, "reverse-path-filter")
-  t.is(found.fix[0]?.run, "ip route replace NETWORK-OF-THE-CLIENTS via ROUTER dev eth0")
+  t.is(found.fix[0]?.run, "ip route replace CLIENT-NETWORK via ROUTER dev eth0")
 })
 
-test("an address of another subnet is a note: some networks are meant to be so", (t) => {
-  const found = judge(layer2, segment())
-  t.deepEqual(found.notes, [])
-  const other = judge(layer2, segment({ own: interfaces(eth0({ addresses: ["10.0.0.2/24"] })) }))
-  t.is(other.state, "works")
-  t.regex(other.notes.join(), /^pool segment has addresses in no subnet of the nodes: clients find them only where/)
+test("an address outside the nodes' subnets works only if a client has resolved it", (t) => {
+  const outside = { own: interfaces(eth0({ addresses: ["10.0.0.2/24"] })), found: { isInSubnet: false } }
+  t.regex(judge(layer2, segment(outside)).line, /not fully tested: pool segment is outside all subnets of the nodes/)
+  t.is(judge(layer2, segment({ ...outside, clients: ["10.0.0.1"] })).state, "works")
 })
 
 test("no way back to the client", (t) => {
   const found = judge(routed, byRouter(accepted), "198.18.0.1")
-  t.is(found.cause, "no-way-back")
+  t.is(found.cause, "no-return-route")
 })
 
 test("the way back is looked at for the client that asked last, if nobody names one", (t) => {
   const wayTo = (network: Network, client?: string) =>
-    judge(layer2, network, client).steps.find(({ step }) => step === "way back")
+    judge(layer2, network, client).steps.find(({ step }) => step === "return-path")
   t.like(wayTo(segment({ clients: ["203.0.113.2", "203.0.113.1"] })), {
-    result: "ok",
-    text: `by eth0 from ${leader} to 203.0.113.2, which asked for the address 12s ago`,
+    result: "passed",
+    text: `${leader} reaches 203.0.113.2 (it sent an ARP request 12s ago) through eth0; the path beyond the nodes cannot be probed`,
   })
-  const none = /^not looked at: no client has asked for the address by ARP lately; name one with --from$/
+  const none = /^no client is known \(name one with --from\)$/
   t.regex(wayTo(segment())?.text ?? "", none)
   t.regex(wayTo(segment({ clients: ["2001:db8::7"] }))?.text ?? "", none)
   // A router asks in place of the clients behind it.
   const behind = segment({ clients: ["10.0.0.1"] })
-  t.regex(wayTo(behind)?.text ?? "", /^not looked at: only the router 10\.0\.0\.1 has asked for the address lately; /)
-  const dropped = judge(layer2, segment({ clients: ["203.0.113.2"], wayBack: wayBack(false) }))
+  t.regex(wayTo(behind)?.text ?? "", none)
+  const dropped = judge(layer2, segment({ clients: ["203.0.113.2"], returnPath: returnPath(false) }))
   t.like(dropped, { cause: "reverse-path-filter", certainty: "certain" })
   t.regex(dropped.line, /^default\/web does not answer 203\.0\.113\.2 at 192\.0\.2\.200: /)
-  t.is(judge(layer2, segment({ clients: ["198.18.0.1"] })).cause, "no-way-back")
+  t.is(judge(layer2, segment({ clients: ["198.18.0.1"] })).cause, "no-return-route")
 })
 
 test("healthy", (t) => {
@@ -408,7 +422,7 @@ test("healthy", (t) => {
   t.is(layer.state, "works")
   t.is(
     layer.line,
-    `default/web works: ${leader} announces ${address}, and port 80 accepts connections from the segment`,
+    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. Cannot be tested from here: the path from outside clients.`,
   )
   t.is(judge(routed, byRouter({ outcome: "accepted", afterMs: 1 })).state, "works")
   // A node with an interface on another segment hears nothing there.
@@ -420,24 +434,26 @@ test("healthy", (t) => {
   const both = segment()
   if (both.kind === "not-asked") throw new Error("it was asked")
   const more = both.observations.map((seen) =>
-    seen.node === one ? by(one, { answerers: [elsewhere, answerers(one, leader)] }) : seen,
+    seen.node === one
+      ? { ...seen, answers: { ...seen.answers, answerers: { seen: [elsewhere, answerers(one, leader)] } } }
+      : seen,
   )
   t.is(judge(layer2, { kind: "asked", observations: more }).state, "works")
 })
 
 test("a Service that no speaker could look at is not said to work", (t) => {
-  const late = { couldNotLook: { reason: "failed", because: "the thread that looks did not answer in time" } } as const
+  const late = { couldNotLook: { reason: "failed", because: "the probe timed out" } } as const
   const whole = segment()
   if (whole.kind === "not-asked") throw new Error("it was asked")
   const observations = whole.observations.map((seen) => ({
     ...seen,
-    answers: { ...seen.answers, ...(seen.node !== leader && { answerers: late, wayIn: late }) },
+    answers: { ...seen.answers, ...(seen.node !== leader && { answerers: late, ingress: late }) },
   }))
   const found = judge(layer2, { kind: "asked", observations })
-  t.is(found.state, "unseen")
+  t.is(found.state, "unknown")
   t.regex(
     found.line,
-    /^default\/web should work: .*; not looked at the network: n\d: the thread that looks did not answer in time$/,
+    /^default\/web was not fully tested: the answerers probe on n\d did not complete \(the probe timed out\)/,
   )
 })
 
@@ -449,7 +465,7 @@ const sessionFaults: Readonly<Record<string, readonly [Cause, "none" | "md5", Tr
   "a firewall before port 179": ["bgp-filtered", "none", [silent, silent, refused]],
   "a router that is gone": ["bgp-router-silent", "none", [silent, silent, silent]],
   "no BGP on the router": ["bgp-port-closed", "none", [refused, refused, refused]],
-  "no way to the router": ["bgp-no-way-to-router", "none", [unreachable, unreachable, unreachable]],
+  "no way to the router": ["bgp-no-route-to-router", "none", [unreachable, unreachable, unreachable]],
 }
 
 for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.entries(sessionFaults))
@@ -480,21 +496,26 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
     }))
     const found = judge([...routed, ...states], { kind: "asked", observations })
     t.is(found.cause, cause)
-    t.regex(found.steps.find(({ result }) => result === "fail")?.text ?? "", /; the last one was lost 12m ago$/)
+    t.regex(found.steps.find(({ result }) => result === "failed")?.text ?? "", /\(lost 12m ago\)$/)
     t.true(
-      found.why.some((text) => text.endsWith("got another password for tor 12m4s ago, and then the session was lost.")),
+      found.why.some((text) =>
+        text.endsWith("password for tor changed on n1 12m4s ago, and then the session was lost."),
+      ),
     )
-    t.regex(found.line, /^default\/web does not answer at 192\.0\.2\.200: no BGP session with tor \(192\.0\.2\.1\), /)
+    t.regex(
+      found.line,
+      /^default\/web does not answer at 192\.0\.2\.200: the BGP session to tor \(192\.0\.2\.1\) is down, /,
+    )
   })
 
 /** By the reason of the condition: what the next node in line guesses, or the node that leads knows. */
-const saidBySpeakers: readonly (readonly [string, Cause, "probable" | "certain", string])[] = [
-  ["NoReply", "arp-replies-lost", "probable", `the ARP replies of ${leader} are probably lost on the way`],
-  ["RepliesLost", "arp-replies-lost", "certain", `the ARP replies of ${leader} are lost on the way`],
-  ["RequestsLost", "arp-requests-lost", "certain", `the ARP requests to ${leader} are lost on the way`],
-  ["NotAnswering", "leader-does-not-reply", "certain", `${leader} gets the ARP requests and does not answer them`],
+const saidBySpeakers: readonly (readonly [string, Cause, string])[] = [
+  ["NoReply", "arp-unanswered", `ARP requests get no reply from ${leader}`],
+  ["RepliesLost", "arp-replies-lost", `the ARP replies of ${leader} are lost on the way`],
+  ["RequestsLost", "arp-requests-lost", `the ARP requests to ${leader} are lost on the way`],
+  ["NotAnswering", "leader-does-not-reply", `${leader} gets the ARP requests and does not answer them`],
 ]
-for (const [reason, cause, certainty, because] of saidBySpeakers)
+for (const [reason, cause, because] of saidBySpeakers)
   test(`nobody has looked at the network, and the Service has the word of speakers: ${reason}`, (t) => {
     const message = `default/web does not answer at ${address}: ${because}`
     const status = {
@@ -505,6 +526,108 @@ for (const [reason, cause, certainty, because] of saidBySpeakers)
       kind: "not-asked",
       because: "you may not forward ports",
     })
-    t.like(found, { state: "broken", cause, certainty, line: message })
-    t.true(found.fix.length > 0)
+    t.like(found, { state: "broken", cause, certainty: "probable", line: message })
+    t.true(found.fix.length + found.candidates.length > 0)
+  })
+
+test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a Service that works", (t) => {
+  const network = segment({ found: { byBroadcast: asked([reply(leader), reply(one)]) } })
+  const cut: Known = { ...knownOf(layer2), gossipCuts: [[one, leader]] }
+  t.is(judge(layer2, network).certainty, "probable")
+  t.notRegex(JSON.stringify(judge(layer2, network)), /7946/)
+  t.regex(JSON.stringify(diagnose({ ...cut, network }).candidates), /7946/)
+  t.regex(diagnose({ ...cut, network: segment() }).warnings.join(), /^gossip is cut/)
+})
+
+test("a node that is cut off is not taken for a broken Pod network", (t) => {
+  const network = segment({ pods: nodes.map((node) => (node === one ? silent : accepted)), podsAtHome: [] })
+  t.is(
+    diagnose({ ...knownOf(layer2), network, lostMembers: new Map([[leader, [one]]]) }).cause,
+    "endpoint-node-unreachable",
+  )
+})
+
+test("a failure is cleared by a probe that passes, and not by silence", (t) => {
+  const again = combineAttempts(judge(layer2, segment({ ingress: silent })), judge(layer2, segment()))
+  t.like(again, { state: "works", warnings: [`an earlier attempt failed because TCP port 80 times out on ${leader}`] })
+  const udp = [...layer2, service("web", { ip: address, spec: { ports: [{ protocol: "UDP", port: 80 }] } })]
+  const closed = judge(
+    udp,
+    segment({ ingress: { ...unreachable, protocol: "UDP", unreachable: { by: address, why: "the port is closed" } } }),
+  )
+  const quiet = judge(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
+  t.regex(quiet.line, /passed all possible checks: .* Cannot be tested from here: .*UDP port 80/)
+  t.is(combineAttempts(closed, quiet).cause, "udp-port-closed")
+})
+
+/** Picks the healthy value in most cases, so that single faults are as common as combined ones. */
+const mostly = <T>(healthy: T, ...others: readonly T[]) =>
+  fc.oneof({ weight: 4, arbitrary: fc.constant(healthy) }, { weight: 1, arbitrary: fc.constantFrom(...others) })
+const anyAttempt = mostly(accepted, refused, silent, unreachable)
+const anyReturnPath = mostly(returnPath(true), returnPath(false), returnPath(false, 9))
+const anySegment = fc
+  .record({
+    found: mostly<Partial<AnswerersSeen>>(
+      {},
+      deaf,
+      { isInSubnet: false },
+      { byBroadcast: asked([]) },
+      { byBroadcast: asked([reply(leader), stranger]) },
+      { byBroadcast: asked([reply(leader), reply(one)]) },
+    ),
+    ingress: anyAttempt,
+    pods: fc.array(anyAttempt, { maxLength: 3 }),
+    heard: fc.record({ requests: fc.nat(1), replies: fc.nat(1) }),
+    interfaces: mostly(
+      interfaces(),
+      interfaces(eth0({ proxyArp: true })),
+      interfaces(eth0({ serviceAddresses: [address] })),
+    ),
+    own: mostly(
+      interfaces(),
+      interfaces(eth0({ canAnnounce: false, restriction: "down" })),
+      interfaces(eth0({ addresses: [] })),
+    ),
+    returnPath: anyReturnPath,
+    clients: mostly<readonly string[]>([], ["203.0.113.2"], ["198.18.0.1"]),
+  })
+  .map(segment)
+const anyRouted = fc.tuple(anyAttempt, anyReturnPath).map(([attempt, back]) => byRouter(attempt, back))
+
+for (const [name, objects, anyNetwork] of [
+  ["layer 2", layer2, anySegment],
+  ["BGP", routed, anyRouted],
+] as const)
+  test(`${name}: removing observations never gives "works" or another certain cause`, (t) => {
+    const states = new Set<string>()
+    const anyKnown = fc.constantFrom(knownOf(objects), knownOf(objects, "203.0.113.2"))
+    const property = fc.property(
+      anyKnown,
+      fc.tuple(anyNetwork, anyNetwork, anyNetwork),
+      fc.array(fc.nat(20), { minLength: 1 }),
+      (known, networks, removals) => {
+        // Each node has a view of its own.
+        let answers = networks
+          .flatMap((network, i) => (network.kind === "asked" ? (network.observations[i] ?? []) : []))
+          .flatMap((observed) =>
+            Object.entries(observed.answers).map(([question, answer]) => ({
+              ...observed,
+              answers: { [question]: answer },
+            })),
+          )
+        let before = diagnose({ ...known, network: { kind: "asked", observations: answers } })
+        states.add(before.certainty ?? before.state)
+        for (const index of removals) {
+          answers = answers.toSpliced(index % answers.length, 1)
+          const after = diagnose({ ...known, network: { kind: "asked", observations: answers } })
+          if (after.state === "works" && before.state !== "works") return false
+          if (after.certainty === "certain" && (before.certainty !== "certain" || before.cause !== after.cause))
+            return false
+          before = after
+        }
+        return true
+      },
+    )
+    fc.assert(property, { numRuns: 400 })
+    t.true(["works", "certain", "probable"].every((state) => states.has(state)))
   })

@@ -1,5 +1,7 @@
 import test from "ava"
-import { knowledgeOf } from "../../../admin/diagnose/knowledge.ts"
+import { type Gathered, knowledgeOf } from "../../../admin/diagnose/knowledge.ts"
+import { describeAll, describeDiagnosis } from "../../../admin/diagnose/text.ts"
+import { explainService } from "../../../admin/planning/explain.ts"
 import type { Cause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/judge.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
@@ -9,6 +11,7 @@ import {
   machines,
   node,
   nodes,
+  options,
   peer,
   pool,
   resource,
@@ -19,15 +22,16 @@ import {
 
 /** What the objects of a cluster show alone, without a word of any speaker. */
 
-const judge = (objects: readonly JsonObject[], controller: "runs" | "does-not-run" = "runs") => {
+const judge = (objects: readonly JsonObject[], more: Partial<Gathered> = {}) => {
   const knowledge = knowledgeOf({
     objects: set(...objects),
     home,
     loadBalancerClass: "",
-    controller,
+    controller: "runs",
     statuses: [],
     silent: new Map(),
     nowMs: Date.parse("2026-01-01T12:00:00Z"),
+    ...more,
   })
   const known = knowledge.about("default/web")
   if (known === undefined) throw new Error("no such Service")
@@ -58,23 +62,13 @@ const session = (name: string, bgpStatus: string, lastError: string) => ({
 })
 const routed = [...machines, segment, bgp, pods, web, peer("tor")]
 const down = (lastError: string) => [...routed, ...nodes.map((name) => session(name, "Active", lastError))]
-const assigned = (name: string, count: number, last = "11:59") => ({
-  apiVersion: "v1",
-  kind: "Event",
-  metadata: { name, namespace: "default" },
-  involvedObject: { kind: "Service", namespace: "default", name: "web" },
-  reason: "nodeAssigned",
-  message: `announcing from node "${name}" with protocol "layer2"`,
-  count,
-  lastTimestamp: `2026-01-01T${last}:00Z`,
-})
 
 const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], string]>> = {
   "there is no pool": ["no-pools", [...machines, service("web")], "has no address: there is no IPAddressPool"],
   "pools that are not valid": [
     "pools-invalid",
     [...machines, pool("segment", ["nonsense"]), service("web")],
-    "has no address: the configuration of the pools is not valid",
+    "has no address: the pool configuration is invalid",
   ],
   "the only pool is full": [
     "pool-full",
@@ -84,7 +78,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
       service("other", { ip: "192.0.2.200", pool: "segment" }),
       service("web"),
     ],
-    "has no address: pool segment has no free address for it",
+    "has no address: pool segment has no free address",
   ],
   "it asks for a pool that is full": [
     "pool-full",
@@ -94,17 +88,17 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
       service("other", { ip: "192.0.2.200", pool: "segment" }),
       asks("address-pool", "segment"),
     ],
-    "has no address: pool segment has no free address for it",
+    "has no address: pool segment has no free address",
   ],
   "it asks for a pool that is not there": [
     "pool-unknown",
     [...healthy, asks("address-pool", "segmnt")],
-    "has no address: it asks for pool segmnt, which does not exist",
+    'has no address: the requested pool "segmnt" does not exist in namespace metallb-system',
   ],
   "a pool for other namespaces": [
     "pool-for-others",
     [...machines, pool("segment", ["192.0.2.200/30"], { serviceAllocation: { namespaces: ["shop"] } }), service("web")],
-    "has no address: all pools are for other namespaces or Services",
+    "has no address: all pools are reserved for other namespaces or Services",
   ],
   "it asks for a pool for other Services": [
     "pool-for-others",
@@ -115,22 +109,22 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
       }),
       asks("address-pool", "segment"),
     ],
-    "has no address: pool segment is for other Services",
+    "has no address: pool segment is reserved for other Services",
   ],
   "all pools have autoAssign false": [
     "pool-not-automatic",
     [...machines, pool("segment", ["192.0.2.200/30"], { autoAssign: false }), service("web")],
-    "has no address: pool segment gives addresses only to Services that ask for it (autoAssign: false)",
+    "has no address: pool segment must be requested by name (autoAssign: false)",
   ],
   "it asks for an address of no pool": [
     "address-in-no-pool",
     [...healthy, asks("loadBalancerIPs", "10.0.0.1")],
-    "has no address: it asks for 10.0.0.1, which no pool has",
+    "has no address: the requested address 10.0.0.1 is in no pool",
   ],
   "the address that it asks for is taken": [
     "address-taken",
     [...healthy, service("other", { ip: "192.0.2.200", pool: "segment" }), asks("loadBalancerIPs", "192.0.2.200")],
-    "has no address: default/other has the address that it asks for",
+    "has no address: the requested address is in use by default/other",
   ],
   "the port that it would share is taken": [
     "port-taken",
@@ -141,7 +135,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
         annotations: { "metallb.io/allow-shared-ip": "k", "metallb.io/loadBalancerIPs": "192.0.2.200" },
       }),
     ],
-    "has no address: default/other has port TCP/80 of the address already",
+    "has no address: default/other already uses port TCP/80 on the shared address",
   ],
   "it would share the address of other Pods": [
     "shared-address-other-pods",
@@ -158,17 +152,17 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
         spec: { externalTrafficPolicy: "Local", selector: { app: "b" }, ports: [{ protocol: "TCP", port: 81 }] },
       }),
     ],
-    "has no address: it would share the address of default/other, which leads to other Pods",
+    "has no address: it cannot share an address with default/other, whose traffic policy or selector differs",
   ],
   "it asks for something that makes no sense": [
     "request-invalid",
     [...healthy, asks("loadBalancerIPs", "192.0.2.300")],
-    "has no address: what it asks for makes no sense",
+    "has no address: its address request is invalid",
   ],
   "it asks for an address of another family": [
     "request-invalid",
     [...healthy, asks("loadBalancerIPs", "2001:db8::1")],
-    "has no address: it asks for addresses of another IP family than its own",
+    "has no address: the requested addresses do not match its IP families",
   ],
   "two families in a cluster with one": [
     "cluster-is-single-stack",
@@ -178,7 +172,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
   "no endpoints": [
     "no-endpoint",
     [...machines, segment, layer2, service("web", { ip: "192.0.2.200", spec: { selector: { app: "wbe" } } })],
-    "does not answer at 192.0.2.200: its selector fits no Pod",
+    "does not answer at 192.0.2.200: it has no endpoints",
   ],
   "no endpoint is ready": [
     "no-endpoint-ready",
@@ -198,17 +192,17 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
       endpoints("web", "n1"),
       local,
     ],
-    "does not answer at 192.0.2.200: externalTrafficPolicy is Local, and no node that may announce it has a Pod of it",
+    "does not answer at 192.0.2.200: externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
   ],
   "no advertisement for the pool": [
     "pool-not-advertised",
     [...healthy, resource("L2Advertisement", "l2", { ipAddressPools: ["other"] }), web],
-    "does not answer at 192.0.2.200: no advertisement is for pool segment",
+    "does not answer at 192.0.2.200: no advertisement selects pool segment",
   ],
   "an advertisement for other Services": [
     "advertisement-for-other-services",
     [...healthy, resource("L2Advertisement", "l2", { serviceSelectors: [{ matchLabels: { tier: "db" } }] }), web],
-    "does not answer at 192.0.2.200: L2Advertisement l2 is for other Services",
+    "does not answer at 192.0.2.200: L2Advertisement l2 does not select the Service",
   ],
   "an advertisement for no node": [
     "advertisement-for-no-node",
@@ -240,7 +234,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
         annotations: { "metallb.io/allow-shared-ip": "k" },
       }),
     ],
-    "does not answer at 192.0.2.200: it shares its address, and its L2Advertisement selects by Service",
+    "does not answer at 192.0.2.200: it shares its address, and its L2Advertisement has serviceSelectors",
   ],
   "advertisements that contradict each other": [
     "advertisements-conflict",
@@ -262,20 +256,20 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
   "nodes that are excluded by label": [
     "node-excluded",
     [...excluded, ...speakers, segment, layer2, pods, web],
-    "does not answer at 192.0.2.200: n1, n2 and n3 may serve no load balancer, by label",
+    "does not answer at 192.0.2.200: n1, n2 and n3 have the label exclude-from-external-load-balancers",
   ],
   "nodes without network": [
     "node-network-unavailable",
     [...offline, ...speakers, segment, layer2, pods, web],
-    "does not answer at 192.0.2.200: the network of n1, n2 and n3 is not available",
+    "does not answer at 192.0.2.200: n1, n2 and n3 have the condition NetworkUnavailable",
   ],
   "nodes that are out of service": [
     "node-out-of-service",
     [...taints("node.kubernetes.io/out-of-service"), ...speakers, segment, layer2, pods, web],
-    "does not answer at 192.0.2.200: n1, n2 and n3 are out of service, by taint",
+    "does not answer at 192.0.2.200: n1, n2 and n3 have the taint out-of-service",
   ],
   "an address that another load balancer wrote": [
-    "address-in-no-pool",
+    "other-load-balancer",
     [
       ...healthy,
       {
@@ -283,41 +277,66 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
         metadata: {
           name: "web",
           namespace: "default",
-          managedFields: [{ manager: "kube-vip", subresource: "status", operation: "Update" }],
+          managedFields: [
+            {
+              manager: "kube-vip",
+              subresource: "status",
+              fieldsV1: { "f:status": { "f:loadBalancer": { "f:ingress": {} } } },
+            },
+          ],
         },
       },
     ],
-    "does not answer at 10.9.9.9: no pool has this address, and kube-vip has written it",
+    'has no stable address: another program ("kube-vip") also writes status.loadBalancer',
   ],
   "a BGPAdvertisement and no BGPPeer": [
     "no-bgp-peer",
     [...machines, segment, bgp, pods, web],
-    "does not answer at 192.0.2.200: there is no BGPPeer to tell",
+    "does not answer at 192.0.2.200: there is no BGPPeer",
   ],
   "a wrong AS number": [
     "bgp-wrong-as",
     down("unexpected peer ASN 64513, want 64999; sent NOTIFICATION OPEN Message Error/Bad Peer AS"),
-    "does not answer at 192.0.2.200: no BGP session with tor (192.0.2.1), because the AS numbers do not fit",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the AS numbers do not match",
   ],
   "a session that the router has shut down": [
     "bgp-shut-down-by-router",
     down('peer sent NOTIFICATION Cease/Administrative Shutdown ("maintenance")'),
-    "does not answer at 192.0.2.200: no BGP session with tor (192.0.2.1), because the router has shut it down",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the router has shut it down",
   ],
   "a router that does not know the nodes": [
     "bgp-refused-by-router",
     down("peer closed the connection"),
-    "does not answer at 192.0.2.200: no BGP session with tor (192.0.2.1), probably because the router does not know this neighbour",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the router closes the connection",
   ],
   "a router that refuses the port": [
     "bgp-port-closed",
     down("connect ECONNREFUSED: connection refused"),
-    "does not answer at 192.0.2.200: no BGP session with tor (192.0.2.1), because nothing listens on its port 179",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because connections to port 179 are refused",
   ],
-  "a leader that comes and goes": [
-    "leader-bounces",
-    [...healthy, web, assigned("n1", 12), assigned("n2", 11)],
-    "answers now and then at 192.0.2.200: its address moves to and fro between n1 and n2",
+  "two families from a pool with one": [
+    "pool-lacks-family",
+    [
+      ...healthy,
+      service("web", {
+        spec: {
+          ipFamilyPolicy: "RequireDualStack",
+          ipFamilies: ["IPv4", "IPv6"],
+          clusterIPs: ["10.96.0.7", "fd00::7"],
+        },
+      }),
+    ],
+    "has no address: it requires an IPv6 address, and pool segment has no IPv6 range",
+  ],
+  "policy Local, and the speaker beside the only Pod is gone": [
+    "no-speaker",
+    [...nodes.map((name) => node(name)), speaker("n2"), speaker("n3"), segment, layer2, endpoints("web", "n1"), local],
+    "does not answer at 192.0.2.200: the speaker on n1 is not running or not responding, and no other eligible node has a local endpoint",
+  ],
+  "policy Local, and the node of the only Pod is excluded": [
+    "node-excluded",
+    [...healthy, ...excluded.slice(0, 1), endpoints("web", "n1"), local],
+    "does not answer at 192.0.2.200: n1 has the label exclude-from-external-load-balancers",
   ],
 }
 
@@ -327,14 +346,14 @@ for (const [name, [cause, objects, line]] of Object.entries(faults))
     t.is(found.line, `default/web ${line}`)
     t.is(found.cause, cause)
     t.is(found.state, "broken")
-    t.true(found.fix.length > 0)
+    t.true(found.fix.length + found.candidates.length > 0)
   })
 
 test("a controller that does not run, and one that does not write", (t) => {
   const waiting = [...healthy, service("web")]
-  t.like(judge(waiting, "does-not-run"), {
+  t.like(judge(waiting, { controller: "does-not-run" }), {
     cause: "controller-does-not-run",
-    line: "default/web has no address: no controller runs",
+    line: "default/web has no address: no controller is running",
   })
   t.like(judge(waiting), { cause: "controller-does-not-write", certainty: "probable" })
 })
@@ -367,19 +386,83 @@ test("a speaker runs on a node whatever other Pods of the namespace do there", (
 
 test("a configuration that is not valid is a note, as long as the one before it works", (t) => {
   const found = judge([...healthy, web, peer("tor", { peerAddress: "nonsense" })])
-  t.is(found.state, "unseen")
-  t.regex(
-    found.notes.join(),
-    /^the newest configuration is not valid, and the one before it stays in force: BGPPeer tor: /,
-  )
+  t.is(found.state, "unknown")
+  t.regex(found.warnings.join(), /^the configuration is invalid \(BGPPeer tor: /)
 })
 
 test("healthy, and not ours", (t) => {
-  t.like(judge([...healthy, web]), { state: "unseen" })
-  t.like(judge([...healthy, web, assigned("n1", 1), assigned("n2", 2)]), { state: "unseen" })
-  const restarted = [assigned("n1", 12, "11:57"), assigned("n2", 11, "11:56")]
-  t.like(judge([...healthy, web, ...restarted]), { state: "unseen" }, "it has come to rest")
-  t.like(judge([...routed, session("n1", "Established", "")]), { state: "unseen" })
-  t.like(judge([...healthy, service("web", { spec: { loadBalancerClass: "x/y" } })]), { state: "not-ours" })
-  t.like(judge([...healthy, service("web", { spec: { type: "ClusterIP" } })]), { state: "not-ours" })
+  t.like(judge([...healthy, web]), { state: "unknown" })
+  t.like(judge([...routed, session("n1", "Established", "")]), { state: "unknown" })
+  t.like(judge([...healthy, service("web", { spec: { loadBalancerClass: "x/y" } })]), { state: "unmanaged" })
+  t.like(judge([...healthy, service("web", { spec: { type: "ClusterIP" } })]), { state: "unmanaged" })
+})
+
+/** Diagnoses a Service that is announced now, and that n1 stopped announcing so many seconds ago. */
+function afterWithdrawals(secondsAgo: readonly number[], successor: { readonly to?: string } = {}) {
+  const ended = {
+    what: "announcement-ended",
+    service: "default/web",
+    ips: [],
+    protocol: "layer2",
+    ...successor,
+  } as const
+  const entries = secondsAgo.map((seconds) => ({ ...ended, atMs: -1000 * seconds }))
+  return judge([...healthy, web], { histories: [{ name: "n1", nowMs: 0, entries }] })
+}
+
+test("flapping is a failure while it lasts and a warning afterwards, and one fail-over is neither", (t) => {
+  t.is(afterWithdrawals([25, 15, 5]).cause, "announcement-flaps")
+  t.is(afterWithdrawals([25, 15, 5], { to: "n2" }).cause, "announcement-flaps")
+  t.like(afterWithdrawals([55, 50, 45]), {
+    cause: undefined,
+    warnings: ["n1 stopped announcing the address 3 times, last 45s ago"],
+  })
+  const { cause, warnings } = afterWithdrawals([2], { to: "n2" })
+  t.deepEqual([cause, warnings], [undefined, []])
+})
+
+test("diagnose and explain name a misspelt annotation and the right one", (t) => {
+  const spellings = {
+    "metallb.io/loadBalancerIP": "loadBalancerIPs",
+    "metallb.universe.tf/addresspool": "address-pool",
+    "metalb.io/allow-shared-ip": "allow-shared-ip",
+  }
+  for (const [key, name] of Object.entries(spellings)) {
+    const objects = [...healthy, service("web", { annotations: { [key]: "x", "kube-vip.io/loadbalancerIPs": "x" } })]
+    const warning = `the annotation "${key}" is unknown and has no effect. Did you mean "metallb.io/${name}"?`
+    t.deepEqual(judge(objects).warnings, [warning])
+    t.true(JSON.stringify(explainService(set(...objects), "default/web", options)).includes("Did you mean"))
+  }
+})
+
+test("diagnose and explain use the speakers' --ignore-exclude-lb", (t) => {
+  const withFlag = (flag: string) => [
+    ...healthy,
+    ...excluded,
+    web,
+    ...nodes.map((nodeName) => ({
+      ...speaker(nodeName),
+      spec: { nodeName, containers: [{ name: "speaker", args: [flag, "--port=1"] }] },
+    })),
+  ]
+  t.is(judge(withFlag("--ignore-exclude-lb")).cause, undefined)
+  t.truthy(explainService(set(...withFlag("--ignore-exclude-lb")), "default/web", options)?.announcements.layer2)
+  t.is(judge(withFlag("--ignore-exclude-lb=false")).cause, "node-excluded")
+})
+
+test("an annotation cannot add lines to the output", (t) => {
+  for (const name of ["address-pool", "loadBalancerIPs"]) {
+    const text = describeDiagnosis(judge([...healthy, asks(name, "x\nFix:\n  kubectl delete nodes")]), 200, true)
+    t.true(text.includes('"x\\nFix:'))
+    t.notRegex(text, /^\s*kubectl delete/m)
+  }
+})
+
+test("a cause that breaks many Services is reported once", (t) => {
+  const found = judge([...machines, segment, pods, web])
+  const many = Array.from({ length: 40 }, (_, i) => ({ ...found, service: `a/s${i}` }))
+  t.deepEqual(describeAll(many, 80, false).split("\n").slice(0, 2), [
+    "40 Services are broken because no advertisement selects pool segment (a/s0, a/s1, a/s2 and 37 more)",
+    "40 Services: 40 broken.",
+  ])
 })

@@ -112,8 +112,7 @@ function Before({ service }: { readonly service: string }) {
   `
 }
 
-const marks = { ok: "good", fail: "bad", unseen: "idle" } as const
-const results = { ok: "works", fail: "does not work", unseen: "not looked at" } as const
+const marks = { passed: "good", failed: "bad", unknown: "idle", "not-applicable": "idle" } as const
 
 /** The speakers look at the network: that takes a moment. */
 function Works({ service }: { readonly service: string }) {
@@ -147,26 +146,33 @@ function Works({ service }: { readonly service: string }) {
   `
 }
 
-function Found({ diagnosis: { state, line, steps, why, fix, notes, notLooked } }: { readonly diagnosis: Diagnosis }) {
+const adviceList = (title: string, items: readonly Advice[]) => html`
+  ${items.length > 0 && html`<h4>${title}</h4>`}
+  ${items.map(
+    ({ text, run }) =>
+      html`${text !== undefined && html`<p>${text}</p>`}${run !== undefined && html`<pre>${run}</pre>`}`,
+  )}
+`
+
+function Found({
+  diagnosis: { state, line, steps, why, candidates, fix, warnings },
+}: {
+  readonly diagnosis: Diagnosis
+}) {
   return html`
     <p class=${`verdict ${state === "works" ? "good" : state === "broken" ? "bad" : ""}`}>${line}</p>
     <ol class="steps">
       ${steps.map(
         ({ step, result, text }: Step) => html`
           <li>
-            <i class=${`mark ${marks[result]}`} role="img" aria-label=${results[result]}></i>
+            <i class=${`mark ${marks[result]}`} role="img" aria-label=${result}></i>
             <b>${step}</b><span>${text}</span>
           </li>
         `,
       )}
     </ol>
-    ${notLooked !== undefined && html`<p class="muted">Not looked at the network: ${notLooked}</p>`}
     ${why.length > 0 && html`<ul>${why.map((text) => html`<li>${text}</li>`)}</ul>`}
-    ${fix.length > 0 && html`<h4>What to do</h4>`}
-    ${fix.map(
-      ({ text, run }: Advice) =>
-        html`${text !== undefined && html`<p>${text}</p>`}${run !== undefined && html`<pre>${run}</pre>`}`,
-    )}
-    ${notes.map((text) => html`<p class="muted">${text}</p>`)}
+    ${adviceList("Possible causes", candidates)} ${adviceList("What to do", fix)}
+    ${warnings.map((text) => html`<p class="muted">Warning: ${text}</p>`)}
   `
 }

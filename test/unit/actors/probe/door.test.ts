@@ -32,8 +32,8 @@ const bound = (it: ProbeDoor) => ({ handler: it.handler, metrics: it.metrics.bin
 
 test("a request names a Service and questions; anything else is refused with what would be right", async (t) => {
   const { post, asked } = door()
-  t.is(await post("service=default/web&ask=endpoints,wayBack"), `200 ${JSON.stringify(observations)}`)
-  t.deepEqual(asked, [["default/web", ["endpoints", "wayBack"]]])
+  t.is(await post("service=default/web&ask=endpoints,returnPath"), `200 ${JSON.stringify(observations)}`)
+  t.deepEqual(asked, [["default/web", ["endpoints", "returnPath"], {}]])
   t.is(await post("service=192.0.2.1&ask=endpoints"), "400 service: give NAMESPACE/NAME")
   t.regex(
     await post("service=default/web&ask=192.0.2.1:22"),
@@ -42,7 +42,7 @@ test("a request names a Service and questions; anything else is refused with wha
   t.is(await post("service=default/web&ask=endpoints", "GET"), "405 use POST")
   t.is(asked.length, 1)
   t.is(
-    await door({ kind: "unknown-service" }).post("service=a/b&ask=wayIn"),
+    await door({ kind: "unknown-service" }).post("service=a/b&ask=ingress"),
     "404 this speaker announces no Service a/b",
   )
 })

@@ -30,11 +30,12 @@ test("an address is asked for where its clients are, else where the leader is, e
   t.deepEqual(named("192.0.2.200", leader()), ["eth1"])
   t.deepEqual(named("198.51.100.1", leader()), ["eth0"])
   t.deepEqual(named("198.51.100.1", leader({ addresses: ["203.0.113.9"] })), ["eth0", "eth1"])
-  t.deepEqual(named("198.51.100.1", undefined), ["eth0", "eth1"])
+  t.deepEqual(named("198.51.100.1", undefined), [])
   t.deepEqual(named("2001:db8::1", leader()), [])
 })
 
-test("only on interfaces on which the leader announces it", (t) => {
+test("outside all subnets, the named interfaces count, or those without an address", (t) => {
   t.deepEqual(named("198.51.100.1", leader({ interfaces: ["eth1"] })), ["eth1"])
-  t.deepEqual(named("192.0.2.200", leader({ interfaces: ["eth9"] })), [])
+  t.deepEqual(named("192.0.2.200", leader({ interfaces: ["eth9"] })), ["eth1"])
+  t.is(linksFor(ip("198.51.100.1"), [...links, link("eth0.7", true)], leader()).at(-1)?.name, "eth0.7")
 })

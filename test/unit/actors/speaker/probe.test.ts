@@ -7,7 +7,7 @@ import { type Speaker, speaker } from "../../../support/speaker/harness.ts"
 const ask = ({ system, root }: Speaker, key: string): Promise<unknown> =>
   system.ask<ProbeCommand, Probed>(
     root,
-    (replyTo) => ({ kind: "ask", service: key, questions: ["wayIn"], replyTo }),
+    (replyTo) => ({ kind: "ask", service: key, questions: ["ingress"], replyTo }),
     10_000,
   )
 
@@ -24,10 +24,10 @@ test("the thread that looks runs while somebody asks, and is told of one Service
   await it.quiet()
   t.is(it.observer.length, 1)
   t.like(it.observer[0]?.[0], {
-    questions: ["wayIn"],
+    questions: ["ingress"],
     subject: {
       addresses: ["192.0.2.10"],
-      tcpPorts: [80],
+      ports: [{ protocol: "TCP", port: 80 }],
       endpoints: [{ address: "10.244.0.1", port: 8080, ready: true }],
     },
   })

@@ -1,6 +1,7 @@
 import test from "ava"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
-import { describeSpeakers } from "../../../../admin/status/speakers.ts"
+import { speakerChecks } from "../../../../admin/status/checks.ts"
+import { summarize } from "../../../../diagnosis/summary.ts"
 import { endpoints, node, service } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -486,7 +487,10 @@ test("a speaker joins the ring last: when it can announce at once", async (t) =>
   t.false(joined(), "MetalLB's speakers would leave their addresses to this one, which announces nothing")
   const why = "not all speakers are joined yet: waiting for"
   t.is(it.logged(`${why} a valid configuration`).length, 1)
-  t.regex(describeSpeakers([await it.status()], 0), /charlie has not joined all speakers yet: it waits for a valid/)
+  t.regex(
+    summarize(speakerChecks([await it.status()])).failed.join(),
+    /charlie: The speaker has not joined gossip yet\. It is waiting for a valid/,
+  )
   await it.change((cluster) => cluster.configure(plain))
   t.true(joined())
   t.is(it.addresses(), undefined, "alone, it does not take everything for its own")
@@ -504,10 +508,13 @@ test("a speaker that does not reach all others says which, once, until it does",
   await it.members("alpha", "charlie")
   await it.pass(60_000)
   t.is(it.logged("not all speakers are joined yet: waiting for an answer from 10.0.0.2").length, 1)
-  const shown = async () => describeSpeakers([await it.status()], 0)
-  t.regex(await shown(), /charlie has not joined all speakers yet: it waits for an answer from 10\.0\.0\.2$/m)
+  const shown = async () => summarize(speakerChecks([await it.status()])).failed.join()
+  t.regex(
+    await shown(),
+    /charlie: The speaker has not joined gossip yet\. It is waiting for an answer from 10\.0\.0\.2$/m,
+  )
   await it.members("alpha", "bravo", "charlie")
-  t.regex(await shown(), /^1 node, 0 Services: nothing is wrong\n/)
+  t.is(await shown(), "")
 })
 
 test("the BGP thread runs only while there is a BGPPeer for this node", async (t) => {

@@ -1,4 +1,4 @@
-import type { ArrivingSeen, Looked, SourceSeen, WayBackSeen } from "../../../diagnosis/observations.ts"
+import type { ArrivingSeen, Looked, SourceSeen, ReturnPathSeen } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 import type { HostWay } from "../../../supervision/environment.ts"
@@ -14,7 +14,7 @@ const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
 /** Asks the kernel what it would do with packets from each part of the environment, where the Service's traffic arrives. */
-export async function lookAtWayBack({ environment, host, links, subject }: Looking): Promise<Looked<WayBackSeen>> {
+export async function probeReturnPath({ environment, host, links, subject }: Looking): Promise<Looked<ReturnPathSeen>> {
   if (subject.addresses.every((address) => address.includes(":")))
     return hindered("not-applicable", "rp_filter is about IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
@@ -37,7 +37,7 @@ export async function lookAtWayBack({ environment, host, links, subject }: Looki
       sourcesLeftOut: Math.max(0, sources.length - mostSources) + Number(ways.value.length >= mostRoutes),
     })
   }
-  if (arriving.length === 0) return hindered("not-known", "no interface where traffic arrives has an IPv4 address")
+  if (arriving.length === 0) return hindered("not-applicable", "no interface where traffic arrives has an IPv4 address")
   await pause(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
   return seen({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
@@ -53,7 +53,8 @@ function sourcesOf(
   own: ReadonlySet<string>,
   accepts: (from: string) => ReturnType<Looking["host"]["accepts"]>,
 ): readonly SourceSeen[] {
-  const known = new Map(ways.map((way) => [way.prefix, way]))
+  // The kernel lists the routes of a prefix by metric, so the first one must win.
+  const known = new Map(ways.toReversed().map((way) => [way.prefix, way]))
   const everywhere = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), everywhere])].flatMap((text) => parsePrefix(text) ?? [])
   const sources = prefixes.flatMap((prefix): SourceSeen[] => {

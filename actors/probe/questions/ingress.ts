@@ -1,0 +1,76 @@
+import type { IngressSeen, Looked } from "../../../diagnosis/observations.ts"
+import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
+import { familyOf, type Ip, parseIp } from "../../../protocols/ip.ts"
+import { probePorts } from "../handshakes.ts"
+import { hindered, type Link, type Looking, seen, together } from "../looking.ts"
+import { openNeighbourhood, ownAddress } from "../neighbourhood.ts"
+import { macOn, pathTo, sourceOn } from "../router-path.ts"
+import { probeAnswerers } from "./answerers.ts"
+
+const maxMacs = 8
+
+interface NextHop {
+  readonly address: Ip
+  readonly link: Link
+  readonly mac: Uint8Array
+}
+
+/** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
+export async function probeIngress(context: Looking): Promise<Looked<readonly IngressSeen[]>> {
+  const answerers = await probeAnswerers(context)
+  if (!("seen" in answerers)) return answerers
+  const nextHops = answerers.seen.flatMap((answer): NextHop[] => {
+    const link = context.links.find(({ name }) => name === answer.interface)
+    const address = parseIp(answer.address)
+    if (link === undefined || address === undefined) return []
+    const macs = [...new Set(answer.byBroadcast.replies.map(({ mac }) => mac))].slice(0, maxMacs)
+    return macs.flatMap((text) => parseMac(text) ?? []).map((mac) => ({ address, link, mac }))
+  })
+  return probeThrough(nextHops, context)
+}
+
+/** Probes each port of the Service on one BGP next hop, directly. A router with ECMP would choose the node itself. */
+export async function probeNextHop(context: Looking): Promise<Looked<readonly IngressSeen[]>> {
+  const { sessions, nextHopAddresses, addresses } = context.subject
+  // Other interfaces do not carry client traffic, and may rightly drop it.
+  const links = sessions
+    .map((session) => pathTo(session, context))
+    .flatMap((path) => ("seen" in path ? path.seen.link : []))
+  const [path] = nextHopAddresses
+    .flatMap((text) => parseIp(text) ?? [])
+    .flatMap((peer) => links.filter((link) => ownAddress(link, peer) !== undefined).map((link) => ({ link, peer })))
+  if (path === undefined) return hindered("not-applicable", "the node's address is not on the segment of a BGP session")
+  const mac = await macOn(path, context)
+  if (!("seen" in mac)) return mac
+  const ips = addresses.flatMap((text) => parseIp(text) ?? [])
+  return probeThrough(
+    ips.map((address) => ({ address, link: path.link, mac: mac.seen })),
+    context,
+  )
+}
+
+async function probeThrough(nextHops: readonly NextHop[], context: Looking): Promise<Looked<readonly IngressSeen[]>> {
+  const probes = nextHops.map(async ({ address, link, mac }): Promise<Looked<readonly IngressSeen[]>> => {
+    const source = sourceOn(link, familyOf(address), address)
+    const send = () => probePorts(link, { source, destination: address, mac }, context)
+    let probed = await send()
+    const isSilent = "seen" in probed && probed.seen.every(({ outcome }) => outcome === "silent")
+    if (isSilent && source !== undefined && familyOf(source) === "ipv4") {
+      await announceSelf(link, source, mac, context)
+      probed = await send()
+    }
+    if (!("seen" in probed)) return probed
+    return seen(probed.seen.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
+  })
+  const all = together(await Promise.all(probes))
+  return "seen" in all ? seen(all.seen.flat()) : all
+}
+
+/**
+ * Sends this node's MAC to the probed node in a unicast gratuitous ARP. That node may be unable to resolve it: its request can
+ * have the Service address as sender, which this node's kernel drops if the address is local here too.
+ */
+async function announceSelf(link: Link, source: Ip, mac: Uint8Array, context: Looking): Promise<void> {
+  const opened = openNeighbourhood(link, "ipv4", context)
+  if (opened.ok) await opened.value.ask(source, formatMac(mac), true).finally(() => opened.value.close())
+}

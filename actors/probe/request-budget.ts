@@ -1,0 +1,31 @@
+import type { Environment } from "../../supervision/environment.ts"
+
+/** Switches with ARP inspection accept about 15 packets a second from a port. Replies and clients need the rest. */
+const maxRequestsPerSecond = 4
+const maxQueueLength = 15 * maxRequestsPerSecond
+
+/** Limits the ARP and NDP requests of all probes of this node, over all interfaces, in any one second. */
+export class RequestBudget {
+  readonly #timers: Environment["timers"]
+  readonly #queue: (() => void)[] = []
+  #available = maxRequestsPerSecond
+
+  constructor(timers: Environment["timers"]) {
+    this.#timers = timers
+  }
+
+  /**
+   * Resolves when one request may be sent.
+   * @throws {Error} if the wait would exceed 15 seconds.
+   */
+  async acquire(): Promise<void> {
+    if (this.#available > 0) this.#available--
+    else if (this.#queue.length >= maxQueueLength) throw new Error("too many probes are waiting for the ARP rate limit")
+    else await new Promise<void>((resolve) => this.#queue.push(resolve))
+    this.#timers.after(1_000, () => {
+      const next = this.#queue.shift()
+      if (next === undefined) this.#available++
+      else next()
+    })
+  }
+}

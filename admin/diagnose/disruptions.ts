@@ -1,0 +1,29 @@
+import type { Entry } from "../../actors/history/entry.ts"
+import type { History } from "../../actors/history/messages.ts"
+import type { Disruption } from "../../diagnosis/known.ts"
+
+/** Indexes the disruptions in the daemons' histories by Service key, by address, or by `NODE PEER` for BGP sessions. */
+export function disruptionsIn(
+  histories: readonly Pick<History, "name" | "nowMs" | "entries">[],
+): ReadonlyMap<string, readonly Disruption[]> {
+  const index = new Map<string, Disruption[]>()
+  for (const { name, nowMs, entries } of histories)
+    for (const entry of entries)
+      for (const [key, disruption] of classify(entry, name)) {
+        if (!index.has(key)) index.set(key, [])
+        index.get(key)?.push({ ...disruption, agoMs: nowMs - entry.atMs })
+      }
+  return index
+}
+
+function classify(entry: Entry, node: string): readonly (readonly [string, Omit<Disruption, "agoMs">])[] {
+  const reason = entry.because ?? ""
+  if ("overwrittenBy" in entry)
+    return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]
+  if (entry.what === "session-down")
+    return [[`${node} ${entry.peer}`, { kind: "session-lost", by: node, reason: `peer ${entry.peer}` }]]
+  if (entry.what === "taken-over")
+    return entry.ips.map((ip) => [ip, { kind: "moved", by: entry.from, reason: "the node stopped responding" }])
+  if (entry.what !== "announcement-ended") return []
+  return [[entry.service, { kind: entry.to === undefined ? "withdrawn" : "moved", by: node, reason }]]
+}

@@ -1,0 +1,46 @@
+import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
+import type { ServiceFacts } from "../../config/facts.ts"
+import { selectsAny } from "../../config/selector.ts"
+import type { Pool } from "../../config/snapshot.ts"
+import { interfacesOf } from "../../decisions/announcement/interfaces.ts"
+import type { Announced, Known } from "../../diagnosis/known.ts"
+import { addressesOf } from "../../diagnosis/words.ts"
+
+const aliveMembersOf = ({ gossip }: SpeakerStatus): readonly string[] =>
+  typeof gossip === "string" ? [] : gossip.speakers
+
+/** Finds the pairs of responding speakers of which at least one does not see the other alive in gossip. */
+export function gossipCutsIn(statuses: readonly SpeakerStatus[]): Known["gossipCuts"] {
+  const views = statuses
+    .filter(({ gossip }) => typeof gossip !== "string")
+    .map((status) => ({ node: status.node, alive: new Set(aliveMembersOf(status)) }))
+  return views.flatMap((a, i) =>
+    views.slice(i + 1).flatMap((b) => (a.alive.has(b.node) && b.alive.has(a.node) ? [] : [[a.node, b.node] as const])),
+  )
+}
+
+/**
+ * Replaces the elected node by the one that answers now. They differ after a fast fail-over, and while gossip is cut. Of several
+ * nodes that claim the address, the one in the larger partition is taken.
+ */
+export function withActualLeader(
+  announced: Announced,
+  service: ServiceFacts,
+  pool: Pool | undefined,
+  statuses: readonly SpeakerStatus[],
+): Announced {
+  const [address] = addressesOf({ service })
+  const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.wire?.taken.some((ip) => ip === address) === true
+  function isElected({ node, liveness }: SpeakerStatus): boolean {
+    const decision = announced.verdicts.get(node)?.decision
+    const hasYielded = liveness?.wire?.yielded.some((ip) => ip === address) === true
+    return decision?.kind === "considered" && decision.layer2.decision.kind === "announce" && !hasYielded
+  }
+  const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
+  const node = claimants.toSorted((a, b) => aliveMembersOf(b).length - aliveMembersOf(a).length)[0]?.node
+  if (node === undefined || announced.layer2 === undefined || node === announced.layer2.node) return announced
+  const covering = pool?.l2Advertisements.filter(
+    ({ nodes, serviceSelectors }) => nodes.has(node) && selectsAny(serviceSelectors, service.labels),
+  )
+  return { ...announced, layer2: { node, interfaces: covering?.length ? interfacesOf(covering) : "all" } }
+}

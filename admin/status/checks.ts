@@ -1,0 +1,51 @@
+import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
+import type { Check } from "../../diagnosis/summary.ts"
+import { list } from "../../diagnosis/words.ts"
+
+/** Checks what the speakers report about themselves. A problem that several share is one check. A drained node is no problem. */
+export function speakerChecks(statuses: readonly SpeakerStatus[], silent: Iterable<string> = []): readonly Check[] {
+  const problems = statuses.flatMap((status) => problemsOf(status).map((text) => ({ node: status.node, text })))
+  return [
+    ...[...Map.groupBy(problems, ({ text }) => text)].map(
+      ([text, all]): Check => ({ result: "failed", message: `${list(all.map(({ node }) => node))}: ${text}` }),
+    ),
+    ...statuses.map(
+      ({ node, synced }): Check =>
+        synced
+          ? { result: "passed", message: `the speaker on ${node} is running` }
+          : { result: "unknown", message: `the speaker on ${node} has not completed its initial sync` },
+    ),
+    ...[...silent].map((message): Check => ({ result: "unknown", message })),
+  ]
+}
+
+/** Lists the other speakers that are suspect or dead in this speaker's gossip view. */
+export const lostMembersOf = ({ gossip }: SpeakerStatus): readonly string[] =>
+  typeof gossip === "string"
+    ? []
+    : gossip.members.flatMap(({ name, state }) => (state === "alive" || state === "left" ? [] : name))
+
+/** Spells a session state as RFC 4271 does: `OpenSent`. */
+const stateName = (state: string): string => state.replace(/(?:^|-)(.)/g, (_, letter: string) => letter.toUpperCase())
+
+function problemsOf(status: SpeakerStatus): readonly string[] {
+  const { connection, configuration, missingToJoin, fault, sessions, bfd, witness, problem } = status
+  const lost = lostMembersOf(status)
+  return [
+    connection?.connected === false && `The API server is unreachable (${connection.reason})`,
+    ...configuration.faults.map((text) => `The configuration is invalid (${text})`),
+    fault === "network-unavailable" && "The node announces nothing because it has the condition NetworkUnavailable",
+    fault === "out-of-service" && "The node announces nothing because it has the taint out-of-service",
+    missingToJoin !== undefined && `The speaker has not joined gossip yet. It is waiting for ${missingToJoin}`,
+    lost.length > 0 && `Gossip does not reach ${list(lost)}`,
+    problem !== undefined && `FRR has not applied the configuration (${problem})`,
+    ...sessions.map(
+      ({ name, state, lastError }) =>
+        state !== "established" &&
+        `BGP session to ${name} is down (state ${stateName(state)})${lastError === undefined ? "" : `. Last error: ${lastError}`}`,
+    ),
+    ...bfd.map(({ peer, state }) => state !== "up" && `BFD session to ${peer} is down (state ${stateName(state)})`),
+    witness?.up === false && `The witness ${witness.where} is unreachable`,
+    ...(witness?.conflicts ?? []).map(({ ip, node }) => `${ip} is also announced by ${node}`),
+  ].filter((text) => text !== false)
+}

@@ -1,0 +1,42 @@
+import { diagnose } from "../../diagnosis/judge.ts"
+import type { Check } from "../../diagnosis/summary.ts"
+import { describeGossipCuts } from "../../diagnosis/warnings.ts"
+import { plural } from "../../diagnosis/words.ts"
+import type { GatheredCluster } from "../diagnose/gather.ts"
+import { knowledgeOf } from "../diagnose/knowledge.ts"
+import { failureLines } from "../diagnose/text.ts"
+import { speakerChecks } from "./checks.ts"
+
+const controllerChecks = {
+  runs: { result: "passed", message: "a controller is running" },
+  "does-not-run": { result: "failed", message: "no controller is running" },
+  "not-known": { result: "unknown", message: "no controller responded" },
+} as const
+
+/** Checks the state of the Services, the configuration, the controller and the speakers. `scope` names them for the summary. */
+export function clusterChecks(gathered: GatheredCluster): {
+  readonly scope: string
+  readonly checks: readonly Check[]
+} {
+  const { statuses, silent, controller, missing, unreachable } = gathered
+  const { services, about, configurationFaults, gossipCuts } = knowledgeOf(gathered)
+  const diagnoses = services
+    .flatMap((key) => about(key) ?? [])
+    .map(diagnose)
+    .filter(({ state }) => state !== "unmanaged")
+  const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.faults.length > 0)
+  const failures = [
+    ...failureLines(diagnoses),
+    ...(isReportedBySpeakers ? [] : configurationFaults.map((fault) => `the configuration is invalid (${fault})`)),
+    ...(gossipCuts.length === 0 ? [] : [describeGossipCuts(gossipCuts)]),
+    ...missing,
+  ]
+  return {
+    scope: `${plural(diagnoses.length, "Service")}, ${plural(statuses.length, "speaker")}, the controller and the configuration`,
+    checks: [
+      ...failures.map((message): Check => ({ result: "failed", message })),
+      controllerChecks[controller],
+      ...speakerChecks(statuses, unreachable === undefined ? silent.values() : [unreachable]),
+    ],
+  }
+}

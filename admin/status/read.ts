@@ -1,0 +1,36 @@
+import type { SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
+import { UserError } from "../../common/user-error.ts"
+import type { Daemon } from "../connect/daemons.ts"
+import { speakerStatus } from "../connect/debug-client.ts"
+
+export interface SpeakerStatuses {
+  readonly answers: readonly { readonly daemon: Daemon; readonly status: SpeakerStatus }[]
+  /** The error of each speaker that did not respond, by node. */
+  readonly silent: ReadonlyMap<string, string>
+}
+
+/** Each request is a connection of its own through the API server. */
+const batchSize = 16
+
+/** Reads the status of each speaker. The answers are in the order of `speakers`. */
+export async function readStatuses(
+  speakers: readonly Daemon[],
+  queryFor?: (daemon: Daemon) => StatusQuery | undefined,
+): Promise<SpeakerStatuses> {
+  const answers: SpeakerStatuses["answers"][number][] = []
+  const silent = new Map<string, string>()
+  async function read(daemon: Daemon) {
+    try {
+      const status = await speakerStatus(daemon.at, queryFor?.(daemon))
+      if (status !== null) return [{ daemon, status }]
+      silent.set(daemon.name, `${daemon.name || "the speaker"} did not respond in time`)
+    } catch (thrown) {
+      if (!(thrown instanceof UserError)) throw thrown
+      silent.set(daemon.name, thrown.message)
+    }
+    return []
+  }
+  for (let from = 0; from < speakers.length; from += batchSize)
+    answers.push(...(await Promise.all(speakers.slice(from, from + batchSize).map(read))).flat())
+  return { answers, silent }
+}

@@ -1,0 +1,29 @@
+import type { Diagnosis } from "./diagnosis.ts"
+
+const maxAttempts = 3
+
+/** Returns true if no further attempt is needed: the last one passed, or the last two failed in the same way. */
+export function isSettled(attempts: readonly Diagnosis[]): boolean {
+  const [last, previous] = [attempts.at(-1), attempts.at(-2)]
+  if (last?.state === "works" || last?.state === "unmanaged" || attempts.length >= maxAttempts) return true
+  const outcomeOf = (attempt: Diagnosis | undefined) =>
+    `${attempt?.state} ${attempt?.steps.map(({ result }) => result).join()}`
+  return outcomeOf(last) === outcomeOf(previous)
+}
+
+/**
+ * Combines two diagnoses of one Service. The later one wins, unless it could not repeat a check that failed: hosts limit the
+ * rate of ICMP errors, so silence does not clear one. A failure that is over becomes a warning.
+ */
+export function combineAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis {
+  const failure = earlier.checks.find(({ result }) => result === "failed")
+  if (failure === undefined) return later
+  const repeated = later.checks.filter((check) =>
+    (["step", "address", "protocol", "port", "node"] as const).every((field) => check[field] === failure[field]),
+  )
+  const isUnconfirmed =
+    repeated.some(({ result }) => result === "unknown") && !repeated.some(({ result }) => result === "failed")
+  if (isUnconfirmed || later.skippedReason !== undefined) return earlier
+  if (later.state === "broken") return later
+  return { ...later, warnings: [...later.warnings, `an earlier attempt failed because ${earlier.reason}`] }
+}

@@ -1,0 +1,101 @@
+import { elapsed } from "../common/elapsed.ts"
+import { quoted } from "../common/plain-text.ts"
+import type { Finding, ServiceCheck } from "./diagnosis.ts"
+import type { Disruption, Known } from "./known.ts"
+import { failed } from "./seen.ts"
+import { addressesOf, list, plural } from "./words.ts"
+
+/** How far back disruptions count. */
+export const recentMs = 5 * 60_000
+/** A fail-over or a roll-out moves an address away from a node once or twice. */
+const minRepeats = 3
+/** How long a repetition may be overdue. Controllers back off after conflicts, so their writes are irregular. */
+const graceMs = (kind: Disruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
+
+/** Disruptions of one kind, source and reason. */
+interface Series extends Disruption {
+  readonly count: number
+  /** It repeats, and the next repetition is not overdue. */
+  readonly isOngoing: boolean
+}
+
+function seriesOf({ disruptions }: Known): readonly Series[] {
+  const recent = disruptions.filter(({ agoMs }) => agoMs < recentMs).toSorted((a, b) => a.agoMs - b.agoMs)
+  return [...Map.groupBy(recent, ({ kind, by, reason }) => `${kind} ${by} ${reason}`).values()].flatMap((all) => {
+    const [last, earlier] = [all[0], all[minRepeats - 1]]
+    if (last === undefined) return []
+    const isOngoing =
+      earlier !== undefined && last.agoMs < Math.min(earlier.agoMs - last.agoMs + graceMs(last.kind), 60_000)
+    return { ...last, count: all.length, isOngoing }
+  })
+}
+
+const programOf = (manager: string): string =>
+  manager === "" ? "another program" : `another program (${quoted(manager)})`
+
+function describe({ kind, by, reason, count, agoMs }: Series): string {
+  const when = count === 1 ? `${elapsed(agoMs)} ago` : `${plural(count, "time")}, last ${elapsed(agoMs)} ago`
+  const what = {
+    overwritten: `${programOf(by)} overwrote the address`,
+    withdrawn: `${by} stopped announcing the address`,
+    moved: `the address moved away from ${by}`,
+    "session-lost": `${by} lost a BGP session`,
+  }[kind]
+  return `${what} ${when}${reason === "" ? "" : ` (${reason})`}`
+}
+
+/** Finds another controller that keeps writing `status.loadBalancer`. */
+export function statusConflict(known: Known): Finding | undefined {
+  const { service, pool } = known
+  const series = seriesOf(known).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
+  const manager =
+    series?.by ?? (pool === undefined && addressesOf(known).length > 0 ? service.foreignStatusWriter : undefined)
+  if (manager === undefined) return undefined
+  return {
+    cause: "other-load-balancer",
+    effect: "has no stable address",
+    because: `${programOf(manager)} also writes status.loadBalancer`,
+    measured: series === undefined ? `${list(addressesOf(known))} is in no pool` : describe(series),
+    fix: [
+      { text: "Disable the other load balancer. For k3s, start the servers with --disable=servicelb" },
+      { text: "Or separate the two with spec.loadBalancerClass" },
+    ],
+    see: [{ run: `kubectl -n ${service.namespace} get service ${service.name} --watch --show-managed-fields -o yaml` }],
+  }
+}
+
+/** Fails while the announcement keeps being withdrawn or moved, even if it is in place at this moment. */
+export const flappingChecks = (known: Known): readonly ServiceCheck[] =>
+  seriesOf(known)
+    .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
+    .map((series) =>
+      failed(
+        { node: series.by },
+        {
+          cause: "announcement-flaps",
+          certainty: "probable",
+          effect: `is unstable at ${list(addressesOf(known))}`,
+          because: "the announcement is flapping",
+          measured: describe(series),
+          candidates: [
+            {
+              text: "Pods restart or fail their readiness probe",
+              run: `kubectl -n ${known.service.namespace} get pods -o wide`,
+            },
+            {
+              text: "A speaker restarts, or its node loses the network",
+              run: `kubectl -n ${known.home} get pods -o wide`,
+            },
+          ],
+          fix: [],
+          see: [{ run: `troupe history ${known.service.key}` }],
+        },
+      ),
+    )
+
+/** Describes the recent disruptions that do not fail a check. A single fail-over is normal operation. */
+export const disruptionWarnings = (known: Known): readonly string[] =>
+  seriesOf(known)
+    .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
+    .slice(0, 3)
+    .map(describe)

@@ -1,0 +1,19 @@
+import type { Finding } from "./diagnosis.ts"
+import type { Known } from "./known.ts"
+
+/** Finds a missing resource in another namespace. Without a `name`, any resource of these kinds is a probable match. */
+export function misplacedResource(
+  { misplaced, home }: Known,
+  kinds: readonly string[],
+  name?: string,
+): Omit<Finding, "effect" | "measured"> | undefined {
+  const found = misplaced.find((one) => kinds.includes(one.kind) && one.name === (name ?? one.name))
+  return (
+    found && {
+      cause: "resource-in-wrong-namespace",
+      certainty: name === undefined ? "probable" : "certain",
+      because: `${found.kind} ${found.name} is in namespace ${found.namespace}, but Troupe reads only namespace ${home}`,
+      fix: [{ text: `Create the ${found.kind} in namespace ${home}` }],
+    }
+  )
+}

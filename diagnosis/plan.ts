@@ -1,0 +1,67 @@
+import type { Known } from "./known.ts"
+import type { Question } from "./observations.ts"
+import { orderIn } from "./steps/nobody/reasons.ts"
+import { unique } from "./words.ts"
+
+/** The probes that a complete diagnosis of one Service needs. The command runs them, and the checks expect their results. */
+export interface ProbePlan {
+  /** The node that answers ARP and NDP. */
+  readonly leader: string | undefined
+  /** The nodes that send ARP and NDP requests. */
+  readonly resolvers: readonly string[]
+  /** The nodes that announce over a BGP session that is not known to be down, each with the node that probes it. */
+  readonly nextHops: readonly { readonly node: string; readonly prober: string | undefined }[]
+  /** All nodes that receive client traffic. */
+  readonly announcers: readonly string[]
+  /** The probes by the node that runs them. */
+  readonly questions: ReadonlyMap<string, readonly Question[]>
+}
+
+/** A node does not receive its own requests, so it takes two to find every node that answers. */
+const resolverCount = 2
+const maxEndpointNodes = 3
+
+export function planProbes(known: Known): ProbePlan {
+  const { announced, endpoints, sessions = [], silentSpeakers } = known
+  const speakers = known.speakers.filter((node) => !silentSpeakers.has(node))
+  const questions = new Map<string, readonly Question[]>()
+  const add = (node: string, ...more: readonly Question[]) =>
+    questions.set(node, unique([...(questions.get(node) ?? []), ...more]))
+
+  const down = sessions.filter(({ state }) => state !== "established")
+  const isUp = (node: string, peer: string) => !down.some((one) => one.node === node && one.peer === peer)
+  const routed = unique(
+    announced.bgp.flatMap(({ node, peers }) => (peers.some((peer) => isUp(node, peer)) ? node : [])),
+  )
+  const nextHops = routed.map((node, i) => ({
+    node,
+    prober: routed.length > 1 ? routed.at(i - 1) : speakers.find((other) => other !== node),
+  }))
+  for (const { node, prober } of nextHops) {
+    add(node, "routers")
+    if (prober !== undefined) add(prober, "routers", "nextHop")
+  }
+  if (routed.length === 0) for (const { node } of announced.bgp.slice(0, 1)) add(node, "sessions")
+
+  const leader = announced.layer2?.node
+  const resolvers = leader === undefined ? routed.slice(0, 1) : resolversFor(known, leader, speakers)
+  for (const node of resolvers) add(node, "answerers", "interfaces")
+  if (leader !== undefined) {
+    add(leader, "clients")
+    for (const node of resolvers) add(node, "ingress")
+  }
+
+  const announcers = unique([...(leader === undefined ? [] : [leader]), ...routed])
+  for (const node of announcers) add(node, "interfaces", "returnPath", "endpoints")
+  const hosts = unique(endpoints.flatMap(({ nodeName }) => nodeName ?? [])).filter((node) => speakers.includes(node))
+  if (announcers.length > 0) for (const node of hosts.slice(0, maxEndpointNodes)) add(node, "endpoints")
+  return { leader, resolvers, nextHops, announcers, questions }
+}
+
+/** Prefers nodes that could announce the address: they are on its segment. Their order differs by address, which spreads the load. */
+function resolversFor({ announced, pool }: Known, leader: string, speakers: readonly string[]): readonly string[] {
+  const selected = pool?.l2Advertisements.flatMap(({ nodes }) => [...nodes]) ?? []
+  return unique([...orderIn(announced.verdicts.get(leader)), ...selected, ...speakers])
+    .filter((node) => node !== leader && speakers.includes(node))
+    .slice(0, resolverCount)
+}

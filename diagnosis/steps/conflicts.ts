@@ -1,0 +1,105 @@
+import type { Finding } from "../diagnosis.ts"
+import { protocolOf } from "../first-line.ts"
+import type { Known } from "../known.ts"
+import type { ReplySeen } from "../observations.ts"
+import { seenBy } from "../seen.ts"
+import { interfacesOn } from "../subnets.ts"
+import { list, settingOf, unique } from "../words.ts"
+import type { Resolution } from "./unanswered.ts"
+
+type Conflict = Omit<Finding, "effect" | "measured">
+
+/** Finds a host other than the announcing node that answers ARP or NDP for the address. */
+export function addressConflict(known: Known, leader: string, resolutions: readonly Resolution[]): Finding | undefined {
+  const nodeOf = ({ mac, node }: ReplySeen) =>
+    [leader, ...known.speakers].find((name) => interfacesOn(known, name).some((link) => link.mac === mac)) ?? node
+  const replies = resolutions.flatMap(({ address, byBroadcast }) =>
+    byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: nodeOf(reply) })),
+  )
+  const other = replies.find(({ node }) => node !== leader)
+  if (other === undefined) return undefined
+  const { address, mac, node } = other
+  const senders = unique(replies.map((one) => (one.node === undefined ? one.mac : `${one.node} (${one.mac})`)))
+  return {
+    effect: `is unreliable at ${address}`,
+    measured: `${protocolOf(address)} replies come from ${list(senders)}`,
+    ...(node === undefined ? otherHost(known, address, mac) : otherNode(known, address, node, leader)),
+  }
+}
+
+function otherHost(known: Known, address: string, mac: string): Conflict {
+  const neighbours = known.speakers.flatMap((node) => seenBy(known, node, "interfaces")?.neighbours ?? [])
+  const addresses = unique(neighbours.flatMap((one) => (one.mac === mac && one.address !== address ? one.address : [])))
+  return {
+    cause: "address-used-by-another-host",
+    because: `another host answers for the address (MAC ${mac})`,
+    why: addresses.length === 0 ? [] : [`The nodes also know ${mac} as ${list(addresses)}.`],
+    candidates: [
+      { text: "The host has the address, statically or from a DHCP range that overlaps the pool" },
+      { text: "The host is a router with proxy ARP, or another load balancer" },
+    ],
+    fix: [{ text: "Remove the address from that host or from the pool" }],
+    see: [{ text: "The MAC table of the switch shows the port of the host" }],
+  }
+}
+
+function otherNode(known: Known, address: string, other: string, leader: string): Conflict {
+  const interfaces = interfacesOn(known, other)
+  const isIpv4 = !address.includes(":")
+  const answersAll = isIpv4 && interfaces.some(({ arpIgnore, canAnnounce }) => canAnnounce && arpIgnore === 0)
+  const owner = interfaces.find((link) => link.serviceAddresses.includes(address) && (answersAll || link.canAnnounce))
+  if (owner !== undefined)
+    return {
+      cause: "node-kernel-answers",
+      because: `the kernel of ${other} also answers for the address, which is assigned to ${owner.name}`,
+      fix: [
+        owner.name === "kube-ipvs0"
+          ? {
+              text: "Set ipvs.strictARP to true, then restart kube-proxy",
+              run: "kubectl -n kube-system edit configmap kube-proxy",
+            }
+          : { text: `Remove the address from ${owner.name} on ${other}` },
+      ],
+      see: [{ text: `On ${other}`, run: `ip address show to ${address}` }],
+    }
+  if (known.gossipCuts.some((pair) => pair.includes(other) && pair.includes(leader)))
+    return {
+      cause: "two-nodes-announce",
+      because: `${other} and ${leader} both answer for the address, and gossip between them is cut`,
+      candidates: [
+        { text: "A firewall blocks TCP or UDP port 7946 between the nodes" },
+        {
+          text: "The speakers have different gossip keys",
+          run: `kubectl -n ${known.home} logs -l component=speaker --prefix`,
+        },
+      ],
+      fix: [],
+    }
+  const proxy = interfaces.find(({ proxyArp }) => isIpv4 && proxyArp)
+  if (proxy !== undefined)
+    return {
+      cause: "node-proxies-arp",
+      certainty: "probable",
+      because: `${other} also answers for the address, probably because proxy_arp is on`,
+      fix: [
+        { text: `Turn it off on ${other}, in conf.all too`, run: `sysctl -w ${settingOf(proxy.name, "proxy_arp")}=0` },
+      ],
+    }
+  return {
+    cause: "two-nodes-announce",
+    certainty: "probable",
+    because: `${other} answers for the address, although ${leader} is elected`,
+    candidates: [
+      { text: "The speakers disagree about the election", run: "troupe status layer2" },
+      {
+        text: `The kernel of ${other} answers, as with IPVS without strictARP. On that node`,
+        run: `ip route get ${address}`,
+      },
+      {
+        text: `Another program on ${other} answers, such as kube-vip, Cilium or a second speaker`,
+        run: `kubectl get pods -A --field-selector spec.nodeName=${other}`,
+      },
+    ],
+    fix: [],
+  }
+}

@@ -1,0 +1,220 @@
+import { icmpReasons } from "../../protocols/tcp/answer.ts"
+import type { Finding, ServiceCheck, Subject } from "../diagnosis.ts"
+import type { Known } from "../known.ts"
+import type { IngressSeen, ServicePort } from "../observations.ts"
+import type { ProbePlan } from "../plan.ts"
+import { failed, isInapplicable, notProbed, passed, seenBy, unknown, untestable } from "../seen.ts"
+import { attachedTo, interfacesOn, isSameFamily, subnetOf } from "../subnets.ts"
+import { addressesOf, list, portNames, silentAt, unique } from "../words.ts"
+import { isFilteredOn } from "./return-path.ts"
+import { routerProbes } from "./routes.ts"
+
+type Probe = IngressSeen & { readonly from: string }
+
+/** One way by which client traffic reaches one address: an announcing node, or a router. */
+interface Path {
+  readonly kind: "layer2" | "next-hop" | "router"
+  readonly subject: Subject & { readonly address: string }
+  /** The name of the node or of the BGPPeer. */
+  readonly name: string
+  readonly probes: readonly Probe[]
+}
+
+/** kube-proxy applies the source ranges of each IP family separately. */
+function isAllowed({ sourceRanges }: Known, source: string): boolean {
+  const ranges = sourceRanges.filter((range) => isSameFamily(range, source))
+  return ranges.length === 0 || subnetOf(source, ranges) !== undefined
+}
+
+/** Checks that `loadBalancerSourceRanges` admits the client that the user named. */
+export function checkSourceRanges(known: Known): readonly ServiceCheck[] {
+  const { client, sourceRanges, service } = known
+  if (client === undefined || isAllowed(known, client)) return []
+  return [
+    failed(
+      {},
+      {
+        cause: "client-not-in-source-ranges",
+        effect: `does not admit ${client}`,
+        because: "the client is outside spec.loadBalancerSourceRanges",
+        measured: `the Service admits only ${list(sourceRanges)}`,
+        fix: [
+          { text: "Add the client's network", run: `kubectl -n ${service.namespace} edit service ${service.name}` },
+        ],
+      },
+    ),
+  ]
+}
+
+/** Checks each port of each address on each announcing node and through each router. */
+export function checkIngress(known: Known, plan: ProbePlan): readonly ServiceCheck[] {
+  const { leader, resolvers, nextHops } = plan
+  const checkPath = (path: Path) => known.service.ports.map((port) => checkPort(known, path, port))
+  function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
+    const subject = { address, node }
+    const question = kind === "layer2" ? "ingress" : "nextHop"
+    if (probers.length === 0)
+      return [
+        untestable(
+          subject,
+          "ingress on each node (no second node on its segment)",
+          `no other node can probe ${node} directly`,
+        ),
+      ]
+    return probers.flatMap((from) => {
+      const probes = seenBy(known, from, question)?.filter((one) => one.address === address)
+      if (probes === undefined) return notProbed(known, from, question, subject)
+      return checkPath({ kind, subject, name: node, probes: probes.map((one) => ({ ...one, from })) })
+    })
+  }
+  const direct = addressesOf(known).flatMap((address) => {
+    const hasResolved = (node: string) =>
+      seenBy(known, node, "answerers")?.some((one) => one.address === address && one.byBroadcast.replies.length > 0)
+    return [
+      ...(leader === undefined ? [] : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
+      ...nextHops.flatMap(({ node, prober }) =>
+        checkNode(
+          "next-hop",
+          node,
+          address,
+          prober === undefined || isInapplicable(known, prober, "nextHop") ? [] : [prober],
+        ),
+      ),
+    ]
+  })
+  const routed = routerProbes(known, plan).flatMap(({ address, peer, probes }) =>
+    checkPath({ kind: "router", subject: { address }, name: peer, probes }),
+  )
+  return [...direct, ...routed]
+}
+
+const placeOf = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
+
+function checkPort(known: Known, path: Path, { protocol, port }: ServicePort): ServiceCheck {
+  const subject = { ...path.subject, protocol, port }
+  const [name, place] = [portNames([subject]), placeOf(path)]
+  if (protocol !== "TCP" && protocol !== "UDP") return untestable(subject, name, `${protocol} is not probed`)
+  const all = path.probes.filter((one) => one.protocol === protocol && one.port === port)
+  if (all.length === 0) return unknown(subject, `${name} was not probed ${place}`)
+  const because = (reason: string) =>
+    untestable(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
+  const sent = all.filter(({ source }) => source !== undefined)
+  if (sent.length === 0) return because("the nodes have no address on the segment")
+  const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(known, source))
+  if (allowed.length === 0) return because("loadBalancerSourceRanges excludes the nodes")
+  const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "came-back")
+  const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
+  if (bad !== undefined) return failed(subject, portFailure(known, path, bad))
+  if (protocol === "UDP") return untestable(subject, name, `${name} returned no error, so it is open or filtered`)
+  if (probes.length > 0) return passed(subject, `${name} accepts connections ${place}`)
+  return untestable(subject, `connections ${place}`, `${path.name} routed each probe back to its sender`)
+}
+
+function portFailure(known: Known, path: Path, probe: Probe): Finding {
+  const { address, protocol, port, from, outcome, unreachable } = probe
+  const { namespace, name: service } = known.service
+  const [name, place] = [portNames([probe]), placeOf(path)]
+  const isRejected = outcome === "refused" || outcome === "unreachable"
+  const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
+  const icmp = unreachable === undefined ? "" : `, ICMP from ${unreachable.by}: ${unreachable.why}`
+  const common = { effect: silentAt([address]), measured: `${symptom} (probed from ${from}${icmp})`, fix: [] }
+  const slices = `kubectl -n ${namespace} get endpointslices -l kubernetes.io/service-name=${service}`
+  if (
+    !known.backedPorts.some(
+      (one) => one.protocol === protocol && one.port === port && one.isIpv6 === address.includes(":"),
+    )
+  )
+    return {
+      ...common,
+      cause: "port-has-no-endpoints",
+      because: `${name} has no ${address.includes(":") ? "IPv6" : "IPv4"} endpoints`,
+      fix: [
+        {
+          text: "Compare the name, protocol and targetPort of the port with the ports and addresses of the Pods",
+          run: slices,
+        },
+      ],
+    }
+  const specific = path.kind === "layer2" ? segmentFault(known, path, probe) : undefined
+  if (specific !== undefined) return { ...common, ...specific }
+  const node = path.subject.node ?? "the nodes"
+  const firewall = { text: `A firewall on ${node} blocks the port`, run: "nft list ruleset; iptables-save -c" }
+  const proxy = {
+    text: `kube-proxy or its replacement has no rule for the address on ${node}`,
+    run: `(nft list ruleset; iptables-save; ipvsadm -Ln) | grep -F ${address}`,
+  }
+  const uncertain = {
+    ...common,
+    certainty: "probable",
+    because: symptom,
+    see: [{ text: `On ${node}`, run: `tcpdump -ni any host ${address}` }],
+  } as const
+  if (protocol === "UDP" && unreachable?.why === icmpReasons.portClosed)
+    return {
+      ...uncertain,
+      cause: "udp-port-closed",
+      because: `${name} is closed`,
+      candidates: [{ text: "A Pod does not listen on the target port", run: slices }, proxy, firewall],
+    }
+  if (path.kind === "router")
+    return {
+      ...uncertain,
+      cause: "router-does-not-forward",
+      candidates: [
+        { text: `${path.name} has no route to the nodes, or prefers another route. Check its routing table` },
+        {
+          text: `A firewall on ${path.name} blocks the packets. It may block only the probes, which enter and leave on the same interface`,
+        },
+        firewall,
+      ],
+    }
+  if (isRejected) return { ...uncertain, cause: "node-refuses-traffic", candidates: [firewall, proxy] }
+  const network = {
+    text: "The switch or hypervisor filters packets from or to the address, or a NetworkPolicy blocks the source",
+  }
+  return { ...uncertain, cause: "node-drops-traffic", candidates: [firewall, proxy, network] }
+}
+
+/** Finds a cause in how the announcing node is attached to the segment. */
+function segmentFault(
+  known: Known,
+  { name: node, probes }: Path,
+  probe: Probe,
+): Omit<Finding, "effect" | "measured"> | undefined {
+  const { address, mac, source = "" } = probe
+  const nameOf = (one: string) => interfacesOn(known, node).find((link) => link.mac === one)?.name ?? one
+  const working = unique(
+    probes
+      .filter((one) => one.port === probe.port && one.mac !== mac && one.outcome === "accepted")
+      .map((one) => nameOf(one.mac)),
+  )
+  if (working.length > 0) {
+    const isFiltered = isFilteredOn(known, node, nameOf(mac), source)
+    const problem = isFiltered ? `the reverse path filter (rp_filter=1) drops traffic on` : "connections fail on"
+    return {
+      cause: "several-interfaces-answer",
+      because: `${node} answers on ${list([...working, nameOf(mac)])}, and ${problem} ${nameOf(mac)}`,
+      why: [`Clients that cache ${mac}, the MAC of ${nameOf(mac)}, get no answer. Other clients do.`],
+      fix: [
+        {
+          text: `Set interfaces: [${working.join(", ")}] in the L2Advertisement`,
+          run: `kubectl -n ${known.home} edit l2advertisements`,
+        },
+      ],
+    }
+  }
+  const isAttached = [node, probe.from].some((name) => attachedTo(known, name, address).length > 0)
+  if (isAttached || probes.some(({ outcome }) => outcome === "accepted")) return undefined
+  return {
+    cause: "pool-outside-node-subnets",
+    certainty: "probable",
+    because: `pool ${known.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
+    candidates: [
+      {
+        text: `If the segment does carry this subnet, a firewall or kube-proxy on ${node} drops the traffic`,
+        run: "nft list ruleset; iptables-save -c",
+      },
+    ],
+    fix: [{ text: "Use addresses from the nodes' subnet, or announce the pool by BGP" }],
+  }
+}

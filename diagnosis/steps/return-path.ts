@@ -1,0 +1,140 @@
+import { apiGroup } from "../../common/api-group.ts"
+import { type Client, clientOf } from "../client.ts"
+import type { Finding, ServiceCheck } from "../diagnosis.ts"
+import type { Known } from "../known.ts"
+import type { ArrivingSeen, ReturnPathSeen, SourceSeen } from "../observations.ts"
+import type { ProbePlan } from "../plan.ts"
+import { failed, isInapplicable, notProbed, passed, seenBy, unknown, untestable } from "../seen.ts"
+import { attachedTo, isSameFamily, subnetOf } from "../subnets.ts"
+import { addressesOf, list, settingOf } from "../words.ts"
+
+const outsidePath = "the path from outside clients"
+
+/** Checks that each announcing node accepts the client's packets and has a route back. The kernel reports this for IPv4 only. */
+export function checkReturnPath(known: Known, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
+  const client = clientOf(known)
+  if (known.client !== undefined && !addressesOf(known).some((address) => isSameFamily(address, known.client ?? "")))
+    return [unknown({}, `the Service has no address in the IP family of ${known.client}`)]
+  const checks = announcers.flatMap((node) => {
+    if (isInapplicable(known, node, "returnPath") || client?.address.includes(":")) return []
+    const seen = seenBy(known, node, "returnPath")
+    if (seen === undefined) return notProbed(known, node, "returnPath", { node })
+    const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
+    const missing = needed.find((question) => seenBy(known, node, question) === undefined)
+    if (missing !== undefined) return notProbed(known, node, missing, { node })
+    const links = ingressLinks(known, node, seen)
+    if (links.length === 0) return []
+    return [
+      ...(client === undefined ? [] : [checkClient(known, node, links, client)]),
+      ...(known.client === undefined ? checkRoutedClients(known, node, links, seen) : []),
+    ]
+  })
+  const message =
+    client === undefined ? "no client is known (name one with --from)" : "the path beyond the nodes cannot be probed"
+  return [...checks, untestable({}, outsidePath, message)]
+}
+
+/** Selects the interfaces on which the Service's traffic arrives: those in its subnet, and those towards its routers. */
+function ingressLinks(known: Known, node: string, { arriving }: ReturnPathSeen): readonly ArrivingSeen[] {
+  const { layer2, bgp } = known.announced
+  const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
+  const routed = (seenBy(known, node, "routers") ?? []).flatMap((one) =>
+    peers.includes(one.peer) ? one.interface : [],
+  )
+  const attached = addressesOf(known).flatMap((address) => attachedTo(known, node, address).map(({ name }) => name))
+  const isAnnouncedOn = (name: string) =>
+    layer2?.node === node &&
+    (layer2.interfaces === "all" || layer2.interfaces.includes(name)) &&
+    (attached.length === 0 || attached.includes(name))
+  return arriving.filter((link) => routed.includes(link.interface) || isAnnouncedOn(link.interface))
+}
+
+const routeTo = ({ sources }: ArrivingSeen, client: string): SourceSeen | undefined =>
+  sources.find(({ prefix }) => subnetOf(client, [prefix]) !== undefined)
+
+/** Returns true if a strict reverse path filter on that interface drops packets from `source`. */
+export const isFilteredOn = (known: Known, node: string, name: string, source: string): boolean =>
+  (seenBy(known, node, "returnPath")?.arriving ?? []).some(
+    (link) => link.interface === name && link.rpFilter === 1 && routeTo(link, source)?.accepted === false,
+  )
+
+function checkClient(
+  known: Known,
+  node: string,
+  links: readonly ArrivingSeen[],
+  { address, origin }: Client,
+): ServiceCheck {
+  if (links.some(({ sourcesLeftOut }) => sourcesLeftOut > 0))
+    return untestable({ node }, "the return path (too many routes)", `${node} has too many routes to check`)
+  const routes = links.flatMap((link) => {
+    const route = routeTo(link, address)
+    return route?.backBy === undefined ? [] : [{ link, route }]
+  })
+  const working = routes.find(({ route }) => route.accepted)
+  if (working !== undefined)
+    return passed({ node }, `${node} reaches ${address}${origin} through ${working.route.backBy}`)
+  const effect = `does not answer ${address} at ${list(addressesOf(known))}`
+  const strict = routes.find(({ link }) => link.rpFilter === 1)
+  if (strict !== undefined)
+    return failed({ node }, { ...reversePathFilter(node, strict.link, strict.route, address), effect })
+  return failed(
+    { node },
+    {
+      cause: "no-return-route",
+      effect,
+      because: `${node} has no route back to the client`,
+      measured: `${node} has no route to ${address}${origin}`,
+      fix: [{ text: `Add a route or a default route on ${node}`, run: `ip route add ${address} via ROUTER` }],
+      see: [{ text: `On ${node}`, run: `ip route get ${address}` }],
+    },
+  )
+}
+
+/** Without a named client, a filtered network behind a router matters only if the kernel has dropped packets. */
+function checkRoutedClients(
+  known: Known,
+  node: string,
+  links: readonly ArrivingSeen[],
+  seen: ReturnPathSeen,
+): readonly ServiceCheck[] {
+  const link = links.find(({ rpFilter }) => rpFilter === 1)
+  const route = link?.sources.find(
+    ({ prefix, gateway }) =>
+      gateway !== undefined &&
+      links.every(({ sources }) => sources.some((one) => one.prefix === prefix && !one.accepted)),
+  )
+  if (link === undefined || route === undefined || seen.reversePathDrops === 0) return []
+  const finding = reversePathFilter(node, link, route, route.prefix)
+  if (seen.reversePathDropsNow === 0)
+    return [
+      unknown(
+        { node },
+        `${finding.because} from ${route.prefix}. Name a client with --from to see whether it is affected`,
+      ),
+    ]
+  const effect = `probably does not answer some clients at ${list(addressesOf(known))}`
+  return [failed({ node }, { ...finding, effect, certainty: "probable" })]
+}
+
+function reversePathFilter(
+  node: string,
+  { interface: name }: ArrivingSeen,
+  route: SourceSeen,
+  source: string,
+): Omit<Finding, "effect"> {
+  // A default route serves more than these clients, so it must stay.
+  const prefix = route.prefix.endsWith("/0") ? "CLIENT-NETWORK" : route.prefix
+  return {
+    cause: "reverse-path-filter",
+    because: `the reverse path filter on ${name} of ${node} drops client traffic`,
+    measured: `packets from ${source} arrive on ${name} of ${node} (rp_filter=1), but the return route uses ${route.backBy}`,
+    fix: [
+      {
+        text: "Route the replies through the same interface, on each node",
+        run: `ip route replace ${prefix} via ROUTER dev ${name}`,
+      },
+      { text: `Or import that route by BGP, with the annotation ${apiGroup}/import-prefixes on the BGPPeer` },
+      { text: "Or allow asymmetric routes", run: `sysctl -w ${settingOf(name, "rp_filter")}=2` },
+    ],
+  }
+}

@@ -1,0 +1,150 @@
+import type { Advice, Finding } from "../diagnosis.ts"
+import { notAnswering, protocolOf, repliesLost, requestsLost } from "../first-line.ts"
+import type { Known } from "../known.ts"
+import type { AnswerersSeen } from "../observations.ts"
+import { seenBy } from "../seen.ts"
+import { attachedTo } from "../subnets.ts"
+import { list, plural, silentAt, unique } from "../words.ts"
+
+/** One node's attempt to resolve one address on one interface. */
+export type Resolution = AnswerersSeen & { readonly node: string }
+
+type Loss = Omit<Finding, "measured">
+
+/** Finds out why the announcing node did not answer these attempts. */
+export function unanswered(known: Known, leader: string, address: string, attempts: readonly Resolution[]): Finding {
+  const [protocol, effect] = [protocolOf(address), silentAt([address])]
+  const nodes = list(unique(attempts.map(({ node }) => node)))
+  const links = list(unique(attempts.map((one) => one.interface)))
+  const measured = `${nodes} got no ${protocol} reply on ${links}`
+  const misconfigured = wrongSegment(known, leader, address, attempts)
+  if (misconfigured !== undefined) return { ...misconfigured, effect, measured }
+  if (attempts.every(({ toLeaderAlone }) => toLeaderAlone?.replies.length)) {
+    const kind = protocol === "ARP" ? "broadcast" : "multicast"
+    return {
+      cause: "arp-broadcasts-lost",
+      effect,
+      because: `${leader} answers unicast ${protocol} requests, but ${kind} requests are lost`,
+      measured: `${measured} to ${kind} requests`,
+      candidates: [
+        {
+          text: "The network card drops them, if they appear only in promiscuous mode. Then set --layer2-promiscuous on the speakers",
+        },
+        { text: "The switch or access point drops them" },
+      ],
+      fix: [],
+      see: [capture(leader, address)],
+    }
+  }
+  const counts = seenBy(known, leader, "requestsHeard")?.find((one) => one.address === address)
+  const probes = counts?.probes.filter(({ mac }) => attempts.some(({ ownMac }) => ownMac === mac)) ?? []
+  const received = probes.reduce((sum, one) => sum + one.byBroadcast + one.toThisNodeAlone, 0)
+  const replied = probes.reduce((sum, one) => sum + one.repliesSent, 0)
+  if (!attempts.some(({ forLeadersOwnAddress }) => forLeadersOwnAddress?.replies.length))
+    return {
+      cause: "segment-split",
+      certainty: "probable",
+      effect,
+      because: `${nodes} cannot reach ${leader} by ${protocol} on ${links}`,
+      measured,
+      candidates: [
+        {
+          text: `A cable or switch port is down, or the VLAN is missing on a trunk. Then ${leader} receives no frames from the segment`,
+        },
+        { text: `A switch or firewall filters ${protocol}. Then other frames still arrive` },
+      ],
+      fix: [],
+      see: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
+    }
+  const why = [`${leader} does answer ${protocol} for its own address.`]
+  if (counts === undefined) return { ...losses(known, leader, address).NoReply, measured, why }
+  return {
+    ...losses(known, leader, address)[received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"],
+    measured: `${leader} received ${plural(received, "request")} and sent ${plural(replied, "reply", "replies")}, and ${measured}`,
+    why,
+  }
+}
+
+function wrongSegment(
+  known: Known,
+  leader: string,
+  address: string,
+  attempts: readonly Resolution[],
+): Omit<Loss, "effect"> | undefined {
+  const names = known.announced.layer2?.interfaces ?? "all"
+  const attached = attachedTo(known, leader, address).map(({ name }) => name)
+  const run = `kubectl -n ${known.home} edit l2advertisements`
+  if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
+    return {
+      cause: "interface-in-other-subnet",
+      because: `${leader} announces on ${list(names)}, but the subnet of the address is on ${list(attached)}`,
+      fix: [{ text: `Add ${list(attached)} to spec.interfaces`, run }],
+    }
+  if (attached.length > 0 || !attempts.some(({ isInSubnet }) => isInSubnet)) return undefined
+  return {
+    cause: "node-in-other-subnet",
+    certainty: "probable",
+    because: `the elected node ${leader} has no interface in the subnet of the address`,
+    fix: [{ text: "Select only the nodes of that subnet with nodeSelectors", run }],
+  }
+}
+
+/** Turns the reason of the Service's Reachable condition into a finding. No probe has confirmed it. */
+export function reportedLoss(known: Known, leader: string, address: string, reason: string): Finding {
+  const all = losses(known, leader, address)
+  const loss = Object.entries(all).find(([name]) => name === reason)?.[1] ?? all.NoReply
+  return { ...loss, certainty: "probable", measured: `a standby node reports that it gets no reply from ${leader}` }
+}
+
+const capture = (node: string, address: string): Advice => ({
+  text: `On ${node} and on another node`,
+  run: `tcpdump -eni any ${address.includes(":") ? "icmp6" : `arp host ${address}`}`,
+})
+
+/** The places where an exchange can fail, by the reason of the Reachable condition. */
+function losses({ home }: Known, leader: string, address: string) {
+  const protocol = protocolOf(address)
+  const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }
+  const antiSpoofing = {
+    text: "Anti-spoofing in a switch, hypervisor or cloud drops the packets. See ARP inspection, forged transmits (vSphere), allowed address pairs (OpenStack) or the IP filter (Proxmox)",
+  }
+  const speaker = {
+    text: `The speaker on ${leader} does not announce the address`,
+    run: `troupe status layer2 --node ${leader}`,
+  }
+  const common = { fix: [], see: [capture(leader, address)] }
+  return {
+    RequestsLost: {
+      ...common,
+      cause: "arp-requests-lost",
+      ...requestsLost(address, leader),
+      certainty: "probable",
+      candidates: [antiSpoofing, firewall, speaker],
+    },
+    RepliesLost: {
+      ...common,
+      cause: "arp-replies-lost",
+      ...repliesLost(address, leader, true),
+      candidates: [antiSpoofing, firewall],
+    },
+    NotAnswering: {
+      ...common,
+      cause: "leader-does-not-reply",
+      ...notAnswering(address, leader),
+      fix: [
+        {
+          text: "Look for send errors in the speaker's log",
+          run: `kubectl -n ${home} logs -l component=speaker --prefix`,
+        },
+      ],
+    },
+    NoReply: {
+      ...common,
+      cause: "arp-unanswered",
+      certainty: "probable",
+      effect: silentAt([address]),
+      because: `${protocol} requests get no reply from ${leader}`,
+      candidates: [antiSpoofing, firewall, speaker],
+    },
+  } satisfies Record<string, Loss>
+}

@@ -1,0 +1,70 @@
+// Faults from users' bug reports, side by side in one lab. None may be called healthy or get a wrong certain cause.
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import * as actions from "../../../lab/actions.ts"
+import { type Lab, startLab } from "../../../lab/lab.ts"
+import { layout } from "../../../lab/layout.ts"
+import { serviceIps } from "../../../lab/observe.ts"
+import { until } from "../../../lab/wait.ts"
+import { labTest } from "../../support/lab/support.ts"
+import { lookAt } from "./look.ts"
+import { reportedFaults } from "./reported-faults.ts"
+import { Scenario } from "./scenario.ts"
+
+const test = labTest("bird", "birdc", "nft")
+
+const verdictOf = (found: Diagnosis | undefined) =>
+  found?.state === "broken" ? `${found.certainty} ${found.cause}` : found?.state
+
+test("each reported fault gets the right verdict in the first run", async (t) => {
+  t.timeout(240_000)
+  const lab = await startLab(layout(`reported${process.pid}`, 3), { said: () => undefined })
+  t.teardown(() => lab.stop())
+  await actions.applyConfiguration(lab)
+  await actions.speakersAgree(lab)
+  const faults = Object.entries(reportedFaults(lab.layout))
+  t.true(faults.filter(([, { report }]) => report !== undefined).length >= 20)
+  for (const [i, [name, { build }]] of faults.entries()) {
+    const scenario = new Scenario(lab, name, i + 1)
+    t.teardown(() => scenario.servers.forEach((server) => void server.kill()))
+    await build(scenario)
+  }
+  // The daemons handle changes in order, so they have seen all faults when they announce this Service.
+  const last = await actions.addService(lab, "contested", "routed")
+  await actions.routedVia(
+    lab,
+    `${last}/32`,
+    lab.layout.nodes.map(({ name }) => name),
+  )
+
+  const all = await lookAt(lab)
+  const wrong = faults.map(async ([name, { verdict, line = /./, from }]) => {
+    const found = (from === undefined ? all : await lookAt(lab, name, from)).find(
+      ({ service }) => service === `default/${name}`,
+    )
+    return verdictOf(found) === verdict && line.test(found?.line ?? "") ? [] : `${verdictOf(found)}: ${found?.line}`
+  })
+  t.deepEqual((await Promise.all(wrong)).flat(), [])
+
+  for (let round = 0; round < 3; round++) {
+    await overwriteStatus(lab, "contested")
+    await until("the controller to restore the address", 20_000, async () =>
+      (await lab.kube.list("/api/v1/namespaces/default/services")).some((one) => serviceIps(one).includes(last)),
+    )
+  }
+  const [contested] = await lookAt(lab, "contested")
+  t.regex(contested?.line ?? "", /another program \("k3s"\) also writes status\.loadBalancer/)
+  for (const text of [/field manager "k3s"/])
+    await until(`an Event with ${text}`, 20_000, async () =>
+      (await lab.kube.list("/api/v1/namespaces/default/events")).some(
+        ({ type, message }) => type === "Warning" && text.test(String(message)),
+      ),
+    )
+})
+
+/** Writes a node's address into the status, as ServiceLB of k3s does. */
+const overwriteStatus = (lab: Lab, name: string) =>
+  fetch(`${lab.kube.url}/api/v1/namespaces/default/services/${name}/status?fieldManager=k3s`, {
+    method: "PATCH",
+    headers: { "content-type": "application/merge-patch+json" },
+    body: JSON.stringify({ status: { loadBalancer: { ingress: [{ ip: "192.0.2.11" }] } } }),
+  })

@@ -1,0 +1,92 @@
+import { type ChildProcess, spawn } from "node:child_process"
+import { once } from "node:events"
+import type { Lab } from "../../../lab/lab.ts"
+import type { KubeObject } from "../../../lab/kube.ts"
+import type { Host } from "../../../lab/layout.ts"
+import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
+import { rule, sh } from "./injected-faults.ts"
+
+/** Starts a TCP server that closes each connection, and a silent UDP socket, on `port`. The caller kills the process. */
+export async function listen(host: Host, port: number): Promise<ChildProcess> {
+  const script = `dgram.createSocket("udp4").bind(${port}); net.createServer((c) => c.destroy()).listen(${port}, () => console.log())`
+  const child = spawn("ip", ["netns", "exec", host.namespace, process.execPath, "-e", script], {
+    stdio: ["ignore", "pipe", "inherit"],
+  })
+  await once(child.stdout, "data")
+  return child
+}
+
+/** Builds one Service in a shared lab, with a pool, an address and, if needed, a segment of its own. */
+export class Scenario {
+  readonly lab: Lab
+  readonly name: string
+  readonly id: number
+  /** The node that announces by layer 2. */
+  readonly leader: Host
+  /** The name of the interfaces that `addSegment` creates. */
+  readonly link: string
+  readonly servers: ChildProcess[] = []
+  address: string
+
+  constructor(lab: Lab, name: string, id: number) {
+    this.lab = lab
+    this.name = name
+    this.id = id
+    this.leader = lab.layout.nodes[id % lab.layout.nodes.length] ?? lab.layout.client
+    this.link = `eth${id}`
+    this.address = `192.0.2.${20 + id}`
+  }
+
+  /** Connects the nodes and the client to a new segment, and moves the address into its subnet. */
+  async addSegment(nodes = this.lab.layout.nodes): Promise<void> {
+    await sh(this.lab.layout.switch, `ip link add lan${this.id} up type bridge`)
+    for (const [i, host] of [...nodes, this.lab.layout.client].entries())
+      await this.plug(host, this.link, `10.${this.id}.0.${i + 1}/24`)
+    this.address = `10.${this.id}.0.200`
+  }
+
+  async plug(host: Host, name: string, address: string): Promise<void> {
+    await sh(
+      this.lab.layout.switch,
+      `ip link add ${host.name}-${name} up master lan${this.id} type veth peer name ${name} netns ${host.namespace}`,
+    )
+    await sh(host, `ip address add ${address} dev ${name}; ip link set ${name} up`)
+  }
+
+  filter(host: Host, text: string): Promise<void> {
+    const table = `scenario${this.id}`
+    return (
+      host === this.lab.layout.switch
+        ? rule(host, "bridge", "forward", text, table)
+        : rule(host, "inet", "input", text, table)
+    ).inject()
+  }
+
+  /** Gives the Service one endpoint that listens on a port of its own, and returns that port. */
+  async addEndpoint(host: Host): Promise<number> {
+    const port = 8_000 + this.id
+    this.servers.push(await listen(host, port))
+    await this.lab.kube.apply(slice(this.name, [{ address: host.address, node: host.name }], port))
+    return port
+  }
+
+  announceByLayer2(advertisement: object = {}, spec: object = {}): Promise<void> {
+    const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": this.leader.name } }]
+    return this.#create(layer2(this.name, { nodeSelectors, ...advertisement }), spec)
+  }
+
+  announceByBgp(peer = "router", address = `198.51.100.${100 + this.id}`, spec: object = {}): Promise<void> {
+    this.address = address
+    return this.#create(bgp(this.name, { peers: [peer] }), spec)
+  }
+
+  async #create(advertisement: KubeObject, spec: object): Promise<void> {
+    const { name, address, lab } = this
+    const isIpv6 = address.includes(":")
+    // This stands for kube-proxy's rule.
+    for (const node of lab.layout.nodes) await sh(node, `ip route append local ${address} dev lo`)
+    const request = { annotations: { "address-pool": name }, spec: { ipFamilies: [isIpv6 ? "IPv6" : "IPv4"], ...spec } }
+    for (const object of [pool(name, `${address}/${isIpv6 ? 128 : 32}`), advertisement, service(name, request)])
+      await lab.kube.apply(object)
+  }
+}
