@@ -13,6 +13,8 @@ import { selectorText } from "./go-text.ts"
 import type { PoolDraft } from "./pools.ts"
 import { canonicalSelector, matchesSelector, selectorFault } from "./selector.ts"
 import type { L2Advertisement } from "./snapshot.ts"
+import { familyOf, type Ip, ipToNumber } from "../protocols/ip.ts"
+import { boundsOf } from "../protocols/ip-range.ts"
 
 type L2Facts = ResourceFacts<L2AdvertisementSpec>
 
@@ -24,19 +26,34 @@ export function readL2Advertisements(
   faults: ConfigurationFault[],
 ): ReadonlyMap<string, readonly L2Advertisement[]> {
   const attached = new Map<string, L2Advertisement[]>([...pools.keys()].map((name) => [name, []]))
+  const addresses = nodes.flatMap(({ name, internalIPs }) =>
+    internalIPs.map((ip) => ({ ip, number: ipToNumber(ip), node: name })),
+  )
+  // If two Nodes report one address, all speakers must choose the same owner.
+  addresses.sort((a, b) => (a.node < b.node ? -1 : 1))
   for (const facts of objects) {
     const { complain, clean } = complaints(faults, "L2Advertisement", facts.name)
     const advertisement = readOne(facts, nodes, complain)
     const targets = selectPools(facts.spec, pools, complain)
     if (!clean()) continue
+    const nodeAddresses = new Map([...targets].flatMap((pool) => nodeAddressesIn(pool, addresses)))
     for (const { name } of targets) {
       const present = attached.get(name)
       if (present !== undefined && !present.some((other) => saysTheSame(other, advertisement)))
-        present.push(advertisement)
+        present.push(nodeAddresses.size > 0 ? { ...advertisement, nodeAddresses } : advertisement)
     }
   }
   return attached
 }
+
+const nodeAddressesIn = ({ blocks }: PoolDraft, addresses: readonly { ip: Ip; number: bigint; node: string }[]) =>
+  blocks.flatMap((block) => {
+    const { first, last } = boundsOf(block)
+    const inside = addresses.filter(
+      ({ ip, number }) => first <= number && number <= last && familyOf(ip) === block.family,
+    )
+    return inside.map(({ ip, node }) => [ip, node] as const)
+  })
 
 function readOne(
   { name, spec, annotations = {} }: L2Facts,

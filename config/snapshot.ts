@@ -1,4 +1,4 @@
-import type { Family } from "../protocols/ip.ts"
+import type { Family, Ip } from "../protocols/ip.ts"
 import type { Prefix } from "../protocols/prefix.ts"
 import type { ElectionPolicy } from "./election-policy.ts"
 import type { BFDProfileSpec, LabelSelector } from "./facts.ts"
@@ -42,6 +42,8 @@ export interface L2Advertisement {
   readonly nodes: ReadonlySet<string>
   readonly interfaces: "all" | readonly string[]
   readonly serviceSelectors: readonly LabelSelector[]
+  /** Addresses in its pools that are a node's InternalIP, with the name of that node. Absent if there are none. */
+  readonly nodeAddresses?: ReadonlyMap<Ip, string>
   /** Preference score by node; absent means 0. */
   readonly scores: ReadonlyMap<string, number>
   /** Absent: MetalLB's election. */
@@ -51,6 +53,8 @@ export interface L2Advertisement {
 export interface BGPAdvertisement {
   readonly name: string
   readonly nodes: ReadonlySet<string>
+  /** Set for a Service with addresses from two pools: the family of the address from this advertisement's pool. */
+  readonly family?: Family
   readonly aggregationLength: number
   readonly aggregationLengthV6: number
   readonly localPref: number

@@ -24,9 +24,10 @@ export function bgpNodesIn({ snapshot, ...view }: ClusterView): CountBgpNodes {
   /** Services that have the same pool and the same advertisements also have the same nodes. */
   const known = new Map<string, ReadonlySet<string>>()
   return (service, endpoints, poolName) => {
-    const advertisements = (snapshot.pools.get(poolName)?.bgpAdvertisements ?? []).filter(({ serviceSelectors }) =>
-      selectsAny(serviceSelectors, service.labels),
-    )
+    const advertisements = poolName
+      .split(",")
+      .flatMap((name) => snapshot.pools.get(name)?.bgpAdvertisements ?? [])
+      .filter(({ serviceSelectors }) => selectsAny(serviceSelectors, service.labels))
     const key = [poolName, ...advertisements.map(({ name }) => name)].join(" ")
     const announcing =
       known.get(key) ??

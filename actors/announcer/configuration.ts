@@ -7,8 +7,8 @@ import type { ConfigurationFault } from "../../config/fault.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { poolOf } from "../../decisions/announcement/service.ts"
 import type { Announcements } from "./facts.ts"
+import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** The newest resources, and those in force. */
 export interface Configuration {
@@ -64,7 +64,7 @@ export function decideConfiguration(
   const notes = modeNotes(mode, facts).map(({ text }) => text)
   if (inForce !== undefined && isDeepStrictEqual(inForce, snapshot)) return { kind: "unchanged", notes }
   for (const [service, { ips }] of announcements) {
-    if (poolOf(ips, snapshot) === undefined) return { kind: "refused", service }
+    if (findServicePool(ips, snapshot, {}) === undefined) return { kind: "refused", service }
   }
   return { kind: "accepted", snapshot, notes }
 }

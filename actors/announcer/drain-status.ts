@@ -7,11 +7,12 @@ import { decideBgp } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isOnlyDrained } from "../../decisions/announcement/layer2.ts"
 import { isOurOwn, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
-import { decideService, poolOf, type ServiceDecision } from "../../decisions/announcement/service.ts"
+import { decideService, type ServiceDecision } from "../../decisions/announcement/service.ts"
 import type { DrainedService, DrainStatus } from "./drain-messages.ts"
 import { drainsIn, isHandingOver } from "./drain.ts"
 import type { Facts, ServiceRecord } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
+import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** Computed when asked: what is, and what a drain would do, by the same decisions. */
 export function drainStatusOf(state: AnnouncerState, { sessions }: PeersStatus, nowMs: number): DrainStatus {
@@ -76,7 +77,7 @@ function layer2Status(
   isHandedOver: (ip: string) => boolean,
 ): DrainedService | undefined {
   const { nodeName } = view
-  const { ips } = now
+  const ips = now.layer2Ips ?? now.ips
   const isHere = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
   const isDrained = nodeFault(view, nodeName) !== undefined
@@ -98,7 +99,7 @@ function bgpStatus(
   const isHere = announcement?.bgp !== undefined
   const dropped = now.bgp.because.some((reason) => reason.rule === "node-fault" && isOurOwn(reason.fault))
   if (!isHere && !dropped) return undefined
-  const pool = poolOf(now.ips, view.snapshot)
+  const pool = findServicePool(now.ips, view.snapshot, service.labels)
   const { speakers, nodes, nodeName } = view
   const others = [...(speakers === "off" || speakers === "unknown" ? nodes.keys() : speakers)]
   const alone = !others.some(

@@ -92,7 +92,7 @@ export function tableEntry(
   const outcomes = facts.byAddress
     .get(ip)
     .flatMap((key) => facts.records.get(key)?.decided ?? [])
-    .filter(({ ips }) => ips.includes(ip))
+    .filter(({ layer2Ips }) => layer2Ips.includes(ip))
   const announced = outcomes.flatMap(({ announcement }) =>
     announcement?.layer2?.interfacesMissing === false ? [announcement.layer2] : [],
   )

@@ -10,6 +10,7 @@ import { decideService, type ServiceVerdict } from "../../decisions/announcement
 import { type ElectionInput, type Shortlist, shortlistFor } from "../../decisions/announcement/shortlist.ts"
 import { type Standing, standingOf } from "../../decisions/announcement/standing.ts"
 import { type Announcement, move, type Step } from "../../decisions/announcement/transition.ts"
+import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** Everything that the decision needs. Each message is complete: earlier ones do not matter. */
 export interface Evaluate {
@@ -37,6 +38,8 @@ export interface Decided {
 export interface Outcome {
   /** Empty if the Service has no valid address in a pool. */
   readonly ips: readonly Ip[]
+  /** Those of `ips` that layer 2 applies to. They differ only for a Service with two pools. */
+  readonly layer2Ips: readonly Ip[]
   /** Keeps its identity while it is unchanged. */
   readonly announcement: Announcement | undefined
   /** Undefined if this node is no candidate, or fast fail-over is off. */
@@ -101,10 +104,14 @@ function outcomeOf(
   { service, endpoints, view, shared }: DecidedOn,
 ): Outcome {
   const considered = decision.kind === "considered" ? decision : undefined
-  const { ips = [], layer2, pool = "" } = considered ?? {}
-  const advertisements = view.standings === true ? view.snapshot.pools.get(pool)?.l2Advertisements : undefined
+  const { ips = [], layer2Ips = ips, layer2 } = considered ?? {}
+  const advertisements =
+    view.standings === true && service
+      ? findServicePool(ips, view.snapshot, service.labels)?.l2Advertisements
+      : undefined
   return {
     ips,
+    layer2Ips,
     announcement,
     standing:
       service &&

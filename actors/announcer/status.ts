@@ -6,7 +6,7 @@ import { describeLayer2 } from "../../decisions/announcement/layer2-reasons.ts"
 import type { Layer2Decision } from "../../decisions/announcement/layer2.ts"
 import { type NodeFault, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
 import { decideService, describeService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import type { Announcement, Protocol } from "../../decisions/announcement/transition.ts"
+import { type Announcement, type Protocol, announcedAddresses } from "../../decisions/announcement/transition.ts"
 import type { Withdrawal } from "../../decisions/announcement/withdrawal.ts"
 import { missingToJoin } from "./joining.ts"
 import { livenessOf } from "./members.ts"
@@ -161,8 +161,7 @@ export function metricsOf(state: AnnouncerState, bgp: PeersStatus): SpeakerMetri
   const { config, facts, configuration, drain, layer2 } = state
   for (const [service, announcement] of announcementsOf(facts.records)) {
     for (const protocol of ["bgp", "layer2"] as const) {
-      if (announcement[protocol] === undefined) continue
-      for (const ip of announcement.ips) announced.push({ service, protocol, ip })
+      for (const ip of announcedAddresses(announcement, protocol) ?? []) announced.push({ service, protocol, ip })
     }
   }
   const { requestsReceived = {}, responsesSent = {}, gratuitousSent = {}, dropped, wire } = layer2.report ?? {}

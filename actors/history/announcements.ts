@@ -2,14 +2,18 @@ import { describeBgp } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { successorIn } from "../../decisions/announcement/layer2.ts"
 import { describeService, type ServiceDecision, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import type { Announcement, Protocol } from "../../decisions/announcement/transition.ts"
+import { type Protocol, announcedAddresses } from "../../decisions/announcement/transition.ts"
 import type { Entry } from "./entry.ts"
 import type { AnnouncementChanged } from "./messages.ts"
 
 /** An entry for each protocol by which this node has begun, or stopped, to announce the Service. */
 export const announcementEntries = ({ before, after, ...decided }: AnnouncementChanged): readonly Entry[] =>
   protocols.flatMap((protocol) => {
-    const change = { protocol, before: addressesOf(before, protocol), after: addressesOf(after, protocol) }
+    const change = {
+      protocol,
+      before: announcedAddresses(before, protocol),
+      after: announcedAddresses(after, protocol),
+    }
     return announcementEntry(change, decided) ?? []
   })
 
@@ -33,9 +37,6 @@ export function announcementEntry(
   const to = protocol === "layer2" ? leaderIn(verdict.decision, on.view.nodeName) : undefined
   return { ...about, what: "announcement-ended", ips: before ?? [], ...(to !== undefined && { to }) }
 }
-
-const addressesOf = (announcement: Announcement | undefined, protocol: Protocol) =>
-  announcement?.[protocol] === undefined ? undefined : announcement.ips
 
 const leaderIn = (decision: ServiceDecision, nodeName: string): string | undefined =>
   decision.kind === "considered" ? successorIn(decision.layer2, nodeName) : undefined

@@ -12,7 +12,7 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { decideService } from "../../decisions/announcement/service.ts"
 import type { DecidedOn } from "../announcer/service.ts"
-import type { Protocol } from "../../decisions/announcement/transition.ts"
+import { type Protocol, announcedAddresses, move } from "../../decisions/announcement/transition.ts"
 import { addressEntry } from "./addresses.ts"
 import { announcementEntry, reasonsOf } from "./announcements.ts"
 import type { Entry } from "./entry.ts"
@@ -85,7 +85,7 @@ function announcementNow(
   const verdict = decideService(on.service, on.endpoints, on.view, on)
   const { decision } = verdict
   const chosen = decision.kind === "considered" ? decision[protocol].decision.kind : "withhold"
-  const after = chosen === "announce" && decision.kind === "considered" ? decision.ips : undefined
+  const after = announcedAddresses(move(undefined, decision).after, protocol)
   const change = { protocol, before, after: chosen === "undecided" ? before : after }
   return (
     announcementEntry(change, { atMs, service: key, verdict, on }) ?? {

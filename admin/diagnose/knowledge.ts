@@ -1,4 +1,4 @@
-import { poolOf } from "../../decisions/announcement/service.ts"
+import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -86,9 +86,9 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
     return { kind: "decided", verdict: allocation.judge(service) }
   }
 
-  function poolFor({ ingress }: ServiceFacts): Pool | undefined {
+  function poolFor({ ingress, labels }: ServiceFacts): Pool | undefined {
     const ips = ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
-    return ips.length === 0 || force.whole === undefined ? undefined : poolOf(ips, force.whole)
+    return ips.length === 0 || force.whole === undefined ? undefined : findServicePool(ips, force.whole, labels)
   }
 
   return {

@@ -84,7 +84,9 @@ export function decideBgp(
 
   const perAdvertisement = advertisements.map((advertisement) => ({
     advertisement,
-    routes: ips.map((ip) => routeOf(ip, advertisement)),
+    routes: ips
+      .filter((ip) => (advertisement.family ?? familyOf(ip)) === familyOf(ip))
+      .map((ip) => routeOf(ip, advertisement)),
   }))
   return {
     decision: { kind: "announce", routes: perAdvertisement.flatMap(({ routes }) => routes) },
@@ -143,7 +145,8 @@ const pairs = (advertisements: readonly BGPAdvertisement[]): Pair[] =>
 
 /** True: both advertisements can give one prefix to the same peer. That both cover this node was asked before. */
 function canGiveTheSame(a: BGPAdvertisement, b: BGPAdvertisement, pool: Pool): boolean {
-  const families = new Set(pool.blocks.map(({ family }) => family))
+  if (a.family !== b.family) return false
+  const families = new Set(a.family ? [a.family] : pool.blocks.map(({ family }) => family))
   const differs = {
     ipv4: a.aggregationLength !== b.aggregationLength,
     ipv6: a.aggregationLengthV6 !== b.aggregationLengthV6,

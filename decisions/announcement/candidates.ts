@@ -14,6 +14,7 @@ export type Dropped =
   | "not-a-member"
   | "not-covered"
   | "no-local-endpoint"
+  | "address-of-other-node"
   | "unaware-of-drain"
   | SubnetFault
 
@@ -30,6 +31,8 @@ export interface Question {
   readonly local: LocalEndpoints | undefined
   /** Prefers nodes by their endpoints. Empty in a mixed ring. */
   readonly preferred: Pick<Precedence, "local">
+  /** The node whose kernel already answers for one of the addresses. Undefined in a mixed ring. */
+  readonly owner: string | undefined
   readonly policies: Policies | undefined
   readonly view: ClusterView
 }
@@ -63,7 +66,17 @@ export function questionFor(
   const local = shared?.local ?? (isLocal(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
   const { policies } = policiesFor(advertisements, view.election)
-  return { ips: shared?.ips ?? ips, advertisements, local, preferred, policies, view }
+  const all = shared?.ips ?? ips
+  const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
+  return {
+    ips: all,
+    owner: view.mixedRing === true ? undefined : owners[0],
+    advertisements,
+    local,
+    preferred,
+    policies,
+    view,
+  }
 }
 
 /** Returns the advertisements of a pool that select the Service. */
@@ -114,6 +127,7 @@ export function whyUnfit(node: string, question: Question): Dropped | undefined 
   const fault = nodeFault(view, node)
   const rules = ineligibleForEveryone(node, question)
   if (rules !== undefined) return rules
+  if (question.owner !== undefined && question.owner !== node) return "address-of-other-node"
   if (policies === undefined) return fault
   const outside = advertisements
     .filter(({ nodes }) => nodes.has(node))
@@ -148,6 +162,8 @@ export function describeDropped(why: Dropped): string {
       return "no L2Advertisement that selects the Service covers it"
     case "no-local-endpoint":
       return "externalTrafficPolicy is Local and no endpoint that can serve runs there"
+    case "address-of-other-node":
+      return "the address belongs to another node"
     case "unaware-of-drain":
       return "its speaker knows of no draining and takes the drained node for the leader"
     case "network-unavailable":

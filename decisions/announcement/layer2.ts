@@ -131,6 +131,7 @@ const isNodeFault = (why: Dropped): why is NodeFault =>
   typeof why === "string" &&
   why !== "not-a-member" &&
   why !== "not-covered" &&
+  why !== "address-of-other-node" &&
   why !== "no-local-endpoint" &&
   why !== "unaware-of-drain"
 

@@ -1,7 +1,6 @@
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import type { Pool, Snapshot } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { prefixContains } from "../../protocols/prefix.ts"
 import type { Verdict } from "../verdict.ts"
 import { type BgpDecision, type BgpReason, decideBgp } from "./bgp.ts"
 import type { ElectionScope } from "./candidates.ts"
@@ -9,6 +8,7 @@ import type { ClusterView } from "./cluster-view.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import { decideLayer2, type Layer2Decision } from "./layer2.ts"
 import type { Withdrawal } from "./withdrawal.ts"
+import { findServicePool } from "./service-pool.ts"
 
 export type ServiceDecision =
   | {
@@ -16,6 +16,8 @@ export type ServiceDecision =
       readonly pool: string
       /** In the order of the Service's status. */
       readonly ips: readonly Ip[]
+      /** The addresses that `layer2` applies to. Absent: all of them. */
+      readonly layer2Ips?: readonly Ip[]
       readonly bgp: Verdict<BgpDecision, BgpReason>
       readonly layer2: Verdict<Layer2Decision, Layer2Reason>
     }
@@ -57,21 +59,29 @@ export function decideService(
   }
   const [first, ...others] = ips
   if (first === undefined) return stopped("noIPAllocated", { rule: "no-address" })
-  const pool = poolOf(ips, view.snapshot)
+  const pool = findServicePool(ips, view.snapshot, service.labels)
   if (pool === undefined) return stopped("ipNotAllowed", { rule: "address-not-allowed", ips })
   return {
     decision: {
       kind: "considered",
       pool: pool.name,
       ips,
+      ...(pool.layer2Ips && { layer2Ips: pool.layer2Ips }),
       bgp: decideBgp(service, ips, pool, endpoints, view),
-      layer2: decideLayer2(service, [first, ...others], pool.l2Advertisements, endpoints, view, scope),
+      layer2: decideLayer2(
+        service,
+        pool.layer2Ips ?? [first, ...others],
+        pool.l2Advertisements,
+        endpoints,
+        view,
+        scope,
+      ),
     },
     because: [{ rule: "pool", pool: pool.name, ips }],
   }
 }
 
-/** The addresses of a Service that is ours, if all are valid and one pool contains them. */
+/** Returns the pool and the layer 2 addresses of a managed Service, if all its addresses are valid and in a pool. */
 export function serviceAddresses(
   service: ServiceFacts,
   { snapshot, loadBalancerClass }: ClusterView,
@@ -79,19 +89,12 @@ export function serviceAddresses(
   if (service.type !== "LoadBalancer" || !isOurs(service, loadBalancerClass)) return undefined
   const [first, ...others] = service.ingress.map(({ ip }) => parseIp(ip))
   if (first === undefined || !others.every((ip) => ip !== undefined)) return undefined
-  const pool = poolOf([first, ...others], snapshot)
-  return pool && { ips: [first, ...others], pool }
+  const pool = findServicePool([first, ...others], snapshot, service.labels)
+  return pool && { ips: pool.layer2Ips ?? [first, ...others], pool }
 }
 
 /** Without a class on either side, or with the same one on both. */
 export const isOurs = (service: ServiceFacts, ours: string | undefined): boolean => service.loadBalancerClass === ours
-
-/** The one pool that contains every address: a pair of families spread over two pools has none. */
-export function poolOf(ips: readonly Ip[], snapshot: Snapshot): Pool | undefined {
-  return snapshot.pools
-    .values()
-    .find(({ blocks }) => ips.every((ip) => blocks.some((block) => prefixContains(block, ip))))
-}
 
 function stopped(reason: Withdrawal, because: ServiceReason): ServiceVerdict {
   return { decision: { kind: "stopped", reason }, because: [because] }

@@ -39,7 +39,7 @@ export const maxDeadAhead = 16
  */
 export function standingOf(
   service: ServiceFacts,
-  { ips, layer2 }: Extract<ServiceDecision, { kind: "considered" }>,
+  { ips: all, layer2Ips: ips = all, layer2 }: Extract<ServiceDecision, { kind: "considered" }>,
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: ClusterView,

@@ -12,12 +12,24 @@ export interface Announcement {
 }
 
 interface Layer2Announcement {
+  /** Absent: all addresses of the Service. */
+  readonly ips?: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
   /** This node leads, but none of the selected interfaces is here: announced in name, and nothing is answered. */
   readonly interfacesMissing: boolean
 }
 
 export type Protocol = "bgp" | "layer2"
+
+/** Returns the addresses announced by a protocol, or undefined if there are none. With two pools it can be one of two. */
+export function announcedAddresses(
+  announcement: Announcement | undefined,
+  protocol: Protocol,
+): readonly Ip[] | undefined {
+  const { ips, bgp, layer2 } = announcement ?? {}
+  if (protocol === "layer2") return layer2 && (layer2.ips ?? ips)
+  return bgp && ips?.filter((ip) => bgp.routes.some(({ prefix }) => prefix.includes(":") === ip.includes(":")))
+}
 
 /** What people are told of a change. */
 export type Step =
@@ -80,7 +92,12 @@ function consider(before: Announcement | undefined, decision: ServiceDecision & 
 
   if (layer2.decision.kind === "announce") {
     const { interfaces, interfacesMissing } = layer2.decision
-    const next = { pool, ips, ...only("bgp", held), layer2: { interfaces, interfacesMissing } }
+    const next = {
+      pool,
+      ips,
+      ...only("bgp", held),
+      layer2: { interfaces, interfacesMissing, ...(decision.layer2Ips && { ips: decision.layer2Ips }) },
+    }
     if (!same(held?.layer2, next.layer2)) {
       steps.push({ kind: "announced", protocol: "layer2", announcement: next })
       if (interfacesMissing && interfaces !== "all") steps.push({ kind: "interfaces-missing", ips, interfaces })

@@ -174,6 +174,17 @@ export const speakerScenarios: readonly Scenario[] = [
         world.file("named.json", service("named", { asks: { loadBalancerIPs: "192.0.2.100" } })),
       )
       t.true(planned.out.includes(Wire.clientMac), planned.out)
+
+      // Of a Service with two pools, only the address whose pool has an L2Advertisement is announced.
+      const pair = service("pair", { ...dualStack("RequireDualStack"), asks: { "address-pool": "four,six" } })
+      await apply(pool("four", ["192.0.2.110/32"]), pool("six", ["2001:db8::110/128"]), pair, endpoints("pair"))
+      await apply(layer2Advertisement("l2", { ipAddressPools: ["six"] }))
+      await event("pair", `Normal nodeAssigned: announcing from node "${nodeName}" with protocol "layer2"`)
+      const isAnswered = async () =>
+        (await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", "192.0.2.110")).includes(Wire.hostMac)
+      t.false(await isAnswered())
+      await apply(layer2Advertisement("l2", { ipAddressPools: ["four", "six"] }))
+      await until("an ARP reply", patienceMs, isAnswered)
     },
   },
   {

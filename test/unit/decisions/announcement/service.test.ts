@@ -36,8 +36,8 @@ const table: readonly (readonly [
   ["in no pool", ingress("198.51.100.1"), {}, stopped("ipNotAllowed"), "address-not-allowed"],
   ["one of two in no pool", ingress("192.0.2.10", "198.51.100.1"), {}, stopped("ipNotAllowed"), "address-not-allowed"],
   [
-    "spread over two pools",
-    ingress("192.0.2.10", "2001:db8::5"),
+    "three addresses from two pools",
+    ingress("192.0.2.10", "192.0.2.11", "2001:db8::5"),
     spread,
     stopped("ipNotAllowed"),
     "address-not-allowed",

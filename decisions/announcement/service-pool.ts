@@ -1,0 +1,54 @@
+import { selectsAny } from "../../config/selector.ts"
+import type { Pool, Snapshot } from "../../config/snapshot.ts"
+import { familyOf, type Ip } from "../../protocols/ip.ts"
+import { prefixContains } from "../../protocols/prefix.ts"
+
+/** The pool of a Service. For addresses from two pools it is their combination, named `a,b`. */
+export interface ServicePool extends Pool {
+  /** Set if only one of the two pools announces the Service in layer 2: the address from that pool. */
+  readonly layer2Ips?: readonly [Ip]
+}
+
+/**
+ * Returns the pool that contains all addresses, or the combination of two pools for an IPv4 and an IPv6 address.
+ * `labels` are those of the Service. Returns undefined if there is no such pool.
+ */
+export function findServicePool(
+  ips: readonly Ip[],
+  { pools }: Snapshot,
+  labels: Readonly<Record<string, string>>,
+): ServicePool | undefined {
+  const parts = ips.flatMap((ip) => {
+    const pool = pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip)))
+    return pool === undefined ? [] : { ip, pool }
+  })
+  const [first] = parts
+  if (first === undefined || parts.length < ips.length) return undefined
+  if (parts.every(({ pool }) => pool === first.pool)) return first.pool
+  if (new Set(ips.map(familyOf)).size < ips.length) return undefined
+
+  const layer2 = parts
+    .map(({ ip, pool }) => ({
+      ip,
+      advertisements: pool.l2Advertisements.filter(({ serviceSelectors }) => selectsAny(serviceSelectors, labels)),
+    }))
+    .filter(({ advertisements }) => advertisements.length > 0)
+  // One node announces both addresses, so both pools must allow it.
+  const isAllowed = (node: string) =>
+    layer2.every(({ advertisements }) => advertisements.some(({ nodes }) => nodes.has(node)))
+  const byName = new Map(layer2.flatMap(({ advertisements }) => advertisements).map((one) => [one.name, one]))
+  const combined: Pool = {
+    ...first.pool,
+    name: parts.map(({ pool }) => pool.name).join(","),
+    blocks: parts.flatMap(({ pool }) => pool.blocks),
+    l2Advertisements: Array.from(byName.values(), (one) => ({
+      ...one,
+      nodes: new Set(one.nodes.values().filter(isAllowed)),
+    })),
+    bgpAdvertisements: parts.flatMap(({ ip, pool }) =>
+      pool.bgpAdvertisements.map((one) => ({ ...one, family: familyOf(ip) })),
+    ),
+  }
+  const [only, second] = layer2
+  return only !== undefined && second === undefined ? { ...combined, layer2Ips: [only.ip] } : combined
+}

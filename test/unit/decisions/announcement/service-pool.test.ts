@@ -1,0 +1,47 @@
+import test from "ava"
+import { compile } from "../../../../config/compile.ts"
+import type { Pool, Snapshot } from "../../../../config/snapshot.ts"
+import { decideService } from "../../../../decisions/announcement/service.ts"
+import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
+import { l2Named, nothing, poolNamed } from "../../../support/configuration.ts"
+
+const names = ["alpha", "bravo", "charlie"]
+const pair = ["192.0.2.10", "2001:db8::5"]
+const twoPools = (four: Partial<Pool>, six: Partial<Pool>) =>
+  snapshot(pool({ name: "four", ...four }, "192.0.2.0/24"), pool({ name: "six", ...six }, "2001:db8::/64"))
+
+function decideOn(nodeName: string, configuration: Snapshot, addresses = pair) {
+  const facts = service({ ingress: addresses.map((address) => ({ ip: address })) })
+  const { decision } = decideService(facts, endpoints("alpha"), view({ nodeName, snapshot: configuration }))
+  if (decision.kind !== "considered") throw new Error(decision.kind)
+  return decision
+}
+const announcers = (configuration: Snapshot, addresses = pair) =>
+  names.filter((name) => decideOn(name, configuration, addresses).layer2.decision.kind === "announce")
+
+test("addresses from two pools each follow the BGPAdvertisements of their own pool", (t) => {
+  const pools = twoPools({ bgpAdvertisements: [bgp({ localPref: 4 })] }, { bgpAdvertisements: [bgp({ localPref: 6 })] })
+  const { decision } = decideOn("alpha", pools).bgp
+  const routes = decision.kind === "announce" ? decision.routes : []
+  t.deepEqual(
+    routes.map(({ prefix, localPref }) => `${prefix} ${localPref}`),
+    ["192.0.2.10/32 4", "2001:db8::5/128 6"],
+  )
+})
+
+test("addresses from two layer 2 pools are announced by a node that both pools allow", (t) => {
+  for (const name of names)
+    t.deepEqual(
+      announcers(twoPools({ l2Advertisements: [l2()] }, { l2Advertisements: [l2({ name, nodes: new Set([name]) })] })),
+      [name],
+    )
+})
+
+test("a node's address is announced by that node only", (t) => {
+  for (const owner of names) {
+    const nodes = names.map((name) => node(name, { internalIPs: name === owner ? [ip("192.0.2.10")] : [] }))
+    const pools = [poolNamed("p", { addresses: ["192.0.2.0/24"] })]
+    const compiled = compile({ ...nothing, nodes, pools, l2Advertisements: [l2Named("all", {})] })
+    t.deepEqual(compiled.ok && announcers(compiled.value, ["192.0.2.10"]), [owner])
+  }
+})
