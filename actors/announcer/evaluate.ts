@@ -41,6 +41,7 @@ function viewOf(state: AnnouncerState): ClusterView | undefined {
         ) || undefined,
     nodesWithoutPeer: nodesWithoutPeer(state),
     interfaces: layer2.report && namedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
+    masters: namedPorts(snapshot, layer2.report?.masters),
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     standings: livenessOf(config, members) === "on" || undefined,
@@ -49,6 +50,12 @@ function viewOf(state: AnnouncerState): ClusterView | undefined {
     unaware: matters ? unaware : undefined,
     leaving: drain.leaving || undefined,
   })
+}
+
+function namedPorts(snapshot: Snapshot, masters: ClusterView["masters"]): ClusterView["masters"] {
+  if (masters === undefined) return undefined
+  const names = namedInterfaces(snapshot).intersection(masters)
+  return names.size === 0 ? undefined : new Map(masters.entries().filter(([name]) => names.has(name)))
 }
 
 const namedInterfaces = ({ pools }: Snapshot): ReadonlySet<string> =>

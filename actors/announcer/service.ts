@@ -79,7 +79,9 @@ export const serviceActor: Actor<ServiceConfig, ServiceState, Evaluate> = {
     const { after, steps } = move(before, verdict.decision)
     for (const step of steps) tell(step, config, on, policyWords(verdict), context)
 
-    const complaints: string[] = []
+    const complaints = portWarnings(after, on)
+    for (const message of complaints)
+      if (!last?.complaints.includes(message)) recorderFor(config, on)("Warning", "announceFailed", message)
     for (const complaint of complaintsOf(verdict)) {
       const text = JSON.stringify(complaint)
       complaints.push(text)
@@ -132,18 +134,26 @@ const policyWords = ({ decision }: ServiceVerdict): readonly string[] =>
     ? decision.layer2.because.flatMap((reason) => (isPolicyReason(reason) ? [describePolicy(reason)] : []))
     : []
 
-function tell(
-  step: Step,
-  { key, api }: ServiceConfig,
-  { service, view: { nodeName } }: DecidedOn,
-  policies: readonly string[],
-  { log }: Context<Evaluate>,
-): void {
-  const record = (type: "Normal" | "Warning", reason: string, message: string) => {
+/** Describes the named interfaces that answer nothing because they are ports, unless their master is named too. */
+function portWarnings(announcement: Announcement | undefined, { view }: DecidedOn): string[] {
+  const names = announcement?.layer2?.interfaces ?? "all"
+  if (names === "all") return []
+  return [...(view.masters ?? [])]
+    .filter(([port, master]) => names.includes(port) && !names.includes(master))
+    .map(([port, master]) => `${port} on node "${view.nodeName}" is a port of ${master} and does not answer ARP or NDP. Name ${master} in the L2Advertisement.`)
+}
+
+const recorderFor =
+  ({ key, api }: ServiceConfig, { service, view }: DecidedOn) =>
+  (type: "Normal" | "Warning", reason: string, message: string): void => {
     if (service === undefined) return
-    const component = "metallb-speaker"
-    api.recordEvent({ key, uid: service.uid, type, reason, message, component, gatherOn: nodeName })
+    api.recordEvent({ key, uid: service.uid, type, reason, message, component: "metallb-speaker", gatherOn: view.nodeName })
   }
+
+function tell(step: Step, config: ServiceConfig, on: DecidedOn, policies: readonly string[], { log }: Context<Evaluate>): void {
+  const { key } = config
+  const { nodeName } = on.view
+  const record = recorderFor(config, on)
   switch (step.kind) {
     case "announced": {
       const { protocol, announcement } = step

@@ -10,7 +10,7 @@ import { noCounts, Totals } from "./counts.ts"
 import { answerIfDone, asked, without } from "./handing-over.ts"
 import { interfaceActor, type InterfaceMessage, type InterfaceNews, type InterfaceSettings } from "./interface.ts"
 import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
-import { linksOf, macsOf, nodesHeardOn, reportOf, withNodesHeard } from "./report.ts"
+import { linksOf, macsOf, mastersOf, nodesHeardOn, reportOf, withNodesHeard } from "./report.ts"
 import { compilePattern, type InterfacePattern, judgeInterface, type NamePattern } from "./selection.ts"
 import { requestsHeard } from "./requests-heard.ts"
 import type { Answering, Layer2State } from "./state.ts"
@@ -69,6 +69,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       ownMacs: new Set(),
       wire: undefined,
       leaving: false,
+      masters: new Map(),
       present: [],
       answering: new Map(),
       macs: [],
@@ -241,7 +242,7 @@ function scan(state: Layer2State, how: "changes-only" | "told-again", context: S
   const present = judged.filter(({ use }) => use.present).map(({ link }) => link.name)
   const handed = [...state.answering.keys()].filter((name) => !names.has(name)).reduce(without, state.handingOver)
   const macs = macsOf(answering)
-  const next = { ...state, scannedMs, present, answering, macs, wired, handingOver: answerIfDone(handed, context) }
+  const next = { ...state, scannedMs, masters: mastersOf(judged.map(({ link }) => link)), present, answering, macs, wired, handingOver: answerIfDone(handed, context) }
   state.ownMacs.clear()
   for (const mac of macs) state.ownMacs.add(mac)
   for (const [name, now] of answering) {

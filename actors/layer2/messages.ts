@@ -83,6 +83,8 @@ export interface Layer2Report {
   readonly kind: "layer2-report"
   /** Names of the interfaces that are there, whether they can answer or not. */
   readonly interfaces: readonly string[]
+  /** The master of each interface that is a port of a bridge, bond or VRF. */
+  readonly masters?: ReadonlyMap<string, string>
   /** The MACs of the interfaces that can answer now. */
   readonly macs?: readonly string[]
   /** The subnets of those interfaces. Empty: there is none. */

@@ -1,6 +1,7 @@
 import type { Answering as OnWire } from "../../cluster/liveness/state.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Layer2NodesHeard, Layer2Report } from "./messages.ts"
+import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Layer2State } from "./state.ts"
 import { subnetsOf } from "./subnets.ts"
 import type { NodesHeardHere } from "./watch.ts"
@@ -9,8 +10,9 @@ export const macsOf = (answering: Layer2State["answering"]): readonly string[] =
   [...new Set(answering.values().map(({ link }) => formatMac(link.mac)))].sort()
 
 /** The part of the report on which elections depend. */
-export const linksOf = (state: Layer2State): Pick<Layer2Report, "interfaces" | "macs" | "subnets"> => ({
+export const linksOf = (state: Layer2State): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets"> => ({
   interfaces: state.present,
+  ...(state.masters.size > 0 && { masters: state.masters }),
   macs: state.macs,
   subnets: subnetsOf(state.answering.values().map(({ link }) => link)),
 })
@@ -63,4 +65,10 @@ function unheardOf(wired: Layer2State["wired"]): Readonly<Record<string, string>
     return [...unheard.addresses].filter(([, node]) => !others.some((heard) => heard.has(node)))
   })
   return Object.fromEntries(missing)
+}
+
+/** Maps the name of each port of a bridge, bond or VRF to the name of its master. */
+export function mastersOf(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
+  const names = new Map(links.map(({ index, name }) => [index, name]))
+  return new Map(links.flatMap(({ name, masterIndex }) => (masterIndex === undefined ? [] : [[name, names.get(masterIndex) ?? "its master"]])))
 }

@@ -39,6 +39,7 @@ export interface Layer2State {
   readonly wire: Layer2Wire | undefined
   readonly leaving: boolean
   readonly present: readonly string[]
+  readonly masters: ReadonlyMap<string, string>
   readonly answering: ReadonlyMap<string, Answering>
   /** The MACs of these interfaces, sorted. */
   readonly macs: readonly string[]

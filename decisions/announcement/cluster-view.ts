@@ -21,6 +21,8 @@ export interface ClusterView {
   readonly nodesWithoutPeer?: ReadonlySet<string>
   /** The interfaces of this node that an L2Advertisement names. Absent until the layer 2 thread has listed them. */
   readonly interfaces?: ReadonlySet<string>
+  /** The master of each interface of this node that an L2Advertisement names and that is a port. Absent if there is none. */
+  readonly masters?: ReadonlyMap<string, string>
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer: boolean
   /**

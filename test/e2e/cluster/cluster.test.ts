@@ -11,6 +11,7 @@ import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: 
 import { answeredByAll } from "../../../dev-cluster/demo.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
+import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 import { clusterMissing } from "../../../dev-cluster/needs.ts"
 import { startPrometheus } from "./prometheus.ts"
@@ -127,6 +128,8 @@ test("a speaker's token writes only its own node's report, and capture needs a K
   t.is(captured.code, 0, captured.error)
 })
 
+test("`troupe diagnose` raises no alarm for healthy Services, and finds a closed UDP port", 4, (t) => diagnoseHealthyServices(t, cluster))
+
 test("all speakers are replaced, and no request is lost", 4, async (t) => {
   const clients = await whileAsking([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))
   for (const client of clients) t.log(client.summary())
@@ -237,5 +240,6 @@ test("the node that announces loses its power: clients hardly notice, and new Se
   const began = performance.now()
   const ips = await addService(cluster, "late")
   t.log(`a new Service had ${ips.ipv4} after ${((performance.now() - began) / 1000).toFixed(1)} s`)
+  await assertExitCode(t, cluster, 0, "diagnose", "web")
   await cluster.powerOn(leader)
 })

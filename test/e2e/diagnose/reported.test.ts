@@ -53,7 +53,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   }
   const [contested] = await lookAt(lab, "contested")
   t.regex(contested?.line ?? "", /another program \("k3s"\) also writes status\.loadBalancer/)
-  for (const text of [/field manager "k3s"/])
+  for (const text of [/field manager "k3s"/, /is a port of br1 .* Name br1/])
     await until(`an Event with ${text}`, 20_000, async () =>
       (await lab.kube.list("/api/v1/namespaces/default/events")).some(
         ({ type, message }) => type === "Warning" && text.test(String(message)),

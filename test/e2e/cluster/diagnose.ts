@@ -1,0 +1,57 @@
+import { fileURLToPath } from "node:url"
+import type { ExecutionContext } from "ava"
+import { imageName } from "../../../deploy/image/image.ts"
+import type { Cluster } from "../../../dev-cluster/cluster.ts"
+import { run } from "../../../lab/run.ts"
+import { service } from "../diagnose/broken-services.ts"
+
+const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+
+/** Runs a `troupe` command once, as an administrator, and asserts its exit code. Returns its output. */
+export async function assertExitCode(t: ExecutionContext, cluster: Cluster, expected: number, ...args: readonly string[]): Promise<string> {
+  const { code, out, error } = await run(process.execPath, [command, ...args, "--kubeconfig", cluster.kubeconfig], { timeoutMs: 120_000 })
+  t.log(out + error)
+  t.is(code, expected, args.join(" "))
+  return out
+}
+
+const dnsPod = {
+  apiVersion: "v1",
+  kind: "Pod",
+  metadata: { name: "dns", namespace: "default", labels: { app: "dns", test: "diagnose" } },
+  spec: {
+    terminationGracePeriodSeconds: 0,
+    containers: [
+      {
+        name: "dns",
+        image: imageName(),
+        command: ["/bin/node", "--eval", 'dgram.createSocket("udp4").bind(5353); net.createServer().listen(5353)'],
+        readinessProbe: { tcpSocket: { port: 5353 }, periodSeconds: 1 },
+      },
+    ],
+  },
+}
+
+/** Diagnoses UDP, source ranges, a shared address and the policy Local behind a real kube-proxy, at rest and during a roll-out. */
+export async function diagnoseHealthyServices(t: ExecutionContext, cluster: Cluster): Promise<void> {
+  const labels = { test: "diagnose" }
+  const annotations = { "allow-shared-ip": "dns", loadBalancerIPs: "192.0.2.219" }
+  const dns = (name: string, protocol: string, port: number, targetPort: number) =>
+    service(name, { labels, annotations, spec: { selector: { app: "dns" }, ports: [{ protocol, port, targetPort }] } })
+  await cluster.apply([
+    dnsPod,
+    dns("dns-udp", "UDP", 53, 5353),
+    dns("dns-tcp", "TCP", 53, 5353),
+    dns("closed", "UDP", 54, 5354),
+    service("guarded", { labels, spec: { loadBalancerSourceRanges: [`${cluster.layout.client.address}/32`] } }),
+    service("local", { labels, spec: { externalTrafficPolicy: "Local" } }),
+  ])
+  await cluster.kubectl(["wait", "pod/dns", "--for=condition=Ready", "--timeout=60s"], { timeoutMs: 70_000 })
+  await assertExitCode(t, cluster, 0, "status", "--wait", "--timeout=30s")
+  t.regex(await assertExitCode(t, cluster, 2, "diagnose"), /^default\/closed .*UDP port 54 is closed\n[^]*\d+ work, 1 broken\./)
+  await cluster.kubectl(["delete", "service", "closed"])
+  await cluster.kubectl(["rollout", "restart", "deployment/hello"])
+  await assertExitCode(t, cluster, 0, "diagnose")
+  await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 70_000 })
+  await cluster.kubectl(["delete", "services,pods", "--selector=test=diagnose"])
+}
