@@ -2,7 +2,7 @@ import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
 import type { ServiceVerdict } from "../decisions/announcement/service.ts"
 import type { Endpoint, NodeFacts, ServiceFacts } from "../config/facts.ts"
 import type { Pool } from "../config/snapshot.ts"
-import type { Ip } from "../protocols/ip.ts"
+import type { Family, Ip } from "../protocols/ip.ts"
 import type { Observations, ServicePort, SessionSeen } from "./observations.ts"
 
 /** Everything that is known of one Service when it is judged. */
@@ -68,7 +68,10 @@ export interface Announced {
 }
 
 /** As much of it as was told: an object of the cluster says less than a speaker. */
-export type KnownSession = { readonly node: string } & Pick<SessionSeen, "peer" | "address" | "state"> &
+export type KnownSession = { readonly node: string; readonly families?: readonly Family[] } & Pick<
+  SessionSeen,
+  "peer" | "address" | "state"
+> &
   Partial<SessionSeen>
 
 /** A recent event from the daemons' history that affected clients of the Service. */

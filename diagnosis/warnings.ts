@@ -1,6 +1,7 @@
 import { annotationWarnings } from "./annotations.ts"
 import { disruptionWarnings } from "./flapping.ts"
 import type { Known } from "./known.ts"
+import { bgpNobody } from "./steps/nobody/bgp.ts"
 import { addressesOf, list, plural, verb } from "./words.ts"
 
 /** Lists the problems that do not break the Service at this moment. */
@@ -8,6 +9,7 @@ export const warningsFor = (known: Known): readonly string[] => [
   ...annotationWarnings(known.service),
   ...disruptionWarnings(known),
   ...nodeAddressWarnings(known),
+  ...unusedBgpWarnings(known),
   ...sessionWarnings(known),
   ...clusterWarnings(known),
 ]
@@ -49,4 +51,12 @@ function nodeAddressWarnings(known: Known): readonly string[] {
   const leader = known.nodes.get(known.announced.layer2?.node ?? "")
   const own = leader?.internalIPs.filter((ip) => addressesOf(known).includes(ip)) ?? []
   return own.map((ip) => `the address ${ip} belongs to the node ${leader?.name}, so it cannot fail over`)
+}
+
+function unusedBgpWarnings(known: Known): readonly string[] {
+  const { layer2, bgp, verdicts } = known.announced
+  if (layer2 === undefined || bgp.length > 0 || !known.pool?.bgpAdvertisements.length) return []
+  const finding = bgpNobody(known, [...verdicts.values()])
+  const isIntended = finding === undefined || finding.cause === "advertisement-for-other-services"
+  return isIntended ? [] : [`the address is not announced by BGP because ${finding.because}`]
 }

@@ -140,17 +140,34 @@ function portWarnings(announcement: Announcement | undefined, { view }: DecidedO
   if (names === "all") return []
   return [...(view.masters ?? [])]
     .filter(([port, master]) => names.includes(port) && !names.includes(master))
-    .map(([port, master]) => `${port} on node "${view.nodeName}" is a port of ${master} and does not answer ARP or NDP. Name ${master} in the L2Advertisement.`)
+    .map(
+      ([port, master]) =>
+        `${port} on node "${view.nodeName}" is a port of ${master} and does not answer ARP or NDP. Name ${master} in the L2Advertisement.`,
+    )
 }
 
 const recorderFor =
   ({ key, api }: ServiceConfig, { service, view }: DecidedOn) =>
   (type: "Normal" | "Warning", reason: string, message: string): void => {
     if (service === undefined) return
-    api.recordEvent({ key, uid: service.uid, type, reason, message, component: "metallb-speaker", gatherOn: view.nodeName })
+    api.recordEvent({
+      key,
+      uid: service.uid,
+      type,
+      reason,
+      message,
+      component: "metallb-speaker",
+      gatherOn: view.nodeName,
+    })
   }
 
-function tell(step: Step, config: ServiceConfig, on: DecidedOn, policies: readonly string[], { log }: Context<Evaluate>): void {
+function tell(
+  step: Step,
+  config: ServiceConfig,
+  on: DecidedOn,
+  policies: readonly string[],
+  { log }: Context<Evaluate>,
+): void {
   const { key } = config
   const { nodeName } = on.view
   const record = recorderFor(config, on)

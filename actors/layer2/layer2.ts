@@ -242,7 +242,16 @@ function scan(state: Layer2State, how: "changes-only" | "told-again", context: S
   const present = judged.filter(({ use }) => use.present).map(({ link }) => link.name)
   const handed = [...state.answering.keys()].filter((name) => !names.has(name)).reduce(without, state.handingOver)
   const macs = macsOf(answering)
-  const next = { ...state, scannedMs, masters: mastersOf(judged.map(({ link }) => link)), present, answering, macs, wired, handingOver: answerIfDone(handed, context) }
+  const next = {
+    ...state,
+    scannedMs,
+    masters: mastersOf(judged.map(({ link }) => link)),
+    present,
+    answering,
+    macs,
+    wired,
+    handingOver: answerIfDone(handed, context),
+  }
   state.ownMacs.clear()
   for (const mac of macs) state.ownMacs.add(mac)
   for (const [name, now] of answering) {

@@ -70,5 +70,9 @@ function unheardOf(wired: Layer2State["wired"]): Readonly<Record<string, string>
 /** Maps the name of each port of a bridge, bond or VRF to the name of its master. */
 export function mastersOf(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
   const names = new Map(links.map(({ index, name }) => [index, name]))
-  return new Map(links.flatMap(({ name, masterIndex }) => (masterIndex === undefined ? [] : [[name, names.get(masterIndex) ?? "its master"]])))
+  return new Map(
+    links.flatMap(({ name, masterIndex }) =>
+      masterIndex === undefined ? [] : [[name, names.get(masterIndex) ?? "its master"]],
+    ),
+  )
 }

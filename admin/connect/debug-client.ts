@@ -163,7 +163,10 @@ function answerOf(name: string, options: http.RequestOptions): Promise<string> {
         else reject(new UserError(body.trim() || `HTTP ${response.statusCode}`))
       })
     })
-    request.on("timeout", () => request.destroy(new Error("it does not answer in time")))
+    const giveUp = () => request.destroy(new Error("it does not answer in time"))
+    // A forwarded port is no socket and has no timeout of its own.
+    const timer = setTimeout(giveUp, options.timeout).unref()
+    request.on("timeout", giveUp).on("response", () => clearTimeout(timer))
     request.on("error", (error) => reject(new UserError(`nobody answers at ${name}: ${reasonOf(error)}`)))
     request.end()
   })

@@ -58,7 +58,7 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
   const speakers = readySpeakers(facts.speakers, objects)
   const disruptions = disruptionsIn(gathered.histories ?? [])
   const ofKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
-  const specs = new Map(ofKind("Service").map((object) => [keyOf(object), objectAt(object, "spec")]))
+  const manifests = new Map(ofKind("Service").map((object) => [keyOf(object), object]))
   const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => sliceFacts(slice)?.service)
   const faults = force.faults.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
   const rejected = unique(statuses.flatMap(({ configuration }) => configuration.faults))
@@ -105,7 +105,10 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
       const pool = poolFor(service)
       const who = withActualLeader(elected, service, pool, statuses)
       const known = sessionsOf(who, statuses, sessions)
-      const [spec = {}, ownSlices = []] = [specs.get(key), slices.get(key)]
+      const spec = objectAt(manifests.get(key), "spec")
+      const ownSlices = slices.get(key) ?? []
+      // Older history belongs to a deleted Service with the same name or address.
+      const ageMs = nowMs - (Date.parse(textOf(objectAt(manifests.get(key), "metadata")["creationTimestamp"])) || 0)
       const historyKeys = [
         key,
         ...addressesOf({ service }).slice(0, 1),
@@ -122,7 +125,7 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
         announced: who,
         pool,
         ...(known.length > 0 && { sessions: known }),
-        disruptions: historyKeys.flatMap((one) => disruptions.get(one) ?? []),
+        disruptions: historyKeys.flatMap((one) => disruptions.get(one) ?? []).filter(({ agoMs }) => agoMs < ageMs),
         network: { kind: "not-asked", because: "only the state was read" },
         client,
       })
@@ -164,7 +167,19 @@ function sessionsOf(
       const { address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, transport } = session
       const { authentication } = transport
       const times = { sinceMs, lostMs, passwordChangedMs }
-      return [omitUndefined({ node, peer, address, port, state, ...times, authentication, lastError })]
+      return [
+        omitUndefined({
+          node,
+          peer,
+          address,
+          port,
+          state,
+          ...times,
+          authentication,
+          lastError,
+          families: session.agreed?.families,
+        }),
+      ]
     }
     const said = written.find((one) => one.node === node && one.peer === peer)
     if (said === undefined) return []

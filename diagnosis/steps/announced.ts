@@ -4,6 +4,7 @@ import type { Known } from "../known.ts"
 import type { ProbePlan } from "../plan.ts"
 import { failed, passed } from "../seen.ts"
 import { addressesOf, list, silentAt, unique } from "../words.ts"
+import { interfaceMissing } from "./nobody/layer2.ts"
 import { nobody } from "./nobody/nobody.ts"
 import { orderIn } from "./nobody/reasons.ts"
 import { saidBySpeakers, sessionsDown } from "./sessions.ts"
@@ -14,7 +15,10 @@ export function checkAnnounced(known: Known, plan: ProbePlan): readonly ServiceC
   if (layer2 === undefined && bgp.length === 0)
     return [failed({}, { ...nobody(known), effect: silentAt(addressesOf(known)) })]
   const byBgp = bgp.length === 0 ? [] : [checkSessions(known, plan)]
-  if (layer2 === undefined) return byBgp
+  if (layer2 === undefined) {
+    const missing = interfaceMissing(known)
+    return missing === undefined ? byBgp : [failed({}, { ...missing, effect: "is announced by BGP only" }), ...byBgp]
+  }
   const { node } = layer2
   const standby = orderIn(verdicts.get(node)).filter((other) => other !== node)
   return [

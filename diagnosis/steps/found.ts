@@ -9,6 +9,7 @@ import { attachedTo, interfacesOn, subnetOf } from "../subnets.ts"
 import { addressesOf, list, unique } from "../words.ts"
 import { addressConflict } from "./conflicts.ts"
 import { interfaceFault } from "./interfaces.ts"
+import { layer2Nobody } from "./nobody/layer2.ts"
 import { reportedLoss, type Resolution, unanswered } from "./unanswered.ts"
 
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
@@ -119,6 +120,8 @@ function checkBgpOnly(known: Known, resolution: Resolution): readonly ServiceChe
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
           { text: "If all clients are behind the router, name one with --from" },
         ],
+        // An L2Advertisement may exist and have no effect.
+        ...(known.pool?.l2Advertisements.length ? layer2Nobody(known, [...known.announced.verdicts.values()]) : {}),
       },
     ),
   ]

@@ -23,8 +23,20 @@ export function routerProbes(known: Known, plan: ProbePlan): readonly RouterProb
     sessions.some((one) => one.node === node && one.peer === peer && one.state !== "established")
   const peers = unique(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
   const all = probersOf(plan).flatMap((from) => (seenBy(known, from, "routers") ?? []).map((one) => ({ ...one, from })))
+  // Each family may have its own routers. If no session has the family, the probes show that the route is missing.
+  function peersFor(address: string): readonly string[] {
+    const family = address.includes(":") ? "ipv6" : "ipv4"
+    const able = peers.filter((peer) =>
+      sessions.some((one) => one.peer === peer && (one.families?.includes(family) ?? true)),
+    )
+    return able.length > 0 ? able : peers
+  }
   return addressesOf(known).flatMap((address) =>
-    peers.map((peer) => ({ address, peer, probes: all.filter((one) => one.address === address && one.peer === peer) })),
+    peersFor(address).map((peer) => ({
+      address,
+      peer,
+      probes: all.filter((one) => one.address === address && one.peer === peer),
+    })),
   )
 }
 

@@ -39,33 +39,43 @@ test.serial("a VLAN without node addresses raises no alarm, until the announcing
   await shell(layout.switch, "ip link set lan type bridge vlan_filtering 0")
 })
 
-test.serial("a session in a VRF raises no alarm, and a wrong password there is not taken for a missing route", async (t) => {
-  const vlan = "ip link add link eth0 name eth0.200 up type vlan id 200"
-  await shell(router, `${vlan}; ip address add 10.200.0.1/24 dev eth0.200`)
-  for (const [i, node] of nodes.entries())
-    await shell(
-      node,
-      `${vlan}; ip link add red up type vrf table 200; ip link set eth0.200 master red; ip address add 10.200.0.1${i}/24 dev eth0.200
+test.serial(
+  "a session in a VRF raises no alarm, and a wrong password there is not taken for a missing route",
+  async (t) => {
+    const vlan = "ip link add link eth0 name eth0.200 up type vlan id 200"
+    await shell(router, `${vlan}; ip address add 10.200.0.1/24 dev eth0.200`)
+    for (const [i, node] of nodes.entries())
+      await shell(
+        node,
+        `${vlan}; ip link add red up type vrf table 200; ip link set eth0.200 master red; ip address add 10.200.0.1${i}/24 dev eth0.200
       ip route add local 198.51.100.1 dev red table 200; sysctl -qw net.ipv4.tcp_l3mdev_accept=1`,
+      )
+    const neighbors = nodes.map(
+      (_, i) =>
+        `protocol bgp red${i} { local as ${routerAs}; neighbor 10.200.0.1${i} as ${nodeAs}; passive on; password "right"; ipv4 { import all; export none; }; }\n`,
     )
-  const neighbors = nodes.map(
-    (_, i) =>
-      `protocol bgp red${i} { local as ${routerAs}; neighbor 10.200.0.1${i} as ${nodeAs}; passive on; password "right"; ipv4 { import all; export none; }; }\n`,
-  )
-  fs.appendFileSync(`${directory}/bird.conf`, neighbors.join(""))
-  await shell(router, `birdc -s ${directory}/bird.ctl configure`)
-  const withPassword = (password: string) => peer("red", { peerASN: routerAs, peerAddress: "10.200.0.1", vrf: "red", password })
-  const untilNextHops = (count: number) =>
-    until(`${count} next hops`, 60_000, async () => (await shell(router, "ip route show 198.51.100.1")).split("via").length === count + 1, 500)
-  for (const object of [pool("red", "198.51.100.1/32"), bgp("red"), withPassword("right")]) await lab.kube.apply(object)
-  await addService(lab, "red", "red")
-  await untilNextHops(2)
-  const healthy = await diagnose("red")
-  t.log(healthy?.line)
-  t.is(healthy?.state, "works")
+    fs.appendFileSync(`${directory}/bird.conf`, neighbors.join(""))
+    await shell(router, `birdc -s ${directory}/bird.ctl configure`)
+    const withPassword = (password: string) =>
+      peer("red", { peerASN: routerAs, peerAddress: "10.200.0.1", vrf: "red", password })
+    const untilNextHops = (count: number) =>
+      until(
+        `${count} next hops`,
+        60_000,
+        async () => (await shell(router, "ip route show 198.51.100.1")).split("via").length === count + 1,
+        500,
+      )
+    for (const object of [pool("red", "198.51.100.1/32"), bgp("red"), withPassword("right")])
+      await lab.kube.apply(object)
+    await addService(lab, "red", "red")
+    await untilNextHops(2)
+    const healthy = await diagnose("red")
+    t.log(healthy?.line)
+    t.is(healthy?.state, "works")
 
-  await lab.kube.apply(withPassword("wrong"))
-  await untilNextHops(0)
-  const broken = await diagnose("red")
-  t.like(broken, { cause: "bgp-wrong-password", certainty: "probable" }, broken?.line)
-})
+    await lab.kube.apply(withPassword("wrong"))
+    await untilNextHops(0)
+    const broken = await diagnose("red")
+    t.like(broken, { cause: "bgp-wrong-password", certainty: "probable" }, broken?.line)
+  },
+)

@@ -128,7 +128,9 @@ test("a speaker's token writes only its own node's report, and capture needs a K
   t.is(captured.code, 0, captured.error)
 })
 
-test("`troupe diagnose` raises no alarm for healthy Services, and finds a closed UDP port", 4, (t) => diagnoseHealthyServices(t, cluster))
+test("`troupe diagnose` raises no alarm for healthy Services, and finds a closed UDP port", 4, (t) =>
+  diagnoseHealthyServices(t, cluster),
+)
 
 test("all speakers are replaced, and no request is lost", 4, async (t) => {
   const clients = await whileAsking([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))

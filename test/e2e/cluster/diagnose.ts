@@ -8,8 +8,15 @@ import { service } from "../diagnose/broken-services.ts"
 const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 
 /** Runs a `troupe` command once, as an administrator, and asserts its exit code. Returns its output. */
-export async function assertExitCode(t: ExecutionContext, cluster: Cluster, expected: number, ...args: readonly string[]): Promise<string> {
-  const { code, out, error } = await run(process.execPath, [command, ...args, "--kubeconfig", cluster.kubeconfig], { timeoutMs: 120_000 })
+export async function assertExitCode(
+  t: ExecutionContext,
+  cluster: Cluster,
+  expected: number,
+  ...args: readonly string[]
+): Promise<string> {
+  const { code, out, error } = await run(process.execPath, [command, ...args, "--kubeconfig", cluster.kubeconfig], {
+    timeoutMs: 120_000,
+  })
   t.log(out + error)
   t.is(code, expected, args.join(" "))
   return out
@@ -48,7 +55,10 @@ export async function diagnoseHealthyServices(t: ExecutionContext, cluster: Clus
   ])
   await cluster.kubectl(["wait", "pod/dns", "--for=condition=Ready", "--timeout=60s"], { timeoutMs: 70_000 })
   await assertExitCode(t, cluster, 0, "status", "--wait", "--timeout=30s")
-  t.regex(await assertExitCode(t, cluster, 2, "diagnose"), /^default\/closed .*UDP port 54 is closed\n[^]*\d+ work, 1 broken\./)
+  t.regex(
+    await assertExitCode(t, cluster, 2, "diagnose"),
+    /^default\/closed .*UDP port 54 is closed\n[^]*\d+ work, 1 broken\./,
+  )
   await cluster.kubectl(["delete", "service", "closed"])
   await cluster.kubectl(["rollout", "restart", "deployment/hello"])
   await assertExitCode(t, cluster, 0, "diagnose")
