@@ -1,3 +1,4 @@
+import fs from "node:fs"
 import { closeDescriptor } from "./system-calls.ts"
 
 /**
@@ -17,25 +18,27 @@ export class Descriptors {
 
   /** False when there is no slot left; then the caller closes the descriptor. */
   keep(fd: number): boolean {
-    for (let slot = 0; slot < this.#slots.length; slot++) {
-      if (Atomics.compareExchange(this.#slots, slot, 0, fd + 1) === 0) return true
-    }
-    return false
+    return this.#replace(0, fd + 1)
   }
 
   /** The slot goes first: freed after the close, it could name a descriptor that is somebody else's by then. */
   close(fd: number): void {
-    for (let slot = 0; slot < this.#slots.length; slot++) {
-      if (Atomics.compareExchange(this.#slots, slot, fd + 1, 0) === fd + 1) {
-        closeDescriptor(fd)
-        return
-      }
-    }
+    if (this.#replace(fd + 1, 0)) closeDescriptor(fd)
+  }
+
+  /** Closes on libuv's thread pool. Closing a packet socket waits for an RCU grace period, which takes tens of milliseconds. */
+  closeInBackground(fd: number): void {
+    if (this.#replace(fd + 1, 0)) fs.close(fd, () => undefined)
+  }
+
+  #replace(before: number, after: number): boolean {
+    const slot = this.#slots.indexOf(before)
+    return slot >= 0 && Atomics.compareExchange(this.#slots, slot, before, after) === before
   }
 }
 
 /** Zeroed memory for that many open descriptors of one thread. */
-export function descriptorTable(capacity = 1024): SharedArrayBuffer {
+export function descriptorTable(capacity = 8192): SharedArrayBuffer {
   return new SharedArrayBuffer(capacity * Int32Array.BYTES_PER_ELEMENT)
 }
 

@@ -1,3 +1,4 @@
+import { setOrDelete, takeAll } from "../common/collections.ts"
 import type { Descriptors } from "./descriptors.ts"
 import {
   errno,
@@ -19,6 +20,7 @@ import {
   type LinkAddress,
   messagesIn,
   type NetlinkMessage,
+  requestForLink,
 } from "./netlink.ts"
 import { failure, type Outcome } from "./outcome.ts"
 import { openSocket } from "./socket.ts"
@@ -30,11 +32,12 @@ export interface NetworkInterface extends Link {
 
 /** The kernel's advice for dumps. */
 const bufferLength = 65536
+const buffer = new Uint8Array(bufferLength)
 /** A dump that changed under our hands is begun again, but not for ever. */
 const attempts = 5
 
-/** All links of this network namespace and their addresses, in the kernel's order. */
-export function listInterfaces(descriptors: Descriptors): Outcome<readonly NetworkInterface[]> {
+/** All links of this network namespace and their addresses, in the kernel's order. With `index`, only that link, if it exists. */
+export function listInterfaces(descriptors: Descriptors, index?: number): Outcome<readonly NetworkInterface[]> {
   const opened = openSocket(descriptors, family.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
   if (!opened.ok) return opened
   const fd = opened.value
@@ -43,9 +46,9 @@ export function listInterfaces(descriptors: Descriptors): Outcome<readonly Netwo
     if (bound < 0) return failure("binding a netlink socket", bound)
     // Refused by old kernels, which filter less and answer the same.
     setsockopt(fd, level.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
-    const links = dump(fd, netlinkType.getLink, netlinkType.newLink, decodeLink)
-    if (!links.ok) return links
-    const addresses = dump(fd, netlinkType.getAddress, netlinkType.newAddress, decodeAddress)
+    const links = dump(fd, netlinkType.getLink, netlinkType.newLink, decodeLink, index)
+    if (!links.ok) return links.error.code === "ENODEV" ? { ok: true, value: [] } : links
+    const addresses = dump(fd, netlinkType.getAddress, netlinkType.newAddress, decodeAddress, index)
     if (!addresses.ok) return addresses
     return { ok: true, value: joined(links.value, addresses.value) }
   } finally {
@@ -76,9 +79,10 @@ function dump<T>(
   request: DumpType,
   answer: number,
   decode: (body: DataView) => T | undefined,
+  index: number | undefined,
 ): Outcome<T[]> {
   for (let attempt = 1; ; attempt++) {
-    const bytes = dumpRequest(request)
+    const bytes = index === undefined ? dumpRequest(request) : requestForLink(request, index)
     const sent = transmit(fd, bytes, bytes.length, messageFlag.noSignal)
     if (sent < 0) return failure("asking for interfaces", sent)
     const found = answers(fd)
@@ -94,14 +98,52 @@ function dump<T>(
 function answers(fd: number): Outcome<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
   for (;;) {
-    const buffer = new Uint8Array(bufferLength)
     const length = receive(fd, buffer, bufferLength, messageFlag.doNotWait)
     if (length === errno.intr) continue
     if (length < 0) return failure("reading interfaces", length)
-    for (const message of messagesIn(buffer.subarray(0, length))) {
+    for (const message of messagesIn(buffer.slice(0, length))) {
       if (message.type === netlinkType.done) return { ok: true, value: all }
       if (message.type === netlinkType.error) return failure("reading interfaces", errorIn(message.body))
       all.push(message)
+      if ((message.flags & netlinkFlag.multipart) === 0) return { ok: true, value: all }
     }
+  }
+}
+
+/** With more changed links, one dump is cheaper. */
+const maxSingleReads = 16
+/** A safety net for changes that the kernel reports by no event. */
+const maxAgeMs = 60_000
+
+/** The interfaces of this network namespace. Reads only the links that changed; the others keep their identity. */
+export class InterfaceCache {
+  readonly #descriptors: Descriptors
+  readonly #stale = new Set<number>()
+  #links = new Map<number, NetworkInterface>()
+  #expiresMs = 0
+
+  constructor(descriptors: Descriptors) {
+    this.#descriptors = descriptors
+  }
+
+  /** Marks one link as changed, or all if `index` is undefined. */
+  invalidate(index: number | undefined): void {
+    if (index === undefined || this.#stale.size >= maxSingleReads) this.#expiresMs = 0
+    else this.#stale.add(index)
+  }
+
+  list(): Outcome<readonly NetworkInterface[]> {
+    const stale = takeAll(this.#stale)
+    if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index))) return { ok: true, value: [...this.#links.values()] }
+    const all = listInterfaces(this.#descriptors)
+    this.#expiresMs = all.ok ? performance.now() + maxAgeMs : 0
+    if (all.ok) this.#links = new Map(all.value.map((link) => [link.index, link]))
+    return all
+  }
+
+  #read(index: number): boolean {
+    const found = listInterfaces(this.#descriptors, index)
+    if (found.ok) setOrDelete(this.#links, index, found.value[0])
+    return found.ok
   }
 }

@@ -1,6 +1,6 @@
 import { errno, family, messageFlag, netlinkGroup, netlinkRoute, netlinkType, socketType } from "./linux.ts"
 import { bindNetlink } from "./interfaces.ts"
-import { deletedLink, messagesIn } from "./netlink.ts"
+import { deletedLink, linkIndexIn, messagesIn } from "./netlink.ts"
 import { failure, type Outcome } from "./outcome.ts"
 import type { Cancel, RawLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
@@ -9,6 +9,8 @@ import { receive } from "./system-calls.ts"
 export interface LinkEvents {
   /** At most once per turn of the loop. Events can be lost (ENOBUFS), so it carries nothing: look for yourself. */
   changed(): void
+  /** A link or one of its addresses changed. `index` is undefined if events were lost. Called before `changed`. */
+  touched(index: number | undefined): void
   /** An interface was deleted. */
   gone(index: number): void
 }
@@ -30,7 +32,7 @@ export function monitorLinks(loop: RawLoop, on: LinkEvents): Outcome<Cancel> {
   }
   const buffer = new Uint8Array(bufferLength)
   const unwatch = loop.add(fd, () => {
-    for (const index of drain(fd, buffer)) on.gone(index)
+    for (const index of drain(fd, buffer, on)) on.gone(index)
     on.changed()
   })
   return {
@@ -43,13 +45,17 @@ export function monitorLinks(loop: RawLoop, on: LinkEvents): Outcome<Cancel> {
 }
 
 /** Reads what waits, and returns which interfaces were deleted. */
-function drain(fd: number, buffer: Uint8Array): number[] {
+function drain(fd: number, buffer: Uint8Array, on: LinkEvents): number[] {
   const gone: number[] = []
   for (let i = 0; i < datagramsPerTurn; i++) {
     const length = receive(fd, buffer, buffer.length, messageFlag.doNotWait)
     if (length === errno.again) break
-    if (length < 0) continue
+    if (length < 0) {
+ on.touched(undefined)
+ continue
+}
     for (const { type, body } of messagesIn(buffer.subarray(0, length))) {
+      on.touched(linkIndexIn(body))
       const index = type === netlinkType.delLink ? deletedLink(body) : undefined
       if (index !== undefined) gone.push(index)
     }

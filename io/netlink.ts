@@ -25,6 +25,17 @@ export function dumpRequest(type: typeof netlinkType.getLink | typeof netlinkTyp
   return bytes
 }
 
+/** Requests one link, or the addresses of one link. Kernels before 4.20 return the addresses of all links. */
+export function requestForLink(type: Parameters<typeof dumpRequest>[0], index: number): Uint8Array {
+  const bytes = Buffer.from(dumpRequest(type))
+  if (type === netlinkType.getLink) bytes.writeUInt16LE(netlinkFlag.request, 6)
+  bytes.writeInt32LE(index, headerLength + 4)
+  return bytes
+}
+
+/** Returns the interface index of an ifinfomsg or ifaddrmsg. */
+export const linkIndexIn = (body: DataView): number | undefined => (body.byteLength < addressLength ? undefined : body.getInt32(4, true))
+
 /** The messages of one datagram; ends at the first whose length cannot be. */
 export function messagesIn(datagram: Uint8Array): NetlinkMessage[] {
   const view = new DataView(datagram.buffer, datagram.byteOffset, datagram.byteLength)

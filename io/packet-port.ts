@@ -1,5 +1,5 @@
 import type { CaptureFilter } from "./capture-filter.ts"
-import { listInterfaces, type NetworkInterface } from "./interfaces.ts"
+import { InterfaceCache, listInterfaces, type NetworkInterface } from "./interfaces.ts"
 import { monitorLinks } from "./link-monitor.ts"
 import { done, type Outcome } from "./outcome.ts"
 import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSocket } from "./packet-socket.ts"
@@ -7,7 +7,7 @@ import type { Cancel, RawLoop } from "./raw-loop.ts"
 
 /** The same shape as the environment's packet port: raw frames on interfaces, and which interfaces there are. */
 export interface PacketPort {
-  interfaces(): Outcome<readonly NetworkInterface[]>
+  interfaces(source?: "cached"): Outcome<readonly NetworkInterface[]>
   watchInterfaces(changed: () => void): Outcome<Cancel>
   open(at: PacketFilter, on: PacketHandlers): Outcome<PacketSocket>
   capture(at: CaptureFilter, on: PacketHandlers): Outcome<PacketSocket>
@@ -17,6 +17,7 @@ export interface PacketPort {
 export function packetPort(loop: RawLoop): PacketPort {
   const watchers = new Set<() => void>()
   const sockets = new Set<PacketSocket>()
+  const cache = new InterfaceCache(loop.descriptors)
   let stopMonitor: Cancel | undefined
 
   /** One netlink socket for all, from the first that needs it: a packet socket alone does not hear that its interface is gone. */
@@ -26,11 +27,13 @@ export function packetPort(loop: RawLoop): PacketPort {
       changed: () => {
         for (const changed of watchers) changed()
       },
+      touched: (index) => cache.invalidate(index),
       gone: (index) => {
         for (const socket of sockets) if (socket.interfaceIndex === index) socket.interfaceGone()
       },
     })
     if (!monitor.ok) return monitor
+    cache.invalidate(undefined)
     stopMonitor = monitor.value
     return done
   }
@@ -53,7 +56,7 @@ export function packetPort(loop: RawLoop): PacketPort {
   }
 
   return {
-    interfaces: () => listInterfaces(loop.descriptors),
+    interfaces: (source) => (source === "cached" && stopMonitor !== undefined ? cache.list() : listInterfaces(loop.descriptors)),
     watchInterfaces(changed) {
       const monitor = monitored()
       if (!monitor.ok) return monitor

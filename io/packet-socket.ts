@@ -78,7 +78,7 @@ export class PacketSocket {
     this.#open = false
     this.#unwatch()
     this.#memberships.close()
-    this.#loop.descriptors.close(this.#fd)
+    this.#loop.descriptors.closeInBackground(this.#fd)
     this.#closed(this)
   }
 

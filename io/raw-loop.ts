@@ -1,6 +1,7 @@
 import { Descriptors, descriptorTable, reclaim } from "./descriptors.ts"
 import { errno, pollEvent } from "./linux.ts"
 import { systemError } from "./outcome.ts"
+import { PollSet } from "./poll-set.ts"
 import { eventLoopDescriptor, poll } from "./system-calls.ts"
 
 export type Cancel = () => void
@@ -20,6 +21,8 @@ const entryLength = 8
 const entryShorts = 4
 /** Node's own timers in this thread are late by up to this much; ours are not. Each time it ends costs a turn for nothing. */
 const longestWaitMs = 1000
+/** Further descriptors go to a `PollSet`, which costs one more system call for each packet. */
+const maxPolled = 24
 
 /**
  * Waits for sockets that Node cannot wait for, in a worker thread of its own. Each turn is one `ppoll` on those sockets
@@ -38,6 +41,7 @@ export class RawLoop {
   readonly #wake = eventLoopDescriptor()
   readonly #timers: Timer[] = []
   #immediates: { run: (() => void) | undefined }[] = []
+  #overflow: PollSet | undefined
   #running = false
 
   constructor(descriptors: Descriptors) {
@@ -72,6 +76,15 @@ export class RawLoop {
    * loop spins. It reads a bounded number of packets a call, so that messages and timers get their turn.
    */
   add(fd: number, ready: () => void): Cancel {
+    if (this.#entries.length < maxPolled) return this.#addPolled(fd, ready)
+    if (this.#overflow === undefined) {
+      const overflow = (this.#overflow = PollSet.open(this.descriptors))
+      if (overflow !== undefined) this.#addPolled(overflow.fd, () => overflow.dispatch())
+    }
+    return this.#overflow?.add(fd, ready) ?? this.#addPolled(fd, ready)
+  }
+
+  #addPolled(fd: number, ready: () => void): Cancel {
     const entry = { fd, ready, live: true }
     this.#entries = [...this.#entries, entry]
     this.#layOut()

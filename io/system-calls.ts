@@ -71,6 +71,10 @@ export const adviseMemory = native<[address: bigint, length: number, advice: num
   "int madvise(uintptr_t address, size_t length, int advice)",
 )
 
+export const epollCreate = native<[flags: number]>("int epoll_create1(int flags)")
+export const epollControl = native<[epoll: number, operation: number, fd: number, event: Int32Array]>("int epoll_ctl(int epoll, int operation, int fd, void *event)")
+export const epollWait = native<[epoll: number, events: Int32Array, count: number, timeoutMs: 0]>("int epoll_wait(int epoll, void *events, int count, int timeoutMs)")
+
 /** `entries` is an array of pollfd, `timeout` a timespec. The only call that waits. */
 export const poll = native<[entries: Uint8Array, count: number, timeout: Uint8Array, mask: null]>(
   "int ppoll(void *entries, unsigned long count, const void *timeout, const void *mask)",

@@ -174,7 +174,8 @@ export interface TcpConnection {
 
 /** Raw frames on network interfaces, and which interfaces there are. */
 export interface PacketPort {
-  interfaces(): Outcome<readonly NetworkInterface[]>
+  /** `cached` is for callers of `watchInterfaces`: only links with an event are read again, and the others keep their identity. */
+  interfaces(source?: "cached"): Outcome<readonly NetworkInterface[]>
   /** Called after any change of links or addresses; a hint to ask `interfaces` again. */
   watchInterfaces(changed: () => void): Outcome<Cancel>
   open(at: PacketFilter, on: PacketHandlers): Outcome<PacketSocket>

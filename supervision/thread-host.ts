@@ -143,7 +143,8 @@ class ThreadHost {
     // Of all numbers that fit, so that no two threads and no two lives of one count from the same.
     const uidBase = (1 + (this.#kernel.environment.random.u32() >>> 12)) * 2 ** 32
     const birth: ThreadBirth = { thread: id, path: cell.location, uid: cell.uid, uidBase, shutdownMs, config }
-    const worker = new Worker(new URL(url), { name: id, workerData: birth })
+    // `io/` opens descriptors without `fs` and tracks them itself. Node would warn when `fs` closes one.
+    const worker = new Worker(new URL(url), { name: id, workerData: birth, trackUnmanagedFds: false })
     this.#worker = worker
     const link = new ThreadPort({
       kernel: this.#kernel,

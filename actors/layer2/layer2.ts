@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { memoize } from "../../common/collections.ts"
 import { sameBytes } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
@@ -60,7 +61,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
     context.send(context.self, { kind: "scan" })
     const table: Layer2State["table"] = new Replica()
     return {
-      exclude,
+      useOf: memoize((link) => judgeInterface(link, exclude).decision),
       settingsOf: settingsOf(config),
       stopWatching: watchLinks(context),
       table,
@@ -220,12 +221,12 @@ function changed(state: Layer2State, context: Self): Layer2State {
  */
 function scan(state: Layer2State, how: "changes-only" | "told-again", context: Self): Layer2State {
   const scannedMs = context.environment.clock.monotonicMs()
-  const links = context.environment.packets.interfaces()
+  const links = context.environment.packets.interfaces("cached")
   if (!links.ok) {
     context.log.error("couldn't list interfaces", { op: "getInterfaces", error: links.error.message })
     return { ...state, scannedMs }
   }
-  const judged = links.value.map((link) => ({ link, use: judgeInterface(link, state.exclude).decision }))
+  const judged = links.value.map((link) => ({ link, use: state.useOf(link) }))
   const wanted = judged.filter(({ use }) => use.arp || use.ndp)
   const names = new Set(wanted.map(({ link }) => link.name))
   for (const [name, { child }] of state.answering) {
@@ -279,6 +280,7 @@ function spawn({ settingsOf, table, ownMacs }: Layer2State, name: string, contex
 function sameUse(before: Answering | undefined, now: Answering): boolean {
   if (before === undefined) return false
   const { link, arp, ndp } = before
+  if (link === now.link) return true
   return link.index === now.link.index && sameBytes(link.mac, now.link.mac) && arp === now.arp && ndp === now.ndp
 }
 

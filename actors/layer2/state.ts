@@ -14,7 +14,7 @@ import type {
   Layer2Report,
   Layer2Wire,
 } from "./messages.ts"
-import type { NamePattern } from "./selection.ts"
+import type { InterfaceUse } from "./selection.ts"
 import type { WatchCounted } from "./watch.ts"
 
 /** An interface that answers, and the actor that does it. */
@@ -26,7 +26,7 @@ export interface Answering {
 }
 
 export interface Layer2State {
-  readonly exclude: NamePattern | undefined
+  readonly useOf: (link: NetworkInterface) => InterfaceUse
   readonly settingsOf: (name: string) => InterfaceSettings
   readonly stopWatching: Cancel | undefined
   readonly table: Replica<Layer2Header, Ip, Layer2Address>

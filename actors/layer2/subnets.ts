@@ -1,4 +1,5 @@
 import { interfaceTag, type MarkSubnets } from "../../cluster/speaker-mark.ts"
+import { memoize } from "../../common/collections.ts"
 import { familyOf, parseIp } from "../../protocols/ip.ts"
 import { bitsOf, type Prefix, prefixAround } from "../../protocols/prefix.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
@@ -8,12 +9,13 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
  * (/32, /128).
  */
 export function subnetsOf(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): MarkSubnets {
-  const list = [...links].flatMap(({ name, addresses }) => {
-    const prefixes = new Set(addresses.flatMap((address) => subnetOf(address)?.text ?? []))
-    return [...prefixes].sort().map((prefix) => ({ interface: interfaceTag(name), prefix }))
-  })
-  return { list, complete: true }
+  return { list: [...links].flatMap(subnetsOfLink), complete: true }
 }
+
+const subnetsOfLink = memoize(({ name, addresses }: Pick<NetworkInterface, "name" | "addresses">) => {
+  const prefixes = new Set(addresses.flatMap((address) => subnetOf(address)?.text ?? []))
+  return [...prefixes].sort().map((prefix) => ({ interface: interfaceTag(name), prefix }))
+})
 
 function subnetOf({ address, prefixLength }: NetworkInterface["addresses"][number]): Prefix | undefined {
   const ip = parseIp(address)

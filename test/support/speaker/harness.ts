@@ -7,6 +7,7 @@ import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
 import type { GossipCommand, Member, Members } from "../../../cluster/messages.ts"
 import type { SpeakerPodFacts } from "../../../config/facts.ts"
 import type { Actor, Log, ThreadEntry } from "../../../supervision/actor.ts"
+import { Replica, type StateUpdate } from "../../../supervision/desired-state.ts"
 import { realEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startSystem } from "../../../supervision/system.ts"
@@ -123,6 +124,8 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
     bgpReport: (report_: BgpReport) => report(bgp, report_),
     bfdReport: (sessions: BfdReport["sessions"]) =>
       report(bfd, { kind: "bfd-report", sessions, dropped: { ttl: 4 }, refused: 0 }),
+    /** The thread misses its next update or version check. */
+    loseNextUpdate: (thread: "layer2" | "bgp", onLost: () => void) => ({ layer2, bgp })[thread].loseNext(onLost),
     async kill(path: string) {
       if (!(await system.kill(path))) throw new Error(`nobody lives at ${path}`)
       await time.pass(1000, quiet)
@@ -217,6 +220,7 @@ export const sessionReport = (name: string, over: Partial<SessionReport>): Sessi
 interface Recorder<M, R> {
   readonly heard: Heard<M>
   readonly entry: ThreadEntry<M>
+  loseNext(onLost: () => void): void
   /** Whom this life was told to report to. */
   readonly subscriber: ActorRef<R> | undefined
 }
@@ -229,14 +233,25 @@ interface Subscribe<R> {
 function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
   const heard: Heard<M> = []
   const state: { subscriber: ActorRef<R> | undefined } = { subscriber: undefined }
+  let replica = new Replica()
+  let lose: (() => void) | undefined
   const actor: Actor<unknown, unknown, M> = {
     kind: "recorder",
     start() {
       state.subscriber = undefined
+      replica = new Replica()
       heard.push([])
       return undefined
     },
     receive(_, message, context) {
+      if ("update" in message) {
+        if (lose !== undefined) {
+          lose()
+          return (lose = undefined)
+        }
+        // Asks for the full state after a gap, as the real thread does.
+        replica.apply(message.update as StateUpdate<unknown, unknown, unknown>, context)
+      }
       if (!isVersionCheck(message)) heard.at(-1)?.push(message)
       if (message.kind === "subscribe") state.subscriber = (message as M & Subscribe<R>).subscriber
       if ("replyTo" in message) {
@@ -248,6 +263,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
   }
   return {
     heard,
+    loseNext: (onLost) => void (lose = onLost),
     entry: { kind: "inline", actor, config: undefined },
     get subscriber() {
       return state.subscriber

@@ -1,0 +1,252 @@
+// What a speaker and a controller cost in small and large clusters, against a real kube-apiserver. Needs root, etcd and Go.
+//
+//   node bin/with-node.mjs bench/scale.ts [--only services,start,links,cpu-limit,memory] [--runs 5]
+//     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
+//     --baseline DIRECTORY   also runs another checkout of Troupe
+//     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the part `services`
+//
+// The programs run side by side as different nodes. docs/sizing.md explains the rows.
+import { execFile, spawnSync } from "node:child_process"
+import fs from "node:fs"
+import path from "node:path"
+import { setTimeout } from "node:timers/promises"
+import { promisify } from "node:util"
+import { until } from "../lab/wait.ts"
+import { get } from "../test/support/cli/get.ts"
+import { machine, printTable, spread } from "./bgp/statistics.ts"
+import { apiAddress, type BenchCluster, fill, ip, serviceAddress, startBenchCluster } from "./scale/cluster.ts"
+import { bundledTroupe, type Daemon, type Program, startDaemon } from "./scale/daemon.ts"
+import { takeOptions } from "./support/arguments.ts"
+
+const parts = { services, start, links, "cpu-limit": cpuLimit, memory }
+const options = takeOptions({ only: Object.keys(parts), runs: 5, metallb: "", baseline: "", services: [100, 5000, 10_000], nodes: 100, "max-nodes": 1000, isolated: false })
+if (!options.isolated) {
+  const script = ["sh", "-c", 'mount -t tmpfs none /run && exec "$@" --isolated', "sh"]
+  process.exit(spawnSync("unshare", ["--net", "--mount", ...script, ...process.argv], { stdio: "inherit" }).status ?? 1)
+}
+
+/** Samples by row and program. */
+const results = new Map<string, Map<Program, number[]>>()
+
+function record(row: string, { program }: Daemon, value: number): void {
+  const columns = results.get(row) ?? new Map<Program, number[]>()
+  results.set(row, columns.set(program, [...(columns.get(program) ?? []), value]))
+  console.error(`${row}: ${program.name} ${value.toFixed(2)}`)
+}
+
+const each = (daemons: readonly Daemon[], action: (daemon: Daemon) => Promise<unknown>) => Promise.all(daemons.map(action))
+
+async function repeat(action: (run: number) => Promise<unknown>): Promise<void> {
+  for (let run = 0; run < options.runs; run++) await action(run)
+}
+
+/** Records the CPU time from the start of `change` until each daemon is idle again, divided by `count`. */
+async function recordCpu(row: string, daemons: readonly Daemon[], change: () => Promise<unknown>, count = 1): Promise<void> {
+  const before = new Map(daemons.map((daemon) => [daemon, daemon.cpuMs()]))
+  await change()
+  await each(daemons, async (daemon) => {
+    await daemon.idle()
+    record(`${row}, CPU ms`, daemon, (daemon.cpuMs() - (before.get(daemon) ?? 0)) / count)
+  })
+}
+
+/** Records the share of a core over ten seconds, which is the period of most timers. */
+const recordLoad = (row: string, daemons: readonly Daemon[]) =>
+  each(daemons, (daemon) =>
+    repeat(async () => {
+      const [cpuMs, fromMs] = [daemon.cpuMs(), performance.now()]
+      await setTimeout(10_000)
+      record(`${row}, CPU %`, daemon, (100 * (daemon.cpuMs() - cpuMs)) / (performance.now() - fromMs))
+    }),
+  )
+
+/** Gossip is off, so every Node is a candidate in every election. */
+async function services(cluster: BenchCluster): Promise<void> {
+  const { nodes, "max-nodes": maxNodes } = options
+  let count = 0
+  const startSpeakers = async (size: string, which: readonly Program[]) => {
+    const daemons = await Promise.all(which.map((program, node) => startDaemon(cluster, program, node)))
+    await recordCpu(`${size}: start`, daemons, () => each(daemons, (daemon) => daemon.announced()))
+    return daemons
+  }
+  await fill(0, nodes, cluster.addNode)
+  for (const node of programs.keys()) await cluster.addService(count++, "LoadBalancer", node)
+  for (const [step, total] of options.services.entries()) {
+    await fill(count, total, (index) => cluster.addService(index, "LoadBalancer"))
+    count = Math.max(count, total)
+    const size = `S=${total} N=${nodes}`
+    const daemons = await startSpeakers(size, programs)
+    if (step < 2) await recordLoad(`${size}: at rest`, daemons)
+    for (const daemon of daemons) {
+      const addOne = async () => {
+        const { announcements } = daemon.seen
+        await cluster.addService(count++, "LoadBalancer", daemon.node)
+        await daemon.announced(announcements + 1)
+      }
+      await repeat(() => recordCpu(`${size}: one more Service`, [daemon], addOne))
+    }
+    if (step === 1) await nodeChanges(cluster, size, daemons, nodes - 1)
+    await finish(size, daemons)
+  }
+  if (maxNodes <= nodes) return
+  await fill(nodes, maxNodes, cluster.addNode)
+  const size = `S=${options.services.at(-1)} N=${maxNodes}`
+  const daemons = await startSpeakers(size, programs.slice(0, 1))
+  await nodeChanges(cluster, size, daemons, maxNodes - 1)
+  await finish(size, daemons)
+}
+
+async function nodeChanges(cluster: BenchCluster, size: string, daemons: readonly Daemon[], lastNode: number): Promise<void> {
+  const changes = [
+    ["a Node gets a label", "", { metadata: { labels: { team: "a" } } }],
+    ["a Node is cordoned", "", { spec: { unschedulable: true, taints: [{ key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" }] } }],
+    ["a Node fails", "/status", { status: { conditions: [{ type: "NetworkUnavailable", status: "True" }] } }],
+  ] as const
+  for (const [name, subresource, patch] of changes) {
+    await repeat((run) => recordCpu(`${size}: ${name}`, daemons, () => cluster.patch(`/api/v1/nodes/node-${lastNode - run}${subresource}`, patch)))
+  }
+}
+
+async function finish(size: string, daemons: readonly Daemon[]): Promise<void> {
+  for (const daemon of daemons) {
+    record(`${size}: peak RSS, MiB`, daemon, daemon.memoryMib("VmHWM"))
+    record(`${size}: working set without the executable, MiB`, daemon, daemon.workingSetMib())
+    for (const [name, query] of daemon.program.isTroupe ? [["status", "none"], ["status with a page", "all"]] : []) {
+      await repeat(async () => {
+        daemon.resetPeak()
+        const before = daemon.memoryMib("VmRSS")
+        const { body } = await get({ socketPath: daemon.socket }, `/debug/status?services=${query}`)
+        record(`${size}: ${name}, KB`, daemon, body.length / 1000)
+        record(`${size}: ${name}, more MiB`, daemon, daemon.memoryMib("VmHWM") - before)
+      })
+    }
+    await daemon.stop()
+  }
+}
+
+async function start(cluster: BenchCluster): Promise<void> {
+  await fill(0, 1000, cluster.addNode)
+  await fill(0, 5000, (index) => cluster.addService(index, "ClusterIP"))
+  for (const node of programs.keys()) await cluster.addService(5000 + node, "LoadBalancer", node)
+  for (const role of ["speaker", "controller"] as const) {
+    await repeat(async () => {
+      const daemons = await Promise.all(programs.map((program, node) => startDaemon(cluster, program, node, { role })))
+      await each(daemons, async (daemon) => {
+        await (role === "speaker" ? daemon.announced() : until("the first lists", 120_000, async () => daemon.cpuMs() > 0 && daemon.apiBytes() > 100_000))
+        for (let bytes = 0; daemon.apiBytes() > bytes + 20_000; await daemon.idle()) bytes = daemon.apiBytes()
+        record(`start among 5,000 ClusterIP Services and 1,000 Nodes: ${role}, MB from the API`, daemon, daemon.apiBytes() / 1e6)
+        await daemon.stop()
+      })
+    })
+  }
+}
+
+/** Starts a ring of three speakers for each program. The first of each ring announces the Service with its own index. */
+async function startRings(cluster: BenchCluster, coldIn?: string) {
+  await fill(0, 4 * programs.length, cluster.addNode)
+  const all: Daemon[] = []
+  for (const [ring, program] of programs.entries()) {
+    await cluster.addService(3 * ring, "LoadBalancer", 3 * ring)
+    for (const member of [0, 1, 2]) await cluster.addPod(3 * ring + member, program.name)
+    for (const member of [0, 1, 2]) all.push(await startDaemon(cluster, program, 3 * ring + member, { gossip: true, ...(member === 0 && coldIn && { coldIn }) }))
+  }
+  const first = all.filter(({ node }) => node % 3 === 0)
+  await each(first, (daemon) => daemon.announced())
+  return { all, first }
+}
+
+/** The veths are not excluded by name, so the speaker answers on each of them. */
+async function links(cluster: BenchCluster): Promise<void> {
+  const { all, first } = await startRings(cluster)
+  const warmUpMs = 15_000
+  await setTimeout(warmUpMs)
+  await recordLoad("no veths: at rest", first)
+  ip(["netns add pods"])
+  const addVeths = ({ node, netns }: Daemon, indexes: readonly number[]) => {
+    ip(indexes.map((index) => `link add pod${index} up type veth peer name n${node}p${index} netns pods`), netns)
+    ip(indexes.map((index) => `link set n${node}p${index} up`), "pods")
+  }
+  for (const daemon of first) addVeths(daemon, [...Array(250).keys()])
+  await setTimeout(warmUpMs)
+  await recordLoad("250 veths: at rest", first)
+  let oldest = 0
+  const churn = setInterval(() => {
+    for (const daemon of first) {
+      ip([`link delete pod${oldest}`], daemon.netns)
+      addVeths(daemon, [oldest + 250])
+    }
+    oldest++
+  }, 1000)
+  await recordLoad("250 veths, one replaced each second", first)
+  const prober = ["--fifo", "10", process.execPath, path.join(import.meta.dirname, "scale/arp-delay.ts"), "lan"]
+  await each(first, (daemon) =>
+    repeat(async () => {
+      const { stdout } = await promisify(execFile)("chrt", [...prober, serviceAddress(daemon.node), "4"])
+      record("250 veths, one replaced each second: slowest ARP reply, ms", daemon, Number(stdout))
+    }),
+  )
+  clearInterval(churn)
+  await each(all, (daemon) => daemon.stop())
+  ip(["netns delete pods"])
+}
+
+async function cpuLimit(cluster: BenchCluster): Promise<void> {
+  await fill(0, programs.length, cluster.addNode)
+  for (const node of programs.keys()) await cluster.addService(node, "LoadBalancer", node)
+  await repeat(async () => {
+    const daemons = await Promise.all(programs.map((program, node) => startDaemon(cluster, program, node, { gossip: true, milliCpu: 100 })))
+    await each(daemons, async (daemon) => {
+      await daemon.announced()
+      record("limit of 100m CPU: first announcement, s", daemon, daemon.seen.firstAnnouncementMs / 1000)
+      await daemon.stop()
+    })
+  })
+}
+
+/** The pages of an executable are charged to the cgroup that reads them first: the container runtime, or after a reboot the Pod. */
+async function memory(cluster: BenchCluster): Promise<void> {
+  const { all, first } = await startRings(cluster, directory)
+  const startControllers = (offset: number, more: { coldIn?: string }) =>
+    Promise.all(programs.map((program, index) => startDaemon(cluster, program, offset * programs.length + index, { role: "controller", ...more })))
+  const rows = {
+    "speaker, executable charged": first,
+    "speaker, executable cached": all.filter(({ node }) => node % 3 === 1),
+    "controller, executable charged": await startControllers(3, { coldIn: directory }),
+    "controller, executable cached": await startControllers(4, {}),
+  }
+  await setTimeout(60_000)
+  await repeat(async () => {
+    await setTimeout(13_000)
+    for (const [name, daemons] of Object.entries(rows)) {
+      for (const daemon of daemons) {
+        record(`${name}: working set, MiB`, daemon, daemon.workingSetMib())
+        record(`${name}: RSS, MiB`, daemon, daemon.memoryMib("VmRSS"))
+      }
+    }
+  })
+  await each([...new Set([...all, ...Object.values(rows).flat()])], (daemon) => daemon.stop())
+}
+
+// Pages of tmpfs cannot be dropped from the cache, so the directory has to be on a disk.
+const directory = fs.mkdtempSync("/var/tmp/troupe-scale-")
+const programs = [await bundledTroupe("Troupe", path.dirname(import.meta.dirname), path.join(directory, "troupe"))]
+if (options.metallb !== "") programs.push({ name: "MetalLB", isTroupe: false, command: (role) => [path.resolve(options.metallb, role)] })
+if (options.baseline !== "") programs.push(await bundledTroupe("baseline", path.resolve(options.baseline), path.join(directory, "baseline")))
+process.once("SIGINT", () => process.exit(130))
+process.once("exit", () => {
+  fs.rmSync(directory, { recursive: true })
+  console.log(`\n${machine()}; median (minimum–maximum)`)
+  printTable(["", ...programs.map(({ name }) => name)], [...results].map(([row, columns]) => [row, ...programs.map((program) => spread(columns.get(program) ?? [], 2))]))
+})
+
+ip(["link set lo up", "link add lan up type bridge", `address add ${apiAddress}/16 dev lan`])
+for (const [name, part] of Object.entries(parts)) {
+  if (!options.only.includes(name)) continue
+  const cluster = await startBenchCluster()
+  try {
+    await part(cluster)
+  } finally {
+    await cluster.stop()
+  }
+}
+process.exit()

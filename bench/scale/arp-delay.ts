@@ -1,0 +1,43 @@
+// `arp-delay.ts INTERFACE ADDRESS SECONDS`: sends an ARP request every 20 ms, and prints the longest wait for a reply in ms.
+import { packetPort } from "../../io/packet-port.ts"
+import { createRawLoop } from "../../io/raw-loop.ts"
+import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { parseIp } from "../../protocols/ip.ts"
+
+const [name, address = "", seconds] = process.argv.slice(2)
+const loop = createRawLoop()
+const port = packetPort(loop)
+const links = port.interfaces()
+const link = links.ok ? links.value.find((one) => one.name === name) : undefined
+const target = parseIp(address)
+if (link === undefined || target === undefined) throw new Error("Usage: arp-delay.ts INTERFACE ADDRESS SECONDS")
+
+let sentMs: number | undefined
+let maxMs = 0
+function endWait(): void {
+  if (sentMs !== undefined) maxMs = Math.max(maxMs, performance.now() - sentMs)
+  sentMs = undefined
+}
+const socket = port.open(
+  { interfaceIndex: link.index, frames: "arp-claim" },
+  {
+    frame(bytes) {
+      const claim = decodeArpClaim(bytes)
+      if (claim.ok && claim.value.ip === target && !claim.value.gratuitous) endWait()
+    },
+    error: (error) => console.error(error.message),
+  },
+)
+if (!socket.ok) throw new Error(socket.error.message)
+const request = arpRequestFrame({ mac: link.mac, senderIp: parseIp(link.addresses[0]?.address ?? ""), target, to: undefined })
+const send = () => {
+  loop.timers.after(20, send)
+  sentMs ??= performance.now()
+  socket.value.send(request)
+}
+loop.timers.after(200, send)
+loop.timers.after(Number(seconds) * 1000, () => {
+  endWait()
+  console.log(maxMs)
+  process.exit()
+})

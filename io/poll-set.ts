@@ -1,0 +1,48 @@
+import type { Descriptors } from "./descriptors.ts"
+import { pollEvent, socketType } from "./linux.ts"
+import { closeDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
+
+/** struct epoll_event in 32-bit words. It is packed on x86-64 only. */
+const [eventWords, dataWord] = process.arch === "x64" ? [3, 1] : [4, 2]
+const maxEvents = 256
+const operation = { add: 1, delete: 2 }
+
+/** Descriptors behind one epoll descriptor. `ppoll` costs time for each descriptor, epoll only for those that are ready. */
+export class PollSet {
+  readonly fd: number
+  readonly #handlers = new Map<number, () => void>()
+  readonly #events = new Int32Array(maxEvents * eventWords)
+
+  private constructor(fd: number) {
+    this.fd = fd
+  }
+
+  /** Returns undefined if the kernel or the descriptor table has no room. */
+  static open(descriptors: Descriptors): PollSet | undefined {
+    const fd = epollCreate(socketType.closeOnExec)
+    if (fd < 0) return undefined
+    if (descriptors.keep(fd)) return new PollSet(fd)
+    closeDescriptor(fd)
+    return undefined
+  }
+
+  /** Adds a descriptor and returns the function that removes it, or undefined if the kernel refuses. */
+  add(fd: number, ready: () => void): (() => void) | undefined {
+    const event = new Int32Array(eventWords)
+    event[0] = pollEvent.in
+    event[dataWord] = fd
+    if (epollControl(this.fd, operation.add, fd, event) < 0) return undefined
+    this.#handlers.set(fd, ready)
+    return () => {
+      if (this.#handlers.get(fd) !== ready) return
+      this.#handlers.delete(fd)
+      epollControl(this.fd, operation.delete, fd, event)
+    }
+  }
+
+  /** Calls the handlers of the descriptors that are readable or have an error. Does not wait. */
+  dispatch(): void {
+    const count = epollWait(this.fd, this.#events, maxEvents, 0)
+    for (let i = 0; i < count; i++) this.#handlers.get(this.#events[i * eventWords + dataWord] ?? -1)?.()
+  }
+}

@@ -1,0 +1,110 @@
+// Three speakers with the same facts: who answers, who stands by, and who advertises.
+import test from "ava"
+import { rank } from "../../../../decisions/announcement/election.ts"
+import { ip, node } from "../../../support/announcer/facts.ts"
+import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
+import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
+import { dualStack, endpointsOn, families, fastFailover, nodeNames, troupeMember } from "../../../support/speaker/large-cluster.ts"
+import { tablesAfter } from "../../../support/speaker/tables.ts"
+
+const names = nodeNames(3)
+const local = { externalTrafficPolicy: "Local", annotations: { "metallb.io/allow-shared-ip": "key" } }
+const hashOrder = (address: string) => rank(names, ip(address), () => 0).map((ranked) => ranked.node)
+
+async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi) => void) {
+  const speakers = new Map<string, Speaker>()
+  for (const nodeName of names) {
+    const it = await speaker({ nodeName, wire: fastFailover, before: (cluster) => cluster.configure(dualStack) })
+    await it.change(before)
+    await it.members(...names.map((name) => troupeMember(name)), ...(kind === "mixed" ? [member("metallb")] : []))
+    speakers.set(nodeName, it)
+  }
+  const where = (holds: (it: Speaker) => boolean | undefined) => [...speakers].flatMap(([name, it]) => (holds(it) ? [name] : []))
+  return {
+    speakers,
+    answering: (address: string) => where((it) => it.addresses()?.includes(address)),
+    advertising: () => where((it) => it.peers()?.some(({ routes }) => routes.length > 0)),
+    async change(how: (cluster: MemoryClusterApi) => void, thenMs = 0) {
+      for (const it of speakers.values()) {
+        await it.change(how)
+        await it.pass(thenMs)
+      }
+    },
+  }
+}
+
+for (const [family, addressOf] of Object.entries(families)) {
+  const address = addressOf(0)
+  const [first = "", second = "", third = ""] = hashOrder(address)
+  const disjoint = (cluster: MemoryClusterApi) => {
+    cluster.putEndpoints(endpointsOn("a", [first]))
+    cluster.putEndpoints(endpointsOn("b", [second]))
+    for (const name of ["a", "b"]) put(cluster, name, address, local)
+  }
+  const terminating = (cluster: MemoryClusterApi) => {
+    cluster.putEndpoints(endpointsOn("a", [second], [first]))
+    put(cluster, "a", address, local)
+  }
+
+  test(`${family}: one node answers for a shared address, if possible one that serves all its Services`, async (t) => {
+    const it = await ring("troupe", disjoint)
+    t.deepEqual(it.answering(address), [first])
+    const status = await it.speakers.get(second)?.status({ service: "default/b" })
+    t.regex(status?.services[0]?.layer2.reasons.join() ?? "", new RegExp(`${first} announces the shared address for default/a`))
+    await it.change((cluster) => {
+      cluster.putEndpoints(endpointsOn("a", [first, third]))
+      cluster.putEndpoints(endpointsOn("b", [second, third]))
+    }, 3000)
+    t.deepEqual(it.answering(address), [third])
+    await it.change((cluster) => put(cluster, "a", address, { externalTrafficPolicy: "Cluster" }))
+    t.deepEqual(it.answering(address), [second])
+    await it.change((cluster) => cluster.deleteService("default/b"))
+    t.deepEqual(it.answering(address), [first])
+  })
+
+  test(`${family}: terminating endpoints count only if no node can announce a ready one`, async (t) => {
+    const it = await ring("troupe", terminating)
+    t.deepEqual([it.answering(address), it.advertising()], [[second], [second]])
+    await it.change((cluster) => cluster.putNode(node(second, { networkUnavailable: true })))
+    t.deepEqual([it.answering(address), it.advertising()], [[first], [first]])
+  })
+
+  test(`${family}: in a rolling update, the address moves once kube-proxy has had a second for the new Pod`, async (t) => {
+    const it = await ring("troupe", (cluster) => {
+      cluster.putEndpoints(endpointsOn("a", [first]))
+      put(cluster, "a", address, local)
+    })
+    await it.change(terminating, 900)
+    t.deepEqual([it.answering(address), it.advertising()], [[first], [first]])
+    await it.change(() => undefined, 100)
+    t.deepEqual([it.answering(address), it.advertising()], [[second], [second]])
+  })
+
+  test(`${family}: MetalLB's rules stay in force in a mixed ring`, async (t) => {
+    t.deepEqual((await ring("mixed", disjoint)).answering(address), [first, second].sort())
+    const it = await ring("mixed", terminating)
+    t.deepEqual([it.answering(address), it.advertising()], [[first], [first, second].sort()])
+  })
+
+  test(`${family}: with 3 speakers among 100 Nodes, each standby knows exactly the speakers before it`, async (t) => {
+    const addresses = Array.from({ length: 41 }, (_, i) => addressOf(i)).sort()
+    const { speakers } = await ring("troupe", (cluster) => {
+      for (const name of nodeNames(100)) cluster.putNode(node(name))
+      for (const [i, one] of addresses.entries()) put(cluster, `s${i}`, one)
+    })
+    for (const [name, it] of speakers) {
+      const expected = addresses.map((one) => ({ ip: one, interfaces: "all", ahead: hashOrder(one).slice(0, hashOrder(one).indexOf(name)) }))
+      t.deepEqual(tablesAfter(it.layer2.flat()).at(-1)?.wire?.standby, expected.filter(({ ahead }) => ahead.length > 0))
+    }
+  })
+}
+
+test("one node answers if a dual-stack Service shares its second address", async (t) => {
+  const v4 = families.IPv4(0)
+  const v6 = Array.from({ length: 20 }, (_, i) => families.IPv6(i)).find((one) => hashOrder(one)[0] !== hashOrder(v4)[0]) ?? ""
+  const it = await ring("troupe", (cluster) => {
+    put(cluster, "a", v4, { ingress: [{ ip: v4 }, { ip: v6 }] })
+    put(cluster, "b", v6)
+  })
+  t.deepEqual([...it.answering(v4), ...it.answering(v6)], [hashOrder(v4)[0], hashOrder(v4)[0]])
+})
