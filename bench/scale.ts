@@ -3,6 +3,7 @@
 //   node bin/with-node.mjs bench/scale.ts [--only services,start,links,cpu-limit,memory] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
 //     --baseline DIRECTORY   also runs another checkout of Troupe
+//     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
 //     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the part `services`
 //
 // The programs run side by side as different nodes. docs/sizing.md explains the rows.
@@ -14,12 +15,12 @@ import { promisify } from "node:util"
 import { until } from "../lab/wait.ts"
 import { get } from "../test/support/cli/get.ts"
 import { machine, printTable, spread } from "./bgp/statistics.ts"
-import { apiAddress, type BenchCluster, fill, ip, serviceAddress, startBenchCluster } from "./scale/cluster.ts"
+import { apiAddress, type BenchCluster, ip, serviceAddress, startBenchCluster } from "./scale/cluster.ts"
 import { bundledTroupe, type Daemon, type Program, startDaemon } from "./scale/daemon.ts"
 import { takeOptions } from "./support/arguments.ts"
 
 const parts = { services, start, links, "cpu-limit": cpuLimit, memory }
-const options = takeOptions({ only: Object.keys(parts), runs: 5, metallb: "", baseline: "", services: [100, 5000, 10_000], nodes: 100, "max-nodes": 1000, isolated: false })
+const options = takeOptions({ only: Object.keys(parts), runs: 5, metallb: "", baseline: "", bundles: "", services: [100, 5000, 10_000], nodes: 100, "max-nodes": 1000, isolated: false })
 if (!options.isolated) {
   const script = ["sh", "-c", 'mount -t tmpfs none /run && exec "$@" --isolated', "sh"]
   process.exit(spawnSync("unshare", ["--net", "--mount", ...script, ...process.argv], { stdio: "inherit" }).status ?? 1)
@@ -60,36 +61,46 @@ const recordLoad = (row: string, daemons: readonly Daemon[]) =>
     }),
   )
 
+const servicesPerRun = 5
+
 /** Gossip is off, so every Node is a candidate in every election. */
 async function services(cluster: BenchCluster): Promise<void> {
   const { nodes, "max-nodes": maxNodes } = options
   let count = 0
   const startSpeakers = async (size: string, which: readonly Program[]) => {
     const daemons = await Promise.all(which.map((program, node) => startDaemon(cluster, program, node)))
-    await recordCpu(`${size}: start`, daemons, () => each(daemons, (daemon) => daemon.announced()))
+    await each(daemons, async (daemon) => {
+      await daemon.announced()
+      await daemon.idle()
+      record(`${size}: start, CPU ms`, daemon, daemon.cpuMs())
+    })
     return daemons
   }
-  await fill(0, nodes, cluster.addNode)
+  await cluster.addNodes(0, nodes)
   for (const node of programs.keys()) await cluster.addService(count++, "LoadBalancer", node)
   for (const [step, total] of options.services.entries()) {
-    await fill(count, total, (index) => cluster.addService(index, "LoadBalancer"))
+    await cluster.addServices(count, total, "LoadBalancer")
     count = Math.max(count, total)
     const size = `S=${total} N=${nodes}`
     const daemons = await startSpeakers(size, programs)
     if (step < 2) await recordLoad(`${size}: at rest`, daemons)
     for (const daemon of daemons) {
-      const addOne = async () => {
-        const { announcements } = daemon.seen
-        await cluster.addService(count++, "LoadBalancer", daemon.node)
-        await daemon.announced(announcements + 1)
+      const addSome = async () => {
+        for (let added = 0; added < servicesPerRun; added++) {
+          const { announcements } = daemon.seen
+          await cluster.addService(count++, "LoadBalancer", daemon.node)
+          await daemon.announced(announcements + 1)
+          // Longer than a speaker collects changes, so that no two Services share their work.
+          await setTimeout(300)
+        }
       }
-      await repeat(() => recordCpu(`${size}: one more Service`, [daemon], addOne))
+      await repeat(() => recordCpu(`${size}: one more Service`, [daemon], addSome, servicesPerRun))
     }
     if (step === 1) await nodeChanges(cluster, size, daemons, nodes - 1)
     await finish(size, daemons)
   }
   if (maxNodes <= nodes) return
-  await fill(nodes, maxNodes, cluster.addNode)
+  await cluster.addNodes(nodes, maxNodes)
   const size = `S=${options.services.at(-1)} N=${maxNodes}`
   const daemons = await startSpeakers(size, programs.slice(0, 1))
   await nodeChanges(cluster, size, daemons, maxNodes - 1)
@@ -125,8 +136,8 @@ async function finish(size: string, daemons: readonly Daemon[]): Promise<void> {
 }
 
 async function start(cluster: BenchCluster): Promise<void> {
-  await fill(0, 1000, cluster.addNode)
-  await fill(0, 5000, (index) => cluster.addService(index, "ClusterIP"))
+  await cluster.addNodes(0, 1000)
+  await cluster.addServices(0, 5000, "ClusterIP")
   for (const node of programs.keys()) await cluster.addService(5000 + node, "LoadBalancer", node)
   for (const role of ["speaker", "controller"] as const) {
     await repeat(async () => {
@@ -143,7 +154,7 @@ async function start(cluster: BenchCluster): Promise<void> {
 
 /** Starts a ring of three speakers for each program. The first of each ring announces the Service with its own index. */
 async function startRings(cluster: BenchCluster, coldIn?: string) {
-  await fill(0, 4 * programs.length, cluster.addNode)
+  await cluster.addNodes(0, 4 * programs.length)
   const all: Daemon[] = []
   for (const [ring, program] of programs.entries()) {
     await cluster.addService(3 * ring, "LoadBalancer", 3 * ring)
@@ -191,7 +202,7 @@ async function links(cluster: BenchCluster): Promise<void> {
 }
 
 async function cpuLimit(cluster: BenchCluster): Promise<void> {
-  await fill(0, programs.length, cluster.addNode)
+  await cluster.addNodes(0, programs.length)
   for (const node of programs.keys()) await cluster.addService(node, "LoadBalancer", node)
   await repeat(async () => {
     const daemons = await Promise.all(programs.map((program, node) => startDaemon(cluster, program, node, { gossip: true, milliCpu: 100 })))
@@ -229,9 +240,9 @@ async function memory(cluster: BenchCluster): Promise<void> {
 
 // Pages of tmpfs cannot be dropped from the cache, so the directory has to be on a disk.
 const directory = fs.mkdtempSync("/var/tmp/troupe-scale-")
-const programs = [await bundledTroupe("Troupe", path.dirname(import.meta.dirname), path.join(directory, "troupe"))]
+const programs = [await bundledTroupe("Troupe", path.dirname(import.meta.dirname), path.resolve(options.bundles || directory, "troupe"))]
 if (options.metallb !== "") programs.push({ name: "MetalLB", isTroupe: false, command: (role) => [path.resolve(options.metallb, role)] })
-if (options.baseline !== "") programs.push(await bundledTroupe("baseline", path.resolve(options.baseline), path.join(directory, "baseline")))
+if (options.baseline !== "") programs.push(await bundledTroupe("baseline", path.resolve(options.baseline), path.resolve(options.bundles || directory, "baseline")))
 process.once("SIGINT", () => process.exit(130))
 process.once("exit", () => {
   fs.rmSync(directory, { recursive: true })

@@ -1,3 +1,4 @@
+import fs from "node:fs"
 import { returnUnusedMemory } from "../io/unused-memory.ts"
 import type { AccessCheck } from "../kubernetes/client/access.ts"
 import type { System } from "../supervision/system.ts"
@@ -61,7 +62,10 @@ function openPorts({ begun, system, ...running }: Running): void {
     const certDirectory = flags.text("metrics-cert-dir")
     const { access } = running
     const options = { host: "0.0.0.0", port, certDirectory, settings: tls, access, metrics, log }
-    ports.keepOpen("metrics", () => openMetrics(options))
+    const open = () => void ports.keepOpen("metrics", () => openMetrics(options))
+    // A self-signed certificate takes a second process and an RSA key. Under a CPU limit, announcing goes first.
+    if (certDirectory === "" && hasCpuLimit()) whenStarted(open)
+    else open()
   }
   const socket = flags.text("debug-socket")
   if (socket !== "") {
@@ -75,6 +79,27 @@ function openPorts({ begun, system, ...running }: Running): void {
     const profiling = startProfiling()
     ports.keepOpen("profiling", async () => serve(at.value, [(await profiling).handler]))
   }
+}
+
+/** Returns true if the cgroup of this process has a CPU quota. In a container, that cgroup is mounted as the root. */
+function hasCpuLimit(): boolean {
+  const read = (file: string) => (fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "")
+  return ["cpu.max", "cpu/cpu.cfs_quota_us"].some((file) => /^\d/.test(read(`/sys/fs/cgroup/${file}`)))
+}
+
+const startCheckMs = 500
+const maxStartMs = 20_000
+/** A daemon that is starting uses more than this share of a core, even with a limit of 50m. */
+const busyShare = 0.03
+
+/** Calls `action` when this process is no longer busy with its start. */
+function whenStarted(action: () => void): void {
+  const before = process.cpuUsage()
+  setTimeout(() => {
+    const { user, system } = process.cpuUsage(before)
+    if ((user + system) / 1000 > busyShare * startCheckMs && performance.now() < maxStartMs) whenStarted(action)
+    else action()
+  }, startCheckMs).unref()
 }
 
 /**

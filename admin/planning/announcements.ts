@@ -2,6 +2,9 @@ import type { BgpReason } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { type ServiceWithEndpoints, servicesSharing, sharedAddressOf } from "../../decisions/announcement/shared-address.ts"
+import { NameIndex } from "../../common/collections.ts"
+import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compile } from "../../config/compile.ts"
 import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ConfigurationFault } from "../../config/fault.ts"
@@ -15,6 +18,8 @@ import type { Told } from "./told.ts"
 /** What a speaker on each node has in force. */
 export interface InForce extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, Snapshot>
+  /** Returns the other Services that hold an election together with a Service. */
+  readonly sharersOf: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
   /** The configuration of all nodes together, and of what is for no node. Absent: no configuration is valid. */
   readonly whole?: Snapshot
   /** Of the newest resources, whichever node they are for. */
@@ -41,10 +46,22 @@ export function inForce(facts: ClusterFacts, namespace: string, before?: InForce
   return omitUndefined({
     snapshots,
     ignoresExcludeLabel: facts.ignoresExcludeLabel,
+    sharersOf: sharersIn(facts),
     whole: everywhere.ok ? everywhere.value : (before?.whole ?? sound?.snapshot),
     faults: everywhere.ok ? [] : everywhere.error,
     without: sound?.without,
   })
+}
+
+function sharersIn({ services, endpoints }: ClusterFacts): InForce["sharersOf"] {
+  const addressesOf = (service: ServiceFacts | undefined) => service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
+  const byAddress = new NameIndex<Ip>()
+  for (const [key, service] of services) byAddress.update(key, [], addressesOf(service))
+  return (own) =>
+    [...servicesSharing(addressesOf(own), (ip) => byAddress.get(ip), (key) => addressesOf(services.get(key)))].flatMap((key) => {
+      const service = services.get(key)
+      return service === undefined || key === own.key ? [] : [{ service, endpoints: endpoints.get(key) }]
+    })
 }
 
 /** The configuration without the objects that are at fault. Without one of them, others may have lost what they name. */
@@ -90,7 +107,7 @@ export const unannounced: Announced = { bgp: [], verdicts: new Map() }
 export function announced(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
-  { snapshots, ignoresExcludeLabel }: InForce,
+  { snapshots, sharersOf, ignoresExcludeLabel }: InForce,
   watching: Watching,
   inFull = false,
 ): Announced {
@@ -99,9 +116,10 @@ export function announced(
   let leader: string | undefined
   let layer2: Announced["layer2"]
   const speakers = speakerNodes(watching, snapshots)
+  const group = [{ service, endpoints }, ...sharersOf(service)]
+  const decide = (on: ClusterView) => decideService(service, endpoints, on, { shared: on.speakers === "unknown" ? undefined : sharedAddressOf(group, on) })
   const ask = (nodeName: string, snapshot: Snapshot, elect: boolean) =>
-    watching.told?.verdict(nodeName, service.key) ??
-    decideService(service, endpoints, view(nodeName, snapshot, watching, elect, ignoresExcludeLabel))
+    watching.told?.verdict(nodeName, service.key) ?? decide(view(nodeName, snapshot, watching, elect, ignoresExcludeLabel))
   for (const node of speakers) {
     const snapshot = snapshots.get(node)
     if (snapshot === undefined) continue

@@ -1,5 +1,6 @@
 // A kube-apiserver without kubelets, and the objects that the benchmark fills it with.
 import { execFileSync } from "node:child_process"
+import { dirname, join } from "node:path"
 import { programs, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
 import type { ApiRequest } from "../../kubernetes/client/cluster.ts"
 import { loadCluster } from "../../kubernetes/client/load.ts"
@@ -7,6 +8,7 @@ import { definitions } from "../../kubernetes/resources/definitions.ts"
 import { collectionPath, type KubeObject } from "../../lab/kube.ts"
 import { layer2Pool, namespace, service, systemNamespace } from "../../lab/objects.ts"
 import { until } from "../../lab/wait.ts"
+import { putObjects } from "./etcd.ts"
 
 /** The first Service address, which is in the API server's certificate. The bridge has it. */
 export const apiAddress = "10.96.0.1"
@@ -19,14 +21,7 @@ export function ip(commands: readonly string[], netns?: string): void {
   execFileSync("ip", [...(netns === undefined ? [] : ["-n", netns]), "-batch", "-"], { input: commands.join("\n") })
 }
 
-/** Calls `create` for each index from `from` up to `to`, sixteen at a time. */
-export async function fill(from: number, to: number, create: (index: number) => Promise<unknown>): Promise<void> {
-  let next = from
-  const worker = async () => {
-    while (next < to) await create(next++)
-  }
-  await Promise.all(Array.from({ length: 16 }, worker))
-}
+const range = (from: number, to: number): readonly number[] => Array.from({ length: to - from }, (_, i) => from + i)
 
 export type BenchCluster = Awaited<ReturnType<typeof startBenchCluster>>
 
@@ -59,24 +54,48 @@ export async function startBenchCluster() {
   await post(`/api/v1/namespaces/${systemNamespace}/serviceaccounts`, { metadata: { name: "default" } })
   for (const object of layer2Pool("bench", ["198.18.0.0/16"])) await create(object)
 
+  const etcdSocket = join(dirname(server.kubeconfig), "etcd.sock:0")
+  const pathOf = (object: KubeObject) => `${collectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
+  /** The first object exists already. The others are stored with the defaults and managed fields that the server gave it. */
+  async function storeCopies(prefix: string, [first, ...others]: readonly KubeObject[]): Promise<void> {
+    if (first === undefined) return
+    const answer = await client.request({ verb: "get", path: pathOf(first), resource: "bench" })
+    if (!answer.ok) throw new Error(answer.error.message)
+    const stored = answer.value as KubeObject
+    await putObjects(etcdSocket, prefix, others.map((object) => ({
+      ...stored,
+      ...object,
+      metadata: { ...stored.metadata, ...object.metadata, resourceVersion: "", uid: crypto.randomUUID() },
+    })))
+  }
+
+  /** Adds a Service with three endpoints. With `onlyOn`, only the node of that index can announce it. */
+  async function addService(index: number, type: ServiceType, onlyOn?: number): Promise<void> {
+    const object = serviceObject(index, type, onlyOn)
+    await create(sliceObject(index, onlyOn))
+    await create(object)
+    if (type === "LoadBalancer") await patch(`${pathOf(object)}/status`, { status: object["status"] })
+  }
+
   return {
     kubeconfig: server.kubeconfig,
     patch,
-    addNode: (index: number) => create(nodeObject(index)),
+    async addNodes(from: number, to: number): Promise<void> {
+      await create(nodeObject(from))
+      await storeCopies("minions", range(from, to).map(nodeObject))
+    },
     /** Speakers with the same `ring` label join each other. */
     async addPod(index: number, ring: string): Promise<void> {
       const metadata = { name: `pod-${index}`, namespace: systemNamespace, labels: { ring } }
       await create({ apiVersion: "v1", kind: "Pod", metadata, spec: { nodeName: `node-${index}`, containers: [{ name: "main", image: "none" }] } })
       await patch(`/api/v1/namespaces/${systemNamespace}/pods/${metadata.name}/status`, { status: { phase: "Running", podIP: nodeAddress(index) } })
     },
-    /** Adds a Service with three endpoints. With `onlyOn`, only the node of that index can announce it. */
-    async addService(index: number, type: "LoadBalancer" | "ClusterIP", onlyOn?: number): Promise<void> {
-      const name = `service-${index}`
-      const balanced = { allocateLoadBalancerNodePorts: false, externalTrafficPolicy: onlyOn === undefined ? "Cluster" : "Local" }
-      await create(sliceObject(name, index, onlyOn))
-      await create({ ...service(name), spec: { type, selector: { app: name }, ports: [{ name: "http", port: 80 }], ...(type === "LoadBalancer" && balanced) } })
-      if (type === "ClusterIP") return
-      await patch(`/api/v1/namespaces/default/services/${name}/status`, { status: { loadBalancer: { ingress: [{ ip: serviceAddress(index) }] } } })
+    addService,
+    async addServices(from: number, to: number, type: ServiceType): Promise<void> {
+      await addService(from, type)
+      await putObjects(etcdSocket, "ipaddresses", range(from + 1, to).map(ipAddressObject))
+      await storeCopies("endpointslices/default", range(from, to).map((index) => sliceObject(index)))
+      await storeCopies("services/specs/default", range(from, to).map((index) => serviceObject(index, type)))
     },
     async stop(): Promise<void> {
       await client.close()
@@ -85,17 +104,49 @@ export async function startBenchCluster() {
   }
 }
 
-const sliceObject = (name: string, index: number, onlyOn: number | undefined): KubeObject => ({
+type ServiceType = "LoadBalancer" | "ClusterIP"
+
+const nameOf = (index: number): string => `service-${index}`
+const clusterIpOf = (index: number): string => `10.96.${32 + (index >> 7)}.${1 + (index & 127)}`
+
+const serviceObject = (index: number, type: ServiceType, onlyOn?: number): KubeObject => ({
+  ...service(nameOf(index)),
+  spec: {
+    type,
+    selector: { app: nameOf(index) },
+    ports: [{ name: "http", port: 80 }],
+    clusterIP: clusterIpOf(index),
+    clusterIPs: [clusterIpOf(index)],
+    ipFamilies: ["IPv4"],
+    ipFamilyPolicy: "SingleStack",
+    ...(type === "LoadBalancer" && { allocateLoadBalancerNodePorts: false, externalTrafficPolicy: onlyOn === undefined ? "Cluster" : "Local" }),
+  },
+  status: { loadBalancer: type === "LoadBalancer" ? { ingress: [{ ip: serviceAddress(index) }] } : {} },
+})
+
+/** The API server's record of a cluster IP. It would repair each missing one. */
+const ipAddressObject = (index: number) => ({
+  apiVersion: "networking.k8s.io/v1",
+  kind: "IPAddress",
+  metadata: {
+    name: clusterIpOf(index),
+    creationTimestamp: new Date().toISOString(),
+    labels: { "ipaddress.kubernetes.io/ip-family": "IPv4", "ipaddress.kubernetes.io/managed-by": "ipallocator.k8s.io" },
+  },
+  spec: { parentRef: { group: "", resource: "services", namespace: "default", name: nameOf(index) } },
+})
+
+const sliceObject = (index: number, onlyOn?: number): KubeObject => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
-  metadata: { name, namespace: "default", labels: { "kubernetes.io/service-name": name } },
+  metadata: { name: nameOf(index), namespace: "default", labels: { "kubernetes.io/service-name": nameOf(index) } },
   addressType: "IPv4",
   ports: [{ name: "http", port: 80 }],
   endpoints: [0, 1, 2].map((replica) => ({
     addresses: [`10.${200 + replica}.${index >> 7}.${1 + (index & 127)}`],
     nodeName: `node-${onlyOn ?? replica}`,
     conditions: { ready: true, serving: true, terminating: false },
-    targetRef: { kind: "Pod", namespace: "default", name: `${name}-${replica}`, uid: crypto.randomUUID() },
+    targetRef: { kind: "Pod", namespace: "default", name: `${nameOf(index)}-${replica}`, uid: crypto.randomUUID() },
   })),
 })
 

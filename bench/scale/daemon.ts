@@ -20,8 +20,7 @@ export interface Program {
   readonly command: (role: Role) => readonly string[]
 }
 
-/** Bundles the checkout in `project` into `directory`, as for the image. */
-export async function bundledTroupe(name: string, project: string, directory: string): Promise<Program> {
+async function writeBundle(project: string, directory: string): Promise<void> {
   const image = (await import(path.join(project, "deploy/image/program.ts"))) as typeof import("../../deploy/image/program.ts")
   for (const file of await image.bundle(project)) {
     if (!("content" in file)) continue
@@ -32,6 +31,11 @@ export async function bundledTroupe(name: string, project: string, directory: st
   for (const file of image.programs()) {
     if ("content" in file) fs.writeFileSync(path.join(directory, file.path), Buffer.from(file.content).toString().replaceAll('"/app', `"${directory}/app`))
   }
+}
+
+/** Bundles the checkout in `project` as for the image, unless `directory` has a bundle already. */
+export async function bundledTroupe(name: string, project: string, directory: string): Promise<Program> {
+  if (!fs.existsSync(directory)) await writeBundle(project, directory)
   const flags = fs.readFileSync(path.join(directory, "speaker"), "utf8").split("\n", 1).join().split(" ").slice(1)
   return { name, isTroupe: true, command: (role) => [process.execPath, ...flags, path.join(directory, role)] }
 }
@@ -69,8 +73,10 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     ...(program.isTroupe ? [`--kubeconfig=${proxy.kubeconfig}`, `--debug-socket=${socket}`] : []),
   ]
   const enter = groups.directories.map((directory) => `echo $$ >${directory}/cgroup.procs`).join("; ")
+  // `ip netns exec` hides the cgroups. A container can read its own limit.
+  const showLimit = milliCpu === undefined ? "" : `mount -t tmpfs none /sys/fs/cgroup; echo ${milliCpu * 100} 100000 >/sys/fs/cgroup/cpu.max;`
   const startedMs = performance.now()
-  const child = spawn("sh", ["-c", `${enter}; exec ip netns exec ${netns} "$@" 2>&1`, "sh", ...command], {
+  const child = spawn("sh", ["-c", `${enter}; exec ip netns exec ${netns} sh -c '${showLimit} exec "$@"' sh "$@" 2>&1`, "sh", ...command], {
     env: { PATH: process.env["PATH"], KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
     stdio: ["ignore", "pipe", "inherit"],
   })

@@ -37,6 +37,21 @@ export interface DaemonAnswers {
   readonly failures: readonly string[]
 }
 
+/** Limits the status of one speaker to about 5 MB. */
+const maxStatusPages = 100
+
+/** Adds the further pages of a speaker's status as `status-2.json` and so on. Returns what is missing. */
+async function addStatusPages(files: Record<string, string>, name: string, way: Daemon["ways"][number]): Promise<readonly string[]> {
+  let body = files["status.json"] ?? ""
+  for (let page = 2; ; page++) {
+    const next = /"continue":\s*"([^"]+)"/.exec(body)?.[1]
+    if (next === undefined) return []
+    const answer = page > maxStatusPages ? undefined : await way.ask(`/debug/status?continue=${encodeURIComponent(next)}`)
+    if (answer === undefined || "failure" in answer || answer.status !== 200) return [`${name}: the status lacks the Services from ${next} on`]
+    files[`status-${page}.json`] = body = answer.body
+  }
+}
+
 export async function askDaemon({ name, ways }: Daemon): Promise<DaemonAnswers> {
   const failures: string[] = []
   for (const way of ways) {
@@ -55,7 +70,7 @@ export async function askDaemon({ name, ways }: Daemon): Promise<DaemonAnswers> 
       else if (!(answered.status === 404 && path.startsWith("/debug/")))
         gaps.push(`${name}: ${path} by ${way.name}: HTTP ${answered.status}`)
     }
-    if (reached) return { files, failures: gaps }
+    if (reached) return { files, failures: [...gaps, ...(await addStatusPages(files, name, way))] }
   }
   return { files: {}, failures: failures.length > 0 ? failures : [`${name}: no way to ask it`] }
 }
