@@ -20,7 +20,17 @@ import { bundledTroupe, type Daemon, type Program, startDaemon } from "./scale/d
 import { takeOptions } from "./support/arguments.ts"
 
 const parts = { services, start, links, "cpu-limit": cpuLimit, memory }
-const options = takeOptions({ only: Object.keys(parts), runs: 5, metallb: "", baseline: "", bundles: "", services: [100, 5000, 10_000], nodes: 100, "max-nodes": 1000, isolated: false })
+const options = takeOptions({
+  only: Object.keys(parts),
+  runs: 5,
+  metallb: "",
+  baseline: "",
+  bundles: "",
+  services: [100, 5000, 10_000],
+  nodes: 100,
+  "max-nodes": 1000,
+  isolated: false,
+})
 if (!options.isolated) {
   const script = ["sh", "-c", 'mount -t tmpfs none /run && exec "$@" --isolated', "sh"]
   process.exit(spawnSync("unshare", ["--net", "--mount", ...script, ...process.argv], { stdio: "inherit" }).status ?? 1)
@@ -35,14 +45,20 @@ function record(row: string, { program }: Daemon, value: number): void {
   console.error(`${row}: ${program.name} ${value.toFixed(2)}`)
 }
 
-const each = (daemons: readonly Daemon[], action: (daemon: Daemon) => Promise<unknown>) => Promise.all(daemons.map(action))
+const each = (daemons: readonly Daemon[], action: (daemon: Daemon) => Promise<unknown>) =>
+  Promise.all(daemons.map(action))
 
 async function repeat(action: (run: number) => Promise<unknown>): Promise<void> {
   for (let run = 0; run < options.runs; run++) await action(run)
 }
 
 /** Records the CPU time from the start of `change` until each daemon is idle again, divided by `count`. */
-async function recordCpu(row: string, daemons: readonly Daemon[], change: () => Promise<unknown>, count = 1): Promise<void> {
+async function recordCpu(
+  row: string,
+  daemons: readonly Daemon[],
+  change: () => Promise<unknown>,
+  count = 1,
+): Promise<void> {
   const before = new Map(daemons.map((daemon) => [daemon, daemon.cpuMs()]))
   await change()
   await each(daemons, async (daemon) => {
@@ -107,14 +123,27 @@ async function services(cluster: BenchCluster): Promise<void> {
   await finish(size, daemons)
 }
 
-async function nodeChanges(cluster: BenchCluster, size: string, daemons: readonly Daemon[], lastNode: number): Promise<void> {
+async function nodeChanges(
+  cluster: BenchCluster,
+  size: string,
+  daemons: readonly Daemon[],
+  lastNode: number,
+): Promise<void> {
   const changes = [
     ["a Node gets a label", "", { metadata: { labels: { team: "a" } } }],
-    ["a Node is cordoned", "", { spec: { unschedulable: true, taints: [{ key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" }] } }],
+    [
+      "a Node is cordoned",
+      "",
+      { spec: { unschedulable: true, taints: [{ key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" }] } },
+    ],
     ["a Node fails", "/status", { status: { conditions: [{ type: "NetworkUnavailable", status: "True" }] } }],
   ] as const
   for (const [name, subresource, patch] of changes) {
-    await repeat((run) => recordCpu(`${size}: ${name}`, daemons, () => cluster.patch(`/api/v1/nodes/node-${lastNode - run}${subresource}`, patch)))
+    await repeat((run) =>
+      recordCpu(`${size}: ${name}`, daemons, () =>
+        cluster.patch(`/api/v1/nodes/node-${lastNode - run}${subresource}`, patch),
+      ),
+    )
   }
 }
 
@@ -122,7 +151,12 @@ async function finish(size: string, daemons: readonly Daemon[]): Promise<void> {
   for (const daemon of daemons) {
     record(`${size}: peak RSS, MiB`, daemon, daemon.memoryMib("VmHWM"))
     record(`${size}: working set without the executable, MiB`, daemon, daemon.workingSetMib())
-    for (const [name, query] of daemon.program.isTroupe ? [["status", "none"], ["status with a page", "all"]] : []) {
+    for (const [name, query] of daemon.program.isTroupe
+      ? [
+          ["status", "none"],
+          ["status with a page", "all"],
+        ]
+      : []) {
       await repeat(async () => {
         daemon.resetPeak()
         const before = daemon.memoryMib("VmRSS")
@@ -143,9 +177,15 @@ async function start(cluster: BenchCluster): Promise<void> {
     await repeat(async () => {
       const daemons = await Promise.all(programs.map((program, node) => startDaemon(cluster, program, node, { role })))
       await each(daemons, async (daemon) => {
-        await (role === "speaker" ? daemon.announced() : until("the first lists", 120_000, async () => daemon.cpuMs() > 0 && daemon.apiBytes() > 100_000))
+        await (role === "speaker"
+          ? daemon.announced()
+          : until("the first lists", 120_000, async () => daemon.cpuMs() > 0 && daemon.apiBytes() > 100_000))
         for (let bytes = 0; daemon.apiBytes() > bytes + 20_000; await daemon.idle()) bytes = daemon.apiBytes()
-        record(`start among 5,000 ClusterIP Services and 1,000 Nodes: ${role}, MB from the API`, daemon, daemon.apiBytes() / 1e6)
+        record(
+          `start among 5,000 ClusterIP Services and 1,000 Nodes: ${role}, MB from the API`,
+          daemon,
+          daemon.apiBytes() / 1e6,
+        )
         await daemon.stop()
       })
     })
@@ -159,7 +199,13 @@ async function startRings(cluster: BenchCluster, coldIn?: string) {
   for (const [ring, program] of programs.entries()) {
     await cluster.addService(3 * ring, "LoadBalancer", 3 * ring)
     for (const member of [0, 1, 2]) await cluster.addPod(3 * ring + member, program.name)
-    for (const member of [0, 1, 2]) all.push(await startDaemon(cluster, program, 3 * ring + member, { gossip: true, ...(member === 0 && coldIn && { coldIn }) }))
+    for (const member of [0, 1, 2])
+      all.push(
+        await startDaemon(cluster, program, 3 * ring + member, {
+          gossip: true,
+          ...(member === 0 && coldIn && { coldIn }),
+        }),
+      )
   }
   const first = all.filter(({ node }) => node % 3 === 0)
   await each(first, (daemon) => daemon.announced())
@@ -174,8 +220,14 @@ async function links(cluster: BenchCluster): Promise<void> {
   await recordLoad("no veths: at rest", first)
   ip(["netns add pods"])
   const addVeths = ({ node, netns }: Daemon, indexes: readonly number[]) => {
-    ip(indexes.map((index) => `link add pod${index} up type veth peer name n${node}p${index} netns pods`), netns)
-    ip(indexes.map((index) => `link set n${node}p${index} up`), "pods")
+    ip(
+      indexes.map((index) => `link add pod${index} up type veth peer name n${node}p${index} netns pods`),
+      netns,
+    )
+    ip(
+      indexes.map((index) => `link set n${node}p${index} up`),
+      "pods",
+    )
   }
   for (const daemon of first) addVeths(daemon, [...Array(250).keys()])
   await setTimeout(warmUpMs)
@@ -205,7 +257,9 @@ async function cpuLimit(cluster: BenchCluster): Promise<void> {
   await cluster.addNodes(0, programs.length)
   for (const node of programs.keys()) await cluster.addService(node, "LoadBalancer", node)
   await repeat(async () => {
-    const daemons = await Promise.all(programs.map((program, node) => startDaemon(cluster, program, node, { gossip: true, milliCpu: 100 })))
+    const daemons = await Promise.all(
+      programs.map((program, node) => startDaemon(cluster, program, node, { gossip: true, milliCpu: 100 })),
+    )
     await each(daemons, async (daemon) => {
       await daemon.announced()
       record("limit of 100m CPU: first announcement, s", daemon, daemon.seen.firstAnnouncementMs / 1000)
@@ -218,7 +272,11 @@ async function cpuLimit(cluster: BenchCluster): Promise<void> {
 async function memory(cluster: BenchCluster): Promise<void> {
   const { all, first } = await startRings(cluster, directory)
   const startControllers = (offset: number, more: { coldIn?: string }) =>
-    Promise.all(programs.map((program, index) => startDaemon(cluster, program, offset * programs.length + index, { role: "controller", ...more })))
+    Promise.all(
+      programs.map((program, index) =>
+        startDaemon(cluster, program, offset * programs.length + index, { role: "controller", ...more }),
+      ),
+    )
   const rows = {
     "speaker, executable charged": first,
     "speaker, executable cached": all.filter(({ node }) => node % 3 === 1),
@@ -240,14 +298,31 @@ async function memory(cluster: BenchCluster): Promise<void> {
 
 // Pages of tmpfs cannot be dropped from the cache, so the directory has to be on a disk.
 const directory = fs.mkdtempSync("/var/tmp/troupe-scale-")
-const programs = [await bundledTroupe("Troupe", path.dirname(import.meta.dirname), path.resolve(options.bundles || directory, "troupe"))]
-if (options.metallb !== "") programs.push({ name: "MetalLB", isTroupe: false, command: (role) => [path.resolve(options.metallb, role)] })
-if (options.baseline !== "") programs.push(await bundledTroupe("baseline", path.resolve(options.baseline), path.resolve(options.bundles || directory, "baseline")))
+const programs = [
+  await bundledTroupe(
+    "Troupe",
+    path.dirname(import.meta.dirname),
+    path.resolve(options.bundles || directory, "troupe"),
+  ),
+]
+if (options.metallb !== "")
+  programs.push({ name: "MetalLB", isTroupe: false, command: (role) => [path.resolve(options.metallb, role)] })
+if (options.baseline !== "")
+  programs.push(
+    await bundledTroupe(
+      "baseline",
+      path.resolve(options.baseline),
+      path.resolve(options.bundles || directory, "baseline"),
+    ),
+  )
 process.once("SIGINT", () => process.exit(130))
 process.once("exit", () => {
   fs.rmSync(directory, { recursive: true })
   console.log(`\n${machine()}; median (minimum–maximum)`)
-  printTable(["", ...programs.map(({ name }) => name)], [...results].map(([row, columns]) => [row, ...programs.map((program) => spread(columns.get(program) ?? [], 2))]))
+  printTable(
+    ["", ...programs.map(({ name }) => name)],
+    [...results].map(([row, columns]) => [row, ...programs.map((program) => spread(columns.get(program) ?? [], 2))]),
+  )
 })
 
 ip(["link set lo up", "link add lan up type bridge", `address add ${apiAddress}/16 dev lan`])

@@ -134,7 +134,8 @@ export class InterfaceCache {
 
   list(): Outcome<readonly NetworkInterface[]> {
     const stale = takeAll(this.#stale)
-    if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index))) return { ok: true, value: [...this.#links.values()] }
+    if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index)))
+      return { ok: true, value: [...this.#links.values()] }
     const all = listInterfaces(this.#descriptors)
     this.#expiresMs = all.ok ? performance.now() + maxAgeMs : 0
     if (all.ok) this.#links = new Map(all.value.map((link) => [link.index, link]))

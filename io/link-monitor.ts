@@ -51,9 +51,9 @@ function drain(fd: number, buffer: Uint8Array, on: LinkEvents): number[] {
     const length = receive(fd, buffer, buffer.length, messageFlag.doNotWait)
     if (length === errno.again) break
     if (length < 0) {
- on.touched(undefined)
- continue
-}
+      on.touched(undefined)
+      continue
+    }
     for (const { type, body } of messagesIn(buffer.subarray(0, length))) {
       on.touched(linkIndexIn(body))
       const index = type === netlinkType.delLink ? deletedLink(body) : undefined

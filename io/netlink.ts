@@ -34,7 +34,8 @@ export function requestForLink(type: Parameters<typeof dumpRequest>[0], index: n
 }
 
 /** Returns the interface index of an ifinfomsg or ifaddrmsg. */
-export const linkIndexIn = (body: DataView): number | undefined => (body.byteLength < addressLength ? undefined : body.getInt32(4, true))
+export const linkIndexIn = (body: DataView): number | undefined =>
+  body.byteLength < addressLength ? undefined : body.getInt32(4, true)
 
 /** The messages of one datagram; ends at the first whose length cannot be. */
 export function messagesIn(datagram: Uint8Array): NetlinkMessage[] {

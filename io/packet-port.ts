@@ -56,7 +56,8 @@ export function packetPort(loop: RawLoop): PacketPort {
   }
 
   return {
-    interfaces: (source) => (source === "cached" && stopMonitor !== undefined ? cache.list() : listInterfaces(loop.descriptors)),
+    interfaces: (source) =>
+      source === "cached" && stopMonitor !== undefined ? cache.list() : listInterfaces(loop.descriptors),
     watchInterfaces(changed) {
       const monitor = monitored()
       if (!monitor.ok) return monitor

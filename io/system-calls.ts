@@ -72,8 +72,12 @@ export const adviseMemory = native<[address: bigint, length: number, advice: num
 )
 
 export const epollCreate = native<[flags: number]>("int epoll_create1(int flags)")
-export const epollControl = native<[epoll: number, operation: number, fd: number, event: Int32Array]>("int epoll_ctl(int epoll, int operation, int fd, void *event)")
-export const epollWait = native<[epoll: number, events: Int32Array, count: number, timeoutMs: 0]>("int epoll_wait(int epoll, void *events, int count, int timeoutMs)")
+export const epollControl = native<[epoll: number, operation: number, fd: number, event: Int32Array]>(
+  "int epoll_ctl(int epoll, int operation, int fd, void *event)",
+)
+export const epollWait = native<[epoll: number, events: Int32Array, count: number, timeoutMs: 0]>(
+  "int epoll_wait(int epoll, void *events, int count, int timeoutMs)",
+)
 
 /** `entries` is an array of pollfd, `timeout` a timespec. The only call that waits. */
 export const poll = native<[entries: Uint8Array, count: number, timeout: Uint8Array, mask: null]>(

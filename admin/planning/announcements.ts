@@ -2,7 +2,11 @@ import type { BgpReason } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import { type ServiceWithEndpoints, servicesSharing, sharedAddressOf } from "../../decisions/announcement/shared-address.ts"
+import {
+  type ServiceWithEndpoints,
+  servicesSharing,
+  sharedAddressOf,
+} from "../../decisions/announcement/shared-address.ts"
 import { NameIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compile } from "../../config/compile.ts"
@@ -54,11 +58,18 @@ export function inForce(facts: ClusterFacts, namespace: string, before?: InForce
 }
 
 function sharersIn({ services, endpoints }: ClusterFacts): InForce["sharersOf"] {
-  const addressesOf = (service: ServiceFacts | undefined) => service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
+  const addressesOf = (service: ServiceFacts | undefined) =>
+    service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
   const byAddress = new NameIndex<Ip>()
   for (const [key, service] of services) byAddress.update(key, [], addressesOf(service))
   return (own) =>
-    [...servicesSharing(addressesOf(own), (ip) => byAddress.get(ip), (key) => addressesOf(services.get(key)))].flatMap((key) => {
+    [
+      ...servicesSharing(
+        addressesOf(own),
+        (ip) => byAddress.get(ip),
+        (key) => addressesOf(services.get(key)),
+      ),
+    ].flatMap((key) => {
       const service = services.get(key)
       return service === undefined || key === own.key ? [] : [{ service, endpoints: endpoints.get(key) }]
     })
@@ -117,9 +128,13 @@ export function announced(
   let layer2: Announced["layer2"]
   const speakers = speakerNodes(watching, snapshots)
   const group = [{ service, endpoints }, ...sharersOf(service)]
-  const decide = (on: ClusterView) => decideService(service, endpoints, on, { shared: on.speakers === "unknown" ? undefined : sharedAddressOf(group, on) })
+  const decide = (on: ClusterView) =>
+    decideService(service, endpoints, on, {
+      shared: on.speakers === "unknown" ? undefined : sharedAddressOf(group, on),
+    })
   const ask = (nodeName: string, snapshot: Snapshot, elect: boolean) =>
-    watching.told?.verdict(nodeName, service.key) ?? decide(view(nodeName, snapshot, watching, elect, ignoresExcludeLabel))
+    watching.told?.verdict(nodeName, service.key) ??
+    decide(view(nodeName, snapshot, watching, elect, ignoresExcludeLabel))
   for (const node of speakers) {
     const snapshot = snapshots.get(node)
     if (snapshot === undefined) continue

@@ -29,7 +29,12 @@ const socket = port.open(
   },
 )
 if (!socket.ok) throw new Error(socket.error.message)
-const request = arpRequestFrame({ mac: link.mac, senderIp: parseIp(link.addresses[0]?.address ?? ""), target, to: undefined })
+const request = arpRequestFrame({
+  mac: link.mac,
+  senderIp: parseIp(link.addresses[0]?.address ?? ""),
+  target,
+  to: undefined,
+})
 const send = () => {
   loop.timers.after(20, send)
   sentMs ??= performance.now()

@@ -41,32 +41,44 @@ export async function startBenchCluster() {
       if (!answer.ok) problem = answer.error.message
       return answer.ok || problem.includes("already exists")
     }
-    await until(details.path, 60_000, attempt, 500).catch(() => Promise.reject(new Error(`${details.path}: ${problem}`)))
+    await until(details.path, 60_000, attempt, 500).catch(() =>
+      Promise.reject(new Error(`${details.path}: ${problem}`)),
+    )
   }
   const post = (path: string, body: unknown) => request({ verb: "create", path, body })
-  const create = (object: KubeObject) => post(collectionPath({ ...object, namespace: object.metadata.namespace }), object)
-  const patch = (path: string, body: unknown) => request({ verb: "patch", path, body, contentType: "application/merge-patch+json" })
+  const create = (object: KubeObject) =>
+    post(collectionPath({ ...object, namespace: object.metadata.namespace }), object)
+  const patch = (path: string, body: unknown) =>
+    request({ verb: "patch", path, body, contentType: "application/merge-patch+json" })
 
   for (const definition of definitions) {
-    await post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", { ...definition, spec: { ...definition.spec, conversion: { strategy: "None" } } })
+    await post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
+      ...definition,
+      spec: { ...definition.spec, conversion: { strategy: "None" } },
+    })
   }
   await create(namespace(systemNamespace))
   await post(`/api/v1/namespaces/${systemNamespace}/serviceaccounts`, { metadata: { name: "default" } })
   for (const object of layer2Pool("bench", ["198.18.0.0/16"])) await create(object)
 
   const etcdSocket = join(dirname(server.kubeconfig), "etcd.sock:0")
-  const pathOf = (object: KubeObject) => `${collectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
+  const pathOf = (object: KubeObject) =>
+    `${collectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
   /** The first object exists already. The others are stored with the defaults and managed fields that the server gave it. */
   async function storeCopies(prefix: string, [first, ...others]: readonly KubeObject[]): Promise<void> {
     if (first === undefined) return
     const answer = await client.request({ verb: "get", path: pathOf(first), resource: "bench" })
     if (!answer.ok) throw new Error(answer.error.message)
     const stored = answer.value as KubeObject
-    await putObjects(etcdSocket, prefix, others.map((object) => ({
-      ...stored,
-      ...object,
-      metadata: { ...stored.metadata, ...object.metadata, resourceVersion: "", uid: crypto.randomUUID() },
-    })))
+    await putObjects(
+      etcdSocket,
+      prefix,
+      others.map((object) => ({
+        ...stored,
+        ...object,
+        metadata: { ...stored.metadata, ...object.metadata, resourceVersion: "", uid: crypto.randomUUID() },
+      })),
+    )
   }
 
   /** Adds a Service with three endpoints. With `onlyOn`, only the node of that index can announce it. */
@@ -87,15 +99,28 @@ export async function startBenchCluster() {
     /** Speakers with the same `ring` label join each other. */
     async addPod(index: number, ring: string): Promise<void> {
       const metadata = { name: `pod-${index}`, namespace: systemNamespace, labels: { ring } }
-      await create({ apiVersion: "v1", kind: "Pod", metadata, spec: { nodeName: `node-${index}`, containers: [{ name: "main", image: "none" }] } })
-      await patch(`/api/v1/namespaces/${systemNamespace}/pods/${metadata.name}/status`, { status: { phase: "Running", podIP: nodeAddress(index) } })
+      await create({
+        apiVersion: "v1",
+        kind: "Pod",
+        metadata,
+        spec: { nodeName: `node-${index}`, containers: [{ name: "main", image: "none" }] },
+      })
+      await patch(`/api/v1/namespaces/${systemNamespace}/pods/${metadata.name}/status`, {
+        status: { phase: "Running", podIP: nodeAddress(index) },
+      })
     },
     addService,
     async addServices(from: number, to: number, type: ServiceType): Promise<void> {
       await addService(from, type)
       await putObjects(etcdSocket, "ipaddresses", range(from + 1, to).map(ipAddressObject))
-      await storeCopies("endpointslices/default", range(from, to).map((index) => sliceObject(index)))
-      await storeCopies("services/specs/default", range(from, to).map((index) => serviceObject(index, type)))
+      await storeCopies(
+        "endpointslices/default",
+        range(from, to).map((index) => sliceObject(index)),
+      )
+      await storeCopies(
+        "services/specs/default",
+        range(from, to).map((index) => serviceObject(index, type)),
+      )
     },
     async stop(): Promise<void> {
       await client.close()
@@ -119,7 +144,10 @@ const serviceObject = (index: number, type: ServiceType, onlyOn?: number): KubeO
     clusterIPs: [clusterIpOf(index)],
     ipFamilies: ["IPv4"],
     ipFamilyPolicy: "SingleStack",
-    ...(type === "LoadBalancer" && { allocateLoadBalancerNodePorts: false, externalTrafficPolicy: onlyOn === undefined ? "Cluster" : "Local" }),
+    ...(type === "LoadBalancer" && {
+      allocateLoadBalancerNodePorts: false,
+      externalTrafficPolicy: onlyOn === undefined ? "Cluster" : "Local",
+    }),
   },
   status: { loadBalancer: type === "LoadBalancer" ? { ingress: [{ ip: serviceAddress(index) }] } : {} },
 })
@@ -152,7 +180,10 @@ const sliceObject = (index: number, onlyOn?: number): KubeObject => ({
 
 /** A kubelet lists its images, which are most of a Node's bytes. */
 const images = Array.from({ length: 30 }, (_, i) => ({
-  names: [`registry.example/team/image-${i}@sha256:${Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("hex")}`, `registry.example/team/image-${i}:v1`],
+  names: [
+    `registry.example/team/image-${i}@sha256:${Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("hex")}`,
+    `registry.example/team/image-${i}:v1`,
+  ],
   sizeBytes: 50_000_000 + i,
 }))
 
@@ -161,7 +192,15 @@ const nodeObject = (index: number): KubeObject => ({
   kind: "Node",
   metadata: {
     name: `node-${index}`,
-    labels: { "kubernetes.io/hostname": `node-${index}`, "kubernetes.io/os": "linux", "topology.kubernetes.io/zone": `zone-${index % 3}` },
+    labels: {
+      "kubernetes.io/hostname": `node-${index}`,
+      "kubernetes.io/os": "linux",
+      "topology.kubernetes.io/zone": `zone-${index % 3}`,
+    },
   },
-  status: { addresses: [{ type: "InternalIP", address: nodeAddress(index) }], conditions: [{ type: "Ready", status: "True" }], images },
+  status: {
+    addresses: [{ type: "InternalIP", address: nodeAddress(index) }],
+    conditions: [{ type: "Ready", status: "True" }],
+    images,
+  },
 })

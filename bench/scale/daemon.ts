@@ -21,7 +21,9 @@ export interface Program {
 }
 
 async function writeBundle(project: string, directory: string): Promise<void> {
-  const image = (await import(path.join(project, "deploy/image/program.ts"))) as typeof import("../../deploy/image/program.ts")
+  const image = (await import(
+    path.join(project, "deploy/image/program.ts")
+  )) as typeof import("../../deploy/image/program.ts")
   for (const file of await image.bundle(project)) {
     if (!("content" in file)) continue
     fs.mkdirSync(path.dirname(path.join(directory, file.path)), { recursive: true })
@@ -29,7 +31,11 @@ async function writeBundle(project: string, directory: string): Promise<void> {
   }
   fs.symlinkSync(path.join(project, "node_modules"), path.join(directory, "node_modules"))
   for (const file of image.programs()) {
-    if ("content" in file) fs.writeFileSync(path.join(directory, file.path), Buffer.from(file.content).toString().replaceAll('"/app', `"${directory}/app`))
+    if ("content" in file)
+      fs.writeFileSync(
+        path.join(directory, file.path),
+        Buffer.from(file.content).toString().replaceAll('"/app', `"${directory}/app`),
+      )
   }
 }
 
@@ -74,19 +80,27 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   ]
   const enter = groups.directories.map((directory) => `echo $$ >${directory}/cgroup.procs`).join("; ")
   // `ip netns exec` hides the cgroups. A container can read its own limit.
-  const showLimit = milliCpu === undefined ? "" : `mount -t tmpfs none /sys/fs/cgroup; echo ${milliCpu * 100} 100000 >/sys/fs/cgroup/cpu.max;`
+  const showLimit =
+    milliCpu === undefined
+      ? ""
+      : `mount -t tmpfs none /sys/fs/cgroup; echo ${milliCpu * 100} 100000 >/sys/fs/cgroup/cpu.max;`
   const startedMs = performance.now()
-  const child = spawn("sh", ["-c", `${enter}; exec ip netns exec ${netns} sh -c '${showLimit} exec "$@"' sh "$@" 2>&1`, "sh", ...command], {
-    env: { PATH: process.env["PATH"], KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
-    stdio: ["ignore", "pipe", "inherit"],
-  })
+  const child = spawn(
+    "sh",
+    ["-c", `${enter}; exec ip netns exec ${netns} sh -c '${showLimit} exec "$@"' sh "$@" 2>&1`, "sh", ...command],
+    {
+      env: { PATH: process.env["PATH"], KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
+      stdio: ["ignore", "pipe", "inherit"],
+    },
+  )
   const closed = once(child, "close")
   const kill = () => void child.kill("SIGKILL")
   process.setMaxListeners(0).once("exit", kill)
   const seen = { announcements: 0, firstAnnouncementMs: 0, lastLine: "" }
   createInterface(child.stdout).on("line", (line) => {
     seen.lastLine = line
-    if (line.includes("serviceAnnounced") && seen.announcements++ === 0) seen.firstAnnouncementMs = performance.now() - startedMs
+    if (line.includes("serviceAnnounced") && seen.announcements++ === 0)
+      seen.firstAnnouncementMs = performance.now() - startedMs
   })
   const proc = (file: string): string => {
     if (child.exitCode !== null) throw new Error(`The ${role} of ${program.name} exited: ${seen.lastLine}`)
@@ -105,7 +119,8 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     workingSetMib: groups.workingSetMib,
     memoryMib: (field: "VmRSS" | "VmHWM" | "RssAnon"): number => numberIn(proc("status"), `${field}:`) / 1024,
     resetPeak: () => fs.writeFileSync(proc("clear_refs"), "5"),
-    announced: (count = 1) => until(`an announcement of ${program.name}`, 300_000, async () => proc("") !== "" && seen.announcements >= count),
+    announced: (count = 1) =>
+      until(`an announcement of ${program.name}`, 300_000, async () => proc("") !== "" && seen.announcements >= count),
     /** Resolves when the daemon has used less than 1.5 % of a core for two seconds. */
     idle: () =>
       until(`${program.name} to be idle`, 300_000, async () => {
@@ -123,7 +138,8 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   }
 }
 
-const numberIn = (file: string, label: string): number => Number(new RegExp(`^${label}\\s*(\\d+)`, "m").exec(fs.readFileSync(file, "utf8"))?.[1])
+const numberIn = (file: string, label: string): number =>
+  Number(new RegExp(`^${label}\\s*(\\d+)`, "m").exec(fs.readFileSync(file, "utf8"))?.[1])
 
 function uncachedCopy(file: string, copy: string): string {
   execFileSync("dd", [`if=${file}`, `of=${copy}`, "bs=4M", "conv=fsync", "status=none"])
@@ -135,18 +151,22 @@ function uncachedCopy(file: string, copy: string): string {
 function createCgroups(name: string, milliCpu: number | undefined) {
   const isV2 = fs.existsSync("/sys/fs/cgroup/cgroup.controllers")
   const directoryOf = (controller: string): string => {
-    const own = new RegExp(`[:,]${controller}(?:,[^:]*)?:(.*)`).exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? ""
+    const own =
+      new RegExp(`[:,]${controller}(?:,[^:]*)?:(.*)`).exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? ""
     return path.join("/sys/fs/cgroup", isV2 ? "" : controller + own, name)
   }
   const [memory, cpu] = [directoryOf("memory"), directoryOf("cpu")]
   const directories = [...new Set(milliCpu === undefined ? [memory] : [memory, cpu])]
   for (const directory of directories) fs.mkdirSync(directory)
-  if (milliCpu !== undefined) fs.writeFileSync(path.join(cpu, isV2 ? "cpu.max" : "cpu.cfs_quota_us"), String(milliCpu * 100))
+  if (milliCpu !== undefined)
+    fs.writeFileSync(path.join(cpu, isV2 ? "cpu.max" : "cpu.cfs_quota_us"), String(milliCpu * 100))
   return {
     directories,
     /** As the kubelet computes it for `kubectl top`: usage minus inactive file pages. */
     workingSetMib: (): number =>
-      (numberIn(path.join(memory, isV2 ? "memory.current" : "memory.usage_in_bytes"), "") - numberIn(path.join(memory, "memory.stat"), "inactive_file")) / 2 ** 20,
+      (numberIn(path.join(memory, isV2 ? "memory.current" : "memory.usage_in_bytes"), "") -
+        numberIn(path.join(memory, "memory.stat"), "inactive_file")) /
+      2 ** 20,
   }
 }
 
@@ -158,7 +178,10 @@ async function countingProxy(adminKubeconfig: string) {
   const server = net.createServer({ noDelay: true }, (client) => {
     const upstream = net.connect({ port: Number(targetPort), host: "127.0.0.1", noDelay: true })
     upstream.on("data", (chunk) => (bytes += chunk.length)).on("error", () => client.destroy())
-    client.on("error", () => upstream.destroy()).pipe(upstream).pipe(client)
+    client
+      .on("error", () => upstream.destroy())
+      .pipe(upstream)
+      .pipe(client)
   })
   await once(server.listen(0, apiAddress), "listening")
   const { port } = server.address() as net.AddressInfo

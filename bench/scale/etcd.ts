@@ -15,7 +15,11 @@ function field(number: number, ...parts: readonly Buffer[]): Buffer {
 }
 
 /** Stores each object as JSON under `/registry/PREFIX/NAME`, by the gRPC call `KV.Txn`. */
-export async function putObjects(socket: string, prefix: string, objects: readonly { readonly metadata: { readonly name: string } }[]): Promise<void> {
+export async function putObjects(
+  socket: string,
+  prefix: string,
+  objects: readonly { readonly metadata: { readonly name: string } }[],
+): Promise<void> {
   const session = http2.connect("http://etcd", { createConnection: () => net.connect(socket) })
   for (let from = 0; from < objects.length; from += batchSize) {
     const puts = objects.slice(from, from + batchSize).map((object) => {
@@ -24,7 +28,12 @@ export async function putObjects(socket: string, prefix: string, objects: readon
     })
     const message = Buffer.concat([Buffer.alloc(5), ...puts])
     message.writeUInt32BE(message.length - 5, 1)
-    const call = session.request({ ":method": "POST", ":path": "/etcdserverpb.KV/Txn", "content-type": "application/grpc", te: "trailers" })
+    const call = session.request({
+      ":method": "POST",
+      ":path": "/etcdserverpb.KV/Txn",
+      "content-type": "application/grpc",
+      te: "trailers",
+    })
     let status: unknown
     call.on("trailers", (trailers: http2.IncomingHttpHeaders) => (status = trailers["grpc-status"]))
     await once(call.end(message).resume(), "close")

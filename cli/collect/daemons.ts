@@ -41,13 +41,19 @@ export interface DaemonAnswers {
 const maxStatusPages = 100
 
 /** Adds the further pages of a speaker's status as `status-2.json` and so on. Returns what is missing. */
-async function addStatusPages(files: Record<string, string>, name: string, way: Daemon["ways"][number]): Promise<readonly string[]> {
+async function addStatusPages(
+  files: Record<string, string>,
+  name: string,
+  way: Daemon["ways"][number],
+): Promise<readonly string[]> {
   let body = files["status.json"] ?? ""
   for (let page = 2; ; page++) {
     const next = /"continue":\s*"([^"]+)"/.exec(body)?.[1]
     if (next === undefined) return []
-    const answer = page > maxStatusPages ? undefined : await way.ask(`/debug/status?continue=${encodeURIComponent(next)}`)
-    if (answer === undefined || "failure" in answer || answer.status !== 200) return [`${name}: the status lacks the Services from ${next} on`]
+    const answer =
+      page > maxStatusPages ? undefined : await way.ask(`/debug/status?continue=${encodeURIComponent(next)}`)
+    if (answer === undefined || "failure" in answer || answer.status !== 200)
+      return [`${name}: the status lacks the Services from ${next} on`]
     files[`status-${page}.json`] = body = answer.body
   }
 }

@@ -9,7 +9,11 @@ export const nodeNames = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, i) => ["alpha", "bravo", "charlie"][i] ?? `node-${i}`)
 
 /** A gossip member that is a Troupe speaker. */
-export const troupeMember = (name: string, state: Member["state"] = "alive", meta: Partial<SpeakerMark> = {}): Member => ({
+export const troupeMember = (
+  name: string,
+  state: Member["state"] = "alive",
+  meta: Partial<SpeakerMark> = {},
+): Member => ({
   ...member(name, state),
   mark: { version: markVersion, macs: ["02:00:00:00:00:01"], ...meta },
 })
@@ -24,7 +28,16 @@ export const families = {
 }
 
 /** Endpoints of the Service `default/NAME`. Terminating endpoints still serve. */
-export const endpointsOn = (name: string, ready: readonly string[], terminating: readonly string[] = []): EndpointFacts => ({
+export const endpointsOn = (
+  name: string,
+  ready: readonly string[],
+  terminating: readonly string[] = [],
+): EndpointFacts => ({
   key: `default/${name}`,
-  endpoints: [...ready, ...terminating].map((nodeName, i) => ({ addresses: [`10.244.0.${i + 1}`], nodeName, ready: i < ready.length, serving: true })),
+  endpoints: [...ready, ...terminating].map((nodeName, i) => ({
+    addresses: [`10.244.0.${i + 1}`],
+    nodeName,
+    ready: i < ready.length,
+    serving: true,
+  })),
 })

@@ -6,7 +6,18 @@ import { DesiredState, Replica, type StateUpdate } from "../../../supervision/de
 
 const small = fc.nat(4)
 const step = fc.record({
-  kind: fc.constantFrom("change", "change", "deliver", "deliver", "lose", "check", "resync", "lose-resync", "crash-owner", "crash-replica"),
+  kind: fc.constantFrom(
+    "change",
+    "change",
+    "deliver",
+    "deliver",
+    "lose",
+    "check",
+    "resync",
+    "lose-resync",
+    "crash-owner",
+    "crash-replica",
+  ),
   header: small,
   changes: fc.array(fc.tuple(small, fc.option(small, { nil: undefined })), { maxLength: 3 }),
 })
@@ -14,11 +25,13 @@ const step = fc.record({
 test("a replica holds only states that its owner had, and the newest after one version check", (t) => {
   const property = fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
     let uid = 0
-    const newOwner = () => new DesiredState<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
+    const newOwner = () =>
+      new DesiredState<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
     let [owner, replica, requests] = [newOwner(), new Replica<number, number, number>(), 0]
     /** What a recipient derives from the changed keys alone. */
     const derived = new Map<number, number>()
-    const textOf = ({ header, entries }: typeof owner | typeof replica) => `${header} ${[...entries].map(String).sort().join(" ")}`
+    const textOf = ({ header, entries }: typeof owner | typeof replica) =>
+      `${header} ${[...entries].map(String).sort().join(" ")}`
     const history = new Set([textOf(replica)])
     const channel: StateUpdate<number, number, number>[] = []
     const send = (update: (typeof channel)[number] | undefined) => update && channel.push(update)

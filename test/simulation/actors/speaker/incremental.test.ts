@@ -11,27 +11,49 @@ import { ip, node } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
-import { dualStack, endpointsOn, families, fastFailover, nodeNames, troupeMember } from "../../../support/speaker/large-cluster.ts"
+import {
+  dualStack,
+  endpointsOn,
+  families,
+  fastFailover,
+  nodeNames,
+  troupeMember,
+} from "../../../support/speaker/large-cluster.ts"
 import { tablesAfter } from "../../../support/speaker/tables.ts"
 
 const nodes = nodeNames(14)
 const speakers = nodes.slice(0, 12)
 const services = Array.from({ length: 12 }, (_, i) => `s${i}`)
 const service = fc.constantFrom(...services)
-const address = fc.tuple(fc.constantFrom(families.IPv4, families.IPv6), fc.nat(7)).map(([family, index]) => family(index))
+const address = fc
+  .tuple(fc.constantFrom(families.IPv4, families.IPv6), fc.nat(7))
+  .map(([family, index]) => family(index))
 const spare = { matchLabels: { spare: "yes" } }
 const notSpare = [{ matchExpressions: [{ key: "spare", operator: "DoesNotExist" }] }]
-const withPolicy = (policy: string) => ({ l2Advertisements: [{ ...l2Named("l2", {}), annotations: { "troupe.dev/election-policy": policy } }] })
+const withPolicy = (policy: string) => ({
+  l2Advertisements: [{ ...l2Named("l2", {}), annotations: { "troupe.dev/election-policy": policy } }],
+})
 const configurations = [
   {},
   { l2Advertisements: [l2Named("l2", { nodeSelectors: notSpare, interfaces: ["eth0"] })] },
   { l2Advertisements: [l2Named("l2", { preferredNodeSelectors: [{ weight: 10, preference: spare }] })] },
-  { bgpAdvertisements: [bgpNamed("bgp", { nodeSelectors: notSpare }), bgpNamed("wide", { aggregationLength: 30, communities: ["1:2"] })] },
+  {
+    bgpAdvertisements: [
+      bgpNamed("bgp", { nodeSelectors: notSpare }),
+      bgpNamed("wide", { aggregationLength: 30, communities: ["1:2"] }),
+    ],
+  },
   { peers: [] },
   withPolicy("sticky"),
   withPolicy("spread"),
 ]
-const nodeStates: readonly Partial<NodeFacts>[] = [{}, {}, { labels: spare.matchLabels }, { networkUnavailable: true }, { taints: [{ key: "troupe.dev/drain", value: "", effect: "NoSchedule" }] }]
+const nodeStates: readonly Partial<NodeFacts>[] = [
+  {},
+  {},
+  { labels: spare.matchLabels },
+  { networkUnavailable: true },
+  { taints: [{ key: "troupe.dev/drain", value: "", effect: "NoSchedule" }] },
+]
 const memberStates: readonly ((name: string, address: string) => Member)[] = [
   (name) => troupeMember(name, "alive", { claims: [] }),
   (name) => troupeMember(name, "dead", { claims: [] }),
@@ -41,7 +63,23 @@ const memberStates: readonly ((name: string, address: string) => Member)[] = [
 ]
 
 const action = fc.record({
-  kind: fc.constantFrom("service", "delete", "endpoints", "node", "node", "delete-node", "member", "member", "member", "configure", "kill", "lose", "wait", "wait", "wait"),
+  kind: fc.constantFrom(
+    "service",
+    "delete",
+    "endpoints",
+    "node",
+    "node",
+    "delete-node",
+    "member",
+    "member",
+    "member",
+    "configure",
+    "kill",
+    "lose",
+    "wait",
+    "wait",
+    "wait",
+  ),
   service,
   ips: fc.uniqueArray(address, { minLength: 1, maxLength: 2, selector: (text) => text.includes(":") }),
   node: fc.constantFrom(...nodes),
@@ -54,7 +92,11 @@ type Action = typeof action extends fc.Arbitrary<infer Value> ? Value : never
 const pick = <Value>(values: readonly Value[], choice: number) => values[choice % values.length] as Value
 
 function changeCluster(cluster: MemoryClusterApi, { kind, service: name, ips, choice, ...rest }: Action): void {
-  if (kind === "service") put(cluster, name, ips[0] ?? "", { ingress: ips.map((text) => ({ ip: text })), externalTrafficPolicy: pick(["Local", "Cluster"], choice) })
+  if (kind === "service")
+    put(cluster, name, ips[0] ?? "", {
+      ingress: ips.map((text) => ({ ip: text })),
+      externalTrafficPolicy: pick(["Local", "Cluster"], choice),
+    })
   if (kind === "delete") cluster.deleteService(`default/${name}`)
   if (kind === "endpoints") cluster.putEndpoints(endpointsOn(name, rest.ready, rest.terminating))
   if (kind === "node") cluster.putNode(node(rest.node, pick(nodeStates, choice)))
@@ -76,52 +118,73 @@ const startAfter = (actions: readonly Action[], seed: number) =>
 
 function tablesOf(it: Speaker) {
   const { entries, wire } = tablesAfter(it.layer2.at(-1) ?? []).at(-1) ?? {}
-  return { entries, standby: wire?.standby, members: wire?.members, peers: it.peers() ?? [], statuses: it.cluster.serviceStatuses }
+  return {
+    entries,
+    standby: wire?.standby,
+    members: wire?.members,
+    peers: it.peers() ?? [],
+    statuses: it.cluster.serviceStatuses,
+  }
 }
 
 /** The status of one Service holds its election among all nodes. */
 async function assertFullElections(it: Speaker): Promise<void> {
   const { standby = [] } = tablesOf(it)
   for (const key of it.cluster.services.keys()) {
-    const { services: [status], liveness } = await it.status({ service: key })
+    const {
+      services: [status],
+      liveness,
+    } = await it.status({ service: key })
     const decision = status?.verdict.decision
     assert.ok(decision?.kind === "considered")
     assert.equal(status?.layer2.announced, decision.layer2.decision.kind === "announce")
-    const candidates = decision.layer2.because.find((reason) => reason.rule === "election")?.candidates.map((ranked) => ranked.node)
+    const candidates = decision.layer2.because
+      .find((reason) => reason.rule === "election")
+      ?.candidates.map((ranked) => ranked.node)
     if (liveness?.state !== "on" || candidates === undefined) continue
     const place = candidates.indexOf("charlie")
-    const ahead = standby.find((entry) => entry.ip === decision.ips[0])?.ahead?.filter((name) => candidates.includes(name))
-    if (place !== 0) assert.deepEqual(ahead, place > 0 && place <= maxLivingAhead ? candidates.slice(0, place) : undefined)
+    const ahead = standby
+      .find((entry) => entry.ip === decision.ips[0])
+      ?.ahead?.filter((name) => candidates.includes(name))
+    if (place !== 0)
+      assert.deepEqual(ahead, place > 0 && place <= maxLivingAhead ? candidates.slice(0, place) : undefined)
   }
 }
 
 test("changes, lost messages and crashes give the same tables as computing everything anew", async (t) => {
   t.timeout(300_000)
   let lost = 0
-  const property = fc.asyncProperty(fc.array(action, { minLength: 5, maxLength: 50, size: "max" }), fc.nat(), async (actions, seed) => {
-    const members = new Map(speakers.map((name) => [name, troupeMember(name, "alive", { claims: [] })]))
-    const it = await startAfter([], seed)
-    await it.members(...members.values())
-    for (const one of actions) {
-      changeCluster(it.cluster, one)
-      if (one.kind === "kill") await it.system.kill(`/speaker/${pick(["layer2", "bgp", "peers", "reports", "announcer", "api", `announcer/default~${one.service}`], one.choice)}`)
-      if (one.kind === "lose") it.loseNextUpdate(pick(["layer2", "bgp"] as const, one.choice), () => lost++)
-      if (one.kind === "wait") await it.pass(one.choice)
-      if (one.kind === "member" && one.node !== "charlie") {
-        members.set(one.node, pick(memberStates, one.choice)(one.node, one.ips[0] ?? ""))
-        await it.members(...members.values())
+  const property = fc.asyncProperty(
+    fc.array(action, { minLength: 5, maxLength: 50, size: "max" }),
+    fc.nat(),
+    async (actions, seed) => {
+      const members = new Map(speakers.map((name) => [name, troupeMember(name, "alive", { claims: [] })]))
+      const it = await startAfter([], seed)
+      await it.members(...members.values())
+      for (const one of actions) {
+        changeCluster(it.cluster, one)
+        if (one.kind === "kill")
+          await it.system.kill(
+            `/speaker/${pick(["layer2", "bgp", "peers", "reports", "announcer", "api", `announcer/default~${one.service}`], one.choice)}`,
+          )
+        if (one.kind === "lose") it.loseNextUpdate(pick(["layer2", "bgp"] as const, one.choice), () => lost++)
+        if (one.kind === "wait") await it.pass(one.choice)
+        if (one.kind === "member" && one.node !== "charlie") {
+          members.set(one.node, pick(memberStates, one.choice)(one.node, one.ips[0] ?? ""))
+          await it.members(...members.values())
+        }
       }
-    }
-    await it.pass(6000)
-    await it.members(...members.values())
-    await it.pass(21_000)
-    const fresh = await startAfter(actions, seed)
-    await fresh.members(...members.values())
-    await fresh.pass(1000)
-    assert.deepEqual(tablesOf(it), tablesOf(fresh))
-    await assertFullElections(it)
-    await Promise.all([it.system.stop(), fresh.system.stop()])
-  })
+      await it.pass(6000)
+      await it.members(...members.values())
+      await it.pass(21_000)
+      const fresh = await startAfter(actions, seed)
+      await fresh.members(...members.values())
+      await fresh.pass(1000)
+      assert.deepEqual(tablesOf(it), tablesOf(fresh))
+      await assertFullElections(it)
+      await Promise.all([it.system.stop(), fresh.system.stop()])
+    },
+  )
   await fc.assert(property, { numRuns: 100, endOnFailure: true })
   t.true(lost > 10, `${lost} updates were lost`)
 })

@@ -3,7 +3,14 @@ import { serialize } from "node:v8"
 import test from "ava"
 import { node } from "../../../support/announcer/facts.ts"
 import { put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
-import { dualStack, endpointsOn, families, fastFailover, nodeNames, troupeMember } from "../../../support/speaker/large-cluster.ts"
+import {
+  dualStack,
+  endpointsOn,
+  families,
+  fastFailover,
+  nodeNames,
+  troupeMember,
+} from "../../../support/speaker/large-cluster.ts"
 
 async function started(services: number, nodes: number): Promise<Speaker> {
   const it = await speaker({
@@ -22,7 +29,8 @@ async function started(services: number, nodes: number): Promise<Speaker> {
 
 async function workOf(it: Speaker, change: () => Promise<void>) {
   const decisions = async () => (await it.metrics()).deciding?.results.success ?? Number.NaN
-  const bytes = () => [...it.layer2.flat(), ...it.bgp.flat()].reduce((sum, message) => sum + serialize(message).length, 0)
+  const bytes = () =>
+    [...it.layer2.flat(), ...it.bgp.flat()].reduce((sum, message) => sum + serialize(message).length, 0)
   const [decisionsBefore, bytesBefore] = [await decisions(), bytes()]
   await change()
   return { decisions: (await decisions()) - decisionsBefore, bytes: bytes() - bytesBefore }
@@ -47,7 +55,11 @@ test("a change that no rule reads causes no decision", async (t) => {
   const it = await started(50, 20)
   const work = await workOf(it, async () => {
     await it.change((cluster) => cluster.putNode(node("alpha", { labels: { team: "a" } })))
-    await it.change((cluster) => cluster.putNode(node("bravo", { taints: [{ key: "node.kubernetes.io/unschedulable", value: "", effect: "NoSchedule" }] })))
+    await it.change((cluster) =>
+      cluster.putNode(
+        node("bravo", { taints: [{ key: "node.kubernetes.io/unschedulable", value: "", effect: "NoSchedule" }] }),
+      ),
+    )
     await it.change((cluster) => cluster.putNode(node("without-speaker")))
     await it.layer2Report({ interfaces: ["eth0", "pod1"] })
   })

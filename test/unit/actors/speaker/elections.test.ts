@@ -4,7 +4,14 @@ import { rank } from "../../../../decisions/announcement/election.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
-import { dualStack, endpointsOn, families, fastFailover, nodeNames, troupeMember } from "../../../support/speaker/large-cluster.ts"
+import {
+  dualStack,
+  endpointsOn,
+  families,
+  fastFailover,
+  nodeNames,
+  troupeMember,
+} from "../../../support/speaker/large-cluster.ts"
 import { tablesAfter } from "../../../support/speaker/tables.ts"
 
 const names = nodeNames(3)
@@ -19,7 +26,8 @@ async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi
     await it.members(...names.map((name) => troupeMember(name)), ...(kind === "mixed" ? [member("metallb")] : []))
     speakers.set(nodeName, it)
   }
-  const where = (holds: (it: Speaker) => boolean | undefined) => [...speakers].flatMap(([name, it]) => (holds(it) ? [name] : []))
+  const where = (holds: (it: Speaker) => boolean | undefined) =>
+    [...speakers].flatMap(([name, it]) => (holds(it) ? [name] : []))
   return {
     speakers,
     answering: (address: string) => where((it) => it.addresses()?.includes(address)),
@@ -50,7 +58,10 @@ for (const [family, addressOf] of Object.entries(families)) {
     const it = await ring("troupe", disjoint)
     t.deepEqual(it.answering(address), [first])
     const status = await it.speakers.get(second)?.status({ service: "default/b" })
-    t.regex(status?.services[0]?.layer2.reasons.join() ?? "", new RegExp(`${first} announces the shared address for default/a`))
+    t.regex(
+      status?.services[0]?.layer2.reasons.join() ?? "",
+      new RegExp(`${first} announces the shared address for default/a`),
+    )
     await it.change((cluster) => {
       cluster.putEndpoints(endpointsOn("a", [first, third]))
       cluster.putEndpoints(endpointsOn("b", [second, third]))
@@ -93,15 +104,23 @@ for (const [family, addressOf] of Object.entries(families)) {
       for (const [i, one] of addresses.entries()) put(cluster, `s${i}`, one)
     })
     for (const [name, it] of speakers) {
-      const expected = addresses.map((one) => ({ ip: one, interfaces: "all", ahead: hashOrder(one).slice(0, hashOrder(one).indexOf(name)) }))
-      t.deepEqual(tablesAfter(it.layer2.flat()).at(-1)?.wire?.standby, expected.filter(({ ahead }) => ahead.length > 0))
+      const expected = addresses.map((one) => ({
+        ip: one,
+        interfaces: "all",
+        ahead: hashOrder(one).slice(0, hashOrder(one).indexOf(name)),
+      }))
+      t.deepEqual(
+        tablesAfter(it.layer2.flat()).at(-1)?.wire?.standby,
+        expected.filter(({ ahead }) => ahead.length > 0),
+      )
     }
   })
 }
 
 test("one node answers if a dual-stack Service shares its second address", async (t) => {
   const v4 = families.IPv4(0)
-  const v6 = Array.from({ length: 20 }, (_, i) => families.IPv6(i)).find((one) => hashOrder(one)[0] !== hashOrder(v4)[0]) ?? ""
+  const v6 =
+    Array.from({ length: 20 }, (_, i) => families.IPv6(i)).find((one) => hashOrder(one)[0] !== hashOrder(v4)[0]) ?? ""
   const it = await ring("troupe", (cluster) => {
     put(cluster, "a", v4, { ingress: [{ ip: v4 }, { ip: v6 }] })
     put(cluster, "b", v6)
