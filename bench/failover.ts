@@ -1,7 +1,7 @@
 // How long nobody answers ARP for an address when its leader fails, seen by a client that asks every 10 ms:
 // `node bin/with-node.mjs bench/failover.ts [--runs 50] [--nodes 3,5] [--faults kill,link,stop] [--gossip-runs 5]`.
 // `--quiet-minutes 10`: no fault; both cores loaded and speakers paused for 300 ms, to count false take-overs, and with
-// `--probe-loss 5` that share of the ARP frames that reach each node is lost besides, of questions and answers alike.
+// `--probe-loss 5` that share of the heartbeat and ARP frames that reach each node is lost besides.
 import { type ChildProcess, spawn } from "node:child_process"
 import fs from "node:fs"
 import os from "node:os"

@@ -41,6 +41,7 @@ export interface Resolved {
   readonly bind: Endpoint
   /** The port is 0 where the bound one is meant. */
   readonly advertise: { readonly address: Ip; readonly port: number }
+  readonly secrets: readonly Uint8Array[]
   readonly keys: readonly Uint8Array[]
   readonly label: Uint8Array
   readonly settings: Settings
@@ -81,6 +82,7 @@ export function resolveConfig(config: GossipConfig): Result<Resolved, string> {
     name,
     bind: { address: bind, port: bindPort },
     advertise: { address, port },
+    secrets: secret && secret.length > 0 ? [secret] : [],
     keys,
     label,
     settings,

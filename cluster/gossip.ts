@@ -15,7 +15,7 @@ import {
 } from "./swim/state.ts"
 import { step } from "./swim/step.ts"
 import { KnownRing } from "./known-ring.ts"
-import type { GossipCommand, GossipCounters, Members, Verify } from "./messages.ts"
+import type { GossipCommand, GossipCounters, GossipKeys, Members, Verify } from "./messages.ts"
 import { openSockets } from "./sockets.ts"
 import { encodeMark } from "./speaker-mark.ts"
 import { SpokenKeys } from "./spoken-keys.ts"
@@ -48,6 +48,8 @@ interface GossipState {
   readonly tally: Tally
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
   readonly datagrams: { came: number; read: number }
+  readonly secrets: readonly Uint8Array[]
+  readonly keySubscriber: ActorRef<GossipKeys> | undefined
   readonly subscriber: ActorRef<Members> | undefined
   /** When the subscriber was last told the members. */
   readonly toldMs: number
@@ -100,6 +102,8 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
         return advance(state, { kind: "peers", peers: peersOf(state, message.addresses, context) }, context)
       case "subscribe":
         return tellMembers({ ...state, subscriber: message.subscriber }, context)
+      case "subscribe-keys":
+        return publishKeys({ ...state, keySubscriber: message.subscriber }, context)
       case "tell-members":
         return tellMembers(state, context)
       case "leave":
@@ -111,7 +115,7 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
         const active = message.keyring.active.flatMap(metallbKeys)
         state.security.keys = [...active, ...message.keyring.retired.flatMap(metallbKeys)]
         state.spoken.replace(active)
-        return state
+        return publishKeys({ ...state, secrets: [...message.keyring.active, ...message.keyring.retired] }, context)
       }
       case "sync":
         return advance(state, { kind: "sync", node: message.name }, context)
@@ -201,6 +205,8 @@ async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
     spoken,
     tally,
     datagrams,
+    secrets: config.secrets,
+    keySubscriber: undefined,
     subscriber: undefined,
     toldMs: Number.NEGATIVE_INFINITY,
     leavers: [],
@@ -210,6 +216,11 @@ async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
     packetsSent: 0,
   }
   return advance(state, { kind: "start" }, context)
+}
+
+function publishKeys(state: GossipState, context: Gossip): GossipState {
+  if (state.keySubscriber !== undefined) context.send(state.keySubscriber, { kind: "keys", keys: state.secrets })
+  return state
 }
 
 function verify(state: GossipState, question: Verify, context: Gossip): GossipState {

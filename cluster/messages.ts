@@ -23,7 +23,19 @@ export type GossipCommand =
   /** Replaces the keys that were derived from `secretKey`. */
   | { readonly kind: "keyring"; readonly keyring: Keyring }
   | Verify
+  | SubscribeKeys
   | { readonly kind: "counters"; readonly replyTo: ActorRef<GossipCounters> }
+
+/** Requests the gossip secrets, now and after each change. Replaces the previous subscriber. */
+export interface SubscribeKeys {
+  readonly kind: "subscribe-keys"
+  readonly subscriber: ActorRef<GossipKeys>
+}
+export interface GossipKeys {
+  readonly kind: "keys"
+  /** The raw secrets that gossip accepts. Empty if gossip is not encrypted. */
+  readonly keys: readonly Uint8Array[]
+}
 
 /**
  * Asks whether that member answers within the time, directly or through others. The answer changes nothing in the ring.

@@ -10,24 +10,35 @@ import { bitsOf, parsePrefix, prefixAround } from "../protocols/prefix.ts"
  * flags: one byte, 1 when drained, 2 when deaf; without any there is no such section.
  * subnets: one byte, 1 when they are all of them; then each as two bytes of interface tag, the length of the prefix
  * (plus 64 for IPv6), and as many bytes of it as are not zero by definition.
+ * downLinks: the number of interfaces, two bytes of tag for each, then subnets as above.
  * claims: `mark-claims.ts`.
  */
-const types = { flags: 1, subnets: 3, claims: 4 } as const
+const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
 const flags = { drained: 1, deaf: 2 } as const
 const headBytes = 3
 /** The most bytes for subnets, so that a node with very many subnets still has room for its claims. */
 const mostSubnetBytes = 180
+/** Limits for `downLinks`. Heartbeats still cover the links that are left out. */
+const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
 
-type Sections = Pick<SpeakerMark, "subnets" | "claims" | "drained" | "deaf">
+type Sections = Pick<SpeakerMark, "subnets" | "claims" | "drained" | "deaf" | "downLinks">
 
 /** Encodes as many subnets and claims as there is room for. */
-export function encodeSections({ subnets, claims, drained, deaf }: Sections, room: number): readonly number[] {
+export function encodeSections(
+  { subnets, claims, drained, deaf, downLinks }: Sections,
+  room: number,
+): readonly number[] {
   const bytes: number[] = []
   const add = (type: number, content: readonly number[]) =>
     void bytes.push(type, content.length >> 8, content.length & 255, ...content)
   const flagged = (drained === true ? flags.drained : 0) | (deaf === true ? flags.deaf : 0)
   if (flagged !== 0) add(types.flags, [flagged])
+  if (downLinks !== undefined) {
+    const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
+    const prefixes = downLinks.subnets.slice(0, maxDown.subnets).flatMap((subnet) => encodeSubnet(subnet) ?? [])
+    add(types.downLinks, [tags.length, ...tags.flatMap((tag) => [tag >> 8, tag & 255]), 1, ...prefixes])
+  }
   if (subnets !== undefined) {
     const content = [1]
     for (const subnet of subnets.list) {
@@ -61,6 +72,10 @@ export function decodeSections(bytes: Uint8Array): Sections | undefined {
       const subnets = decodeSubnets(content)
       if (subnets === undefined) return undefined
       sections = { ...sections, subnets }
+    } else if (bytes[at] === types.downLinks) {
+      const downLinks = decodeDownLinks(content)
+      if (downLinks === undefined) return undefined
+      sections = { ...sections, downLinks }
     } else if (bytes[at] === types.claims) {
       const claims = decodeClaims(content)
       if (claims === undefined) return undefined
@@ -69,6 +84,13 @@ export function decodeSections(bytes: Uint8Array): Sections | undefined {
     at += headBytes + length
   }
   return sections
+}
+
+function decodeDownLinks(bytes: Uint8Array): DownLinks | undefined {
+  const [length = 0] = bytes
+  const subnets = decodeSubnets(bytes.subarray(1 + 2 * length))?.list
+  const interfaces = Array.from({ length }, (_, i) => ((bytes[1 + 2 * i] ?? 0) << 8) | (bytes[2 + 2 * i] ?? 0))
+  return subnets && { interfaces, subnets }
 }
 
 function encodeSubnet({ interface: tag, prefix: text }: MarkSubnet): readonly number[] | undefined {
@@ -166,6 +188,16 @@ export interface SpeakerMark {
   readonly drained?: true
   /** It does not listen on the wire. Absent: it does. */
   readonly deaf?: true
+  /** Absent if no link that matters to an election is down. */
+  readonly downLinks?: DownLinks
+}
+
+/** The links of a node that are switched off or have no carrier. */
+export interface DownLinks {
+  /** `interfaceTag` of those that an L2Advertisement names. */
+  readonly interfaces: readonly number[]
+  /** The subnets that only these links reach. */
+  readonly subnets: readonly MarkSubnet[]
 }
 
 export interface MarkSubnets {
@@ -195,7 +227,7 @@ const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** memberlist takes no more. */
 const mostBytes = 512
-/** Other nodes cannot recognise the MACs of a node beyond this number. */
+/** Further MACs are known only from heartbeats. */
 const mostMacs = { 1: 84, 2: 16 } as const
 
 /** What does not fit is left out: subnets with a note, claims from the end. */

@@ -1,3 +1,4 @@
+import { minPacketsPerSecond } from "../actors/layer2/node-resources.ts"
 import { compilePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../actors/announcer/messages.ts"
@@ -288,6 +289,11 @@ function bgpThreads(
 
 function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["threads"], "gossip" | "bgp" | "bfd"> {
   const excludeInterfaces = excludedInterfaces()
+  const packetLimit = flags.number("layer2-max-packets-per-second")
+  if (packetLimit !== 0 && packetLimit < minPacketsPerSecond)
+    throw new UserError(
+      `--layer2-max-packets-per-second must be 0 or at least ${minPacketsPerSecond}, not ${packetLimit}`,
+    )
   const repeatSeconds = flags.number("layer2-repeat-seconds")
   const layer2: Layer2ThreadConfig = omitUndefined({
     logLevel,
@@ -295,6 +301,7 @@ function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["t
     stepDowns: stepDowns.layer2,
     excludeInterfaces,
     ...(repeatSeconds === 0 ? {} : { repeatSeconds }),
+    maxPacketsPerSecond: packetLimit || undefined,
     promiscuousInterfaces: interfacesOf(flags, "layer2-promiscuous", "promiscuousInterfaces"),
     allMulticastInterfaces: interfacesOf(flags, "layer2-allmulti", "allMulticastInterfaces"),
   })

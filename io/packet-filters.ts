@@ -146,6 +146,8 @@ const filters = {
   "arp-claim": arpClaims,
   "neighbour-solicitation": neighbourDiscovery(135),
   "neighbour-advertisement": neighbourDiscovery(136),
+  // The socket is bound to the EtherType.
+  heartbeat: [accept],
   bfd,
   connection: connections,
   "connection-ipv6": connections6,

@@ -150,6 +150,7 @@ const etherTypeOf = {
   "arp-claim": etherType.arp,
   "neighbour-solicitation": etherType.ipv6,
   "neighbour-advertisement": etherType.ipv6,
+  heartbeat: etherType.heartbeat,
   bfd: etherType.ipv4,
   connection: etherType.ipv4,
   "connection-ipv6": etherType.ipv6,

@@ -227,6 +227,7 @@ export interface PacketFilter {
     | "arp-claim"
     | "neighbour-solicitation"
     | "neighbour-advertisement"
+    | "heartbeat"
     | "bfd"
     | "connection"
     | "connection-ipv6"

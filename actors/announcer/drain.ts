@@ -15,7 +15,7 @@ import type { Decided } from "./service.ts"
  *
  * 1. All Services are decided anew. `decision/electorate.ts` says which nodes may take over.
  * 2. The layer 2 thread is told which addresses it hands over. It goes on answering for each until it hears the next node,
- *    for two seconds at most (`cluster/liveness/hand-over.ts`).
+ *    for two seconds at most (`cluster/liveness/ownership.ts`).
  * 3. Gossip tells the other speakers of the drain, and they take the addresses over.
  *
  * Meanwhile BGP peers hear that the routes are about to go (`../session/routes.ts`), and 0.3 s later they are withdrawn. A

@@ -14,7 +14,7 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { drainsIn } from "./drain.ts"
 import { electionOf, spreadAnew } from "./election-facts.ts"
 import { inputOf, isWanted, prefixesOf, updateRecord } from "./facts.ts"
-import { livenessOf, stateOf } from "./members.ts"
+import { downLinksIn, livenessOf, stateOf } from "./members.ts"
 import { type Decided, serviceActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { Message } from "./wiring.ts"
@@ -46,6 +46,7 @@ function viewOf(state: AnnouncerState): ClusterView | undefined {
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     standings: livenessOf(config, members) === "on" || undefined,
     election: electionOf(config, snapshot, members, spreading),
+    downLinks: livenessOf(config, members) === "on" ? downLinksIn(members) : undefined,
     drained,
     unaware: matters ? unaware : undefined,
     leaving: drain.leaving || undefined,

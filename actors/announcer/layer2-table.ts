@@ -8,7 +8,7 @@ import type { DesiredState } from "../../supervision/desired-state.ts"
 import { mergeReports } from "../layer2/counts.ts"
 import type { Layer2Address, Layer2Happened, Layer2Header, Layer2Report } from "../layer2/messages.ts"
 import type { Facts } from "./facts.ts"
-import { isLinkDown, type KnownMembers, livenessOf, stateOf } from "./members.ts"
+import { type KnownMembers, livenessOf, stateOf } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The table that the announcer sent to the layer 2 thread last, and the last report of that thread. */
@@ -61,10 +61,10 @@ export function noteTakeover({ taken, yielded }: Layer2, { happening }: Layer2Ha
 
 /** The addresses that changed hands on the wire, by the thread's report or since. */
 export function changedHands({ report, taken, yielded }: Layer2, nowMs: number) {
-  const reported = { taken: new Set<string>(report?.wire?.taken), yielded: new Set<string>(report?.wire?.yielded) }
+  const reported = new Set<string>(report?.wire?.yielded)
   return {
-    isTaken: (ip: Ip): boolean => reported.taken.has(ip) || isRecent(taken.get(ip), nowMs),
-    isYielded: (ip: Ip): boolean => reported.yielded.has(ip) || isRecent(yielded.get(ip), nowMs),
+    isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
+    isYielded: (ip: Ip): boolean => reported.has(ip) || isRecent(yielded.get(ip), nowMs),
   }
 }
 
@@ -154,6 +154,5 @@ function onWire(member: Member): WireMember[] {
   const address = parseIp(member.address)
   if (address === undefined) return []
   const { name, port, mark } = member
-  const linkDown = isLinkDown(member) ? { linkDown: true as const } : {}
-  return [{ name, address, port, macs: mark?.macs ?? [], ...linkDown, state: stateOf(member) }]
+  return [{ name, address, port, macs: mark?.macs ?? [], state: stateOf(member) }]
 }

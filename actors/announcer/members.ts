@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Member as WireMember } from "../../cluster/liveness/state.ts"
 import type { Member } from "../../cluster/messages.ts"
-import type { SpeakerMark } from "../../cluster/speaker-mark.ts"
+import type { DownLinks, SpeakerMark } from "../../cluster/speaker-mark.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
@@ -105,8 +105,13 @@ export function withContested(
 export const stateOf = (member: Member | undefined): WireMember["state"] =>
   member?.state === "left" ? "left" : member?.state === "alive" || member?.state === "suspect" ? "alive" : "dead"
 
-/** The member told the others that none of its interfaces can announce now. */
-export const isLinkDown = (member: Member | undefined): boolean => member?.mark?.macs.length === 0
+/** Returns the down links of all live members by name, or undefined if there are none. */
+export function downLinksIn({ byName }: KnownMembers): ReadonlyMap<string, DownLinks> | undefined {
+  const found = new Map<string, DownLinks>()
+  for (const [name, member] of byName)
+    if (member.mark?.downLinks !== undefined && stateOf(member) === "alive") found.set(name, member.mark.downLinks)
+  return found.size === 0 ? undefined : found
+}
 
 /**
  * Whether speakers take addresses over by what they hear on the wire. All living speakers must take part: one that does

@@ -1,5 +1,7 @@
 import { addressTag, type MarkClaim, markVersion, type SpeakerMark } from "../../cluster/speaker-mark.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { relevantDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import type { Records } from "./facts.ts"
@@ -122,12 +124,13 @@ const ownClaims = (
 function heldIn({ records, layer2, yieldedToWitness }: ClaimFacts, nowMs: number): ReadonlyMap<Ip, Held> {
   const held = new Map<Ip, Held>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isTaken, isYielded } = changedHands(layer2, nowMs)
+  const { isJustTaken, isYielded } = changedHands(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { standing, announcement } = decided ?? {}
     const [ip] = standing?.ips ?? []
     if (standing?.sticky === undefined || ip === undefined) continue
-    const taken = isTaken(ip)
+    // A lasting take-over must not renew the claim, or both sides of a cut segment would outbid each other for ever.
+    const taken = isJustTaken(ip)
     const leads = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (taken || leads) held.set(ip, { usual: standing.sticky.usual, taken })
   }
@@ -144,6 +147,7 @@ export function markOfOurs(
   members: ClaimFacts["members"],
   report: Layer2Report | undefined,
   drained: boolean,
+  view: ClusterView | undefined,
 ): SpeakerMark | undefined {
   if (config.gossip === undefined || config.wire === undefined || report?.macs === undefined) return undefined
   // An announcer before this one may have claimed addresses: gossip tells first which.
@@ -152,6 +156,7 @@ export function markOfOurs(
     version: markVersion,
     macs: report.macs,
     subnets: report.subnets,
+    downLinks: view && report.down && relevantDownLinks(report.down, view),
     claims: ownClaims(claiming, config.nodeName, members),
     drained: drained || undefined,
     deaf: !config.wire.liveness || undefined,

@@ -155,7 +155,7 @@ export function claimWhatIsHeld(state: AnnouncerState, context: Context<Message>
 /** Tells gossip what this node says of itself, if that has changed. */
 export function introduceOurselves(state: AnnouncerState, context: Context<Message>): void {
   const { config, members, layer2, sticky, drain } = state
-  const mark = markOfOurs(sticky, config, members, layer2.report, drain.marked)
+  const mark = markOfOurs(sticky, config, members, layer2.report, drain.marked, state.view)
   if (config.gossip === undefined || mark === undefined || isDeepStrictEqual(mark, sticky.mark)) return
   state.sticky = { ...sticky, mark }
   context.send(config.gossip, { kind: "mark", mark })

@@ -1,4 +1,4 @@
-import { describeCause, describeLiveness } from "../../cluster/liveness/judge.ts"
+import { describeCause } from "../../cluster/liveness/judge.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
 import type { Entry } from "./entry.ts"
 
@@ -7,7 +7,7 @@ export function wireEntry({ atMs, interface: name, happening }: Layer2Happened):
   switch (happening.what) {
     case "taken-over": {
       const { ip, from, cause, because } = happening
-      const evidence = because.map(describeLiveness).join("; ")
+      const evidence = because.join("; ")
       const why = `${describeCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
       return { atMs, what: "taken-over", ips: [ip], from, because: `on ${name}, ${why}` }
     }

@@ -16,7 +16,7 @@ export interface HeardAsker extends Omit<Asker, "atMs"> {
 /** By the address that was asked for; the newest last. */
 export type Askers = ReadonlyMap<Ip, readonly Asker[]>
 
-/** How many hosts are remembered for each address. Two or three are the nodes next in line: their speakers ask all the time. */
+/** How many hosts are remembered for each address. One of them is the speaker that checks reachability. */
 export const askersKept = 8
 
 /** Adds the newer requests in `more`. An address that no host has asked for since keeps its list. */

@@ -24,32 +24,38 @@ export function heard(bursts: Bursts, before: ReadonlySet<Ip>, now: ReadonlySet<
   return next
 }
 
-/** Begins the burst of an address again, although the address is not new. */
-export const again = (bursts: Bursts, ip: Ip, nowMs: number): Bursts =>
-  new Map([...bursts, [ip, { left: burstsPerAddress, dueMs: nowMs }]])
+/** Restarts the bursts of addresses that are not new. These are one announcement shorter, and new addresses go first. */
+export function again(bursts: Bursts, ips: readonly Ip[], nowMs: number): Bursts {
+  const next = new Map(bursts)
+  for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
+  return next
+}
 
 /**
- * Takes the announcements that are due. `repeatMs`: time between two announcements after the burst; absent: there are
- * none.
+ * Takes the announcements that are due, first announcements before repetitions, until `trySend` refuses one.
+ * `repeatMs` is the time between announcements after the burst; if absent, there are none.
  */
 export function takeDue(
   bursts: Bursts,
   nowMs: number,
   repeatMs?: number,
-): { readonly due: readonly Ip[]; readonly bursts: Bursts } {
+  trySend: (ip: Ip) => boolean = () => true,
+): { readonly due: readonly Ip[]; readonly bursts: Bursts; readonly isLimited: boolean } {
   const due: Ip[] = []
   const next = new Map(bursts)
-  for (const [ip, { dueMs }] of bursts) {
-    if (dueMs > nowMs) continue
-    if (due.push(ip) === batch) break
+  for (const isFirst of [true, false]) {
+    for (const [ip, { left, dueMs }] of bursts) {
+      if (due.length === batch) break
+      if (dueMs > nowMs || (left === burstsPerAddress) !== isFirst) continue
+      if (!trySend(ip)) return { due, bursts: next, isLimited: true }
+      due.push(ip)
+      // Reinserting moves the address to the end of the queue.
+      next.delete(ip)
+      if (left > 1) next.set(ip, { left: left - 1, dueMs: nowMs + intervalMs })
+      else if (repeatMs !== undefined) next.set(ip, { left: 0, dueMs: nowMs + repeatMs })
+    }
   }
-  for (const ip of due) {
-    const left = (bursts.get(ip)?.left ?? 0) - 1
-    if (left > 0) next.set(ip, { left, dueMs: nowMs + intervalMs })
-    else if (repeatMs !== undefined) next.set(ip, { left: 0, dueMs: nowMs + repeatMs })
-    else next.delete(ip)
-  }
-  return { due, bursts: next }
+  return { due, bursts: next, isLimited: false }
 }
 
 /** The time until the next announcement. Undefined: none is left. */

@@ -9,6 +9,8 @@ import { type Answer, answerOn, changedOverrides, includesInterface, overridden 
 import { again, type Bursts, heard, nextInMs, takeDue } from "./bursts.ts"
 import { type Counts, Ledger } from "./counts.ts"
 import type { Layer2Address, Layer2Wire } from "./messages.ts"
+import { LinkActivity } from "./link-activity.ts"
+import type { NodeResources } from "./node-resources.ts"
 import { type Protocol, Responder } from "./responder.ts"
 import { watchedOn } from "./watch-of.ts"
 import { watchActor, type WatchMessage, type WatchReports, type WatchSays } from "./watch.ts"
@@ -16,6 +18,7 @@ import { nothingDiffers } from "./wire.ts"
 
 export interface InterfaceConfig {
   readonly settings: InterfaceSettings
+  readonly resources: NodeResources
   readonly parent: ActorRef<InterfaceNews | WatchReports>
   /** The one table of this thread. The parent changes it, and then sends `desired` with the changed addresses. */
   readonly table: ReadonlyMap<Ip, Layer2Address>
@@ -70,6 +73,7 @@ export type InterfaceMessage =
 export interface InterfaceState {
   readonly config: InterfaceConfig
   readonly ledger: Ledger
+  readonly activity: LinkActivity
   readonly desired: InterfaceDesired | undefined
   /** The table's answers that are in force. */
   readonly answers: Map<Ip, Answer>
@@ -91,11 +95,11 @@ export interface InterfaceState {
 type Self = Context<InterfaceMessage>
 
 /**
- * After this time, new counts go to the actor above. Other nodes ask for each address all the time, so there are always new
- * counts, and most are for metrics alone.
+ * After this time, new counts go to the actor above. Most are for metrics alone.
  */
 const flushMs = 2000
 const flushSoonMs = 200
+const limitRetryMs = 100
 /** The table comes into force in any case: a watch that crashes must not keep an address silent. */
 const watchLateMs = 50
 
@@ -111,6 +115,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
   start: (config, context) => ({
     config,
     ledger: new Ledger((soon) => context.timers.set("flush", soon ? flushSoonMs : flushMs, { kind: "flush" })),
+    activity: new LinkActivity(),
     desired: undefined,
     answers: new Map(),
     waiting: undefined,
@@ -135,7 +140,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
       case "wire":
         return wired(state, message, context)
       case "announce":
-        return announceAgain(state, message.ip, message.how, context)
+        return announceAgain(state, message.ips, message.how, context)
       case "burst":
         return announce(state, context)
       case "flush":
@@ -192,7 +197,7 @@ function desired(before: InterfaceState, message: InterfaceDesired, context: Sel
     const overrides = message.watch === "frozen" ? state.wire : nothingDiffers
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
-  const next = { ...state, watch: state.watch ?? spawnWatch(config, context), generation: state.generation + 1 }
+  const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
   // A steady stream of changes must not postpone the deadline.
   if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
   if (state.isWatchStarted) tellWatch(next, readsAll ? undefined : changed, context)
@@ -212,11 +217,14 @@ function commit(state: InterfaceState, wire: Answering, context: Self): Interfac
   return settle({ ...state, waiting: undefined }, wire, state.waiting?.keys() ?? [], context)
 }
 
-function spawnWatch({ parent, isOwnMac }: InterfaceConfig, context: Self): ActorRef<WatchMessage> {
+function spawnWatch(
+  { config: { parent, isOwnMac, resources }, activity }: InterfaceState,
+  context: Self,
+): ActorRef<WatchMessage> {
   return context.spawn({
     id: "watch",
     actor: watchActor,
-    config: { parent: context.self, reporter: parent, isOwnMac },
+    config: { parent: context.self, reporter: parent, activity, resources, isOwnMac },
     started: () => ({ kind: "watch-started" }),
   })
 }
@@ -226,7 +234,7 @@ function tellWatch(state: InterfaceState, changed: readonly Ip[] | undefined, co
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
   const { link, arp, ndp, watch: wire } = desired
-  const { self, members, liveness, strangers, gossip } = wire
+  const { self, members, liveness, strangers } = wire
   const addresses = [...(changed ?? watched)].flatMap((ip) => watchedOn(desired, wire, ip, config.table.get(ip)) ?? [])
   const mac = formatMac(link.mac)
   context.send(watch, {
@@ -235,9 +243,8 @@ function tellWatch(state: InterfaceState, changed: readonly Ip[] | undefined, co
     link,
     arp,
     ndp,
-    desired: { self, mac, ownMacs: [mac], members, addresses, liveness, strangers },
+    desired: { self, mac, members, addresses, liveness, strangers },
     ...(changed && { removed: changed.filter((ip) => !watched.has(ip)) }),
-    ...(gossip && { gossip }),
     adopt: adopted(state, addresses),
   })
 }
@@ -261,14 +268,20 @@ function wired(
   return generation === state.generation ? commit(state, wire, context) : settle(state, wire, [], context)
 }
 
-function announceAgain(state: InterfaceState, ip: Ip, how: "burst" | "once", context: Self): InterfaceState {
-  if (!state.audible.has(ip)) return state
-  if (how === "burst") {
-    return announce({ ...state, bursts: again(state.bursts, ip, context.environment.clock.monotonicMs()) }, context)
-  }
-  state.responders[protocolOf(ip)]?.announce(ip)
-  return state
+function announceAgain(
+  state: InterfaceState,
+  ips: readonly Ip[],
+  how: "burst" | "once",
+  context: Self,
+): InterfaceState {
+  const audible = ips.filter((ip) => state.audible.has(ip))
+  // A single announcement that the packet limit refuses is queued as a burst.
+  const queued = how === "burst" ? audible : audible.filter((ip) => !tryAnnounce(state, ip))
+  return announce({ ...state, bursts: again(state.bursts, queued, context.environment.clock.monotonicMs()) }, context)
 }
+
+const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
+  responders[protocolOf(ip)]?.announce(ip) !== false
 
 /** Updates the sockets, and the multicast groups and announcements of the addresses that `changed` or whose override did. */
 function settle(state: InterfaceState, wire: Answering, changed: Iterable<Ip>, context: Self): InterfaceState {
@@ -329,15 +342,25 @@ function responderFor(
   const failed = (error: Error) => context.send(context.self, { kind: "failed", error })
   const responder = fits
     ? present
-    : new Responder(protocol, link, { environment, log, ledger: state.ledger, receive, failed })
+    : new Responder(protocol, link, {
+        environment,
+        log,
+        ledger: state.ledger,
+        activity: state.activity,
+        resources: state.config.resources,
+        receive,
+        failed,
+      })
   if (!fits) responder.start()
   return responder.open ? responder : undefined
 }
 
 function announce(state: InterfaceState, context: Self): InterfaceState {
-  const { due, bursts } = takeDue(state.bursts, context.environment.clock.monotonicMs(), state.config.settings.repeatMs)
-  for (const ip of due) state.responders[protocolOf(ip)]?.announce(ip)
-  const waitMs = nextInMs(bursts, context.environment.clock.monotonicMs())
+  const nowMs = context.environment.clock.monotonicMs()
+  const { bursts, isLimited } = takeDue(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
+    tryAnnounce(state, ip),
+  )
+  const waitMs = isLimited ? limitRetryMs : nextInMs(bursts, context.environment.clock.monotonicMs())
   if (waitMs === undefined) context.timers.cancel("burst")
   else context.timers.set("burst", waitMs, { kind: "burst" })
   return { ...state, bursts }

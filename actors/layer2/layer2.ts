@@ -1,5 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
 import { memoize } from "../../common/collections.ts"
+import { noLivenessCounts } from "../../cluster/liveness/state.ts"
+import type { GossipKeys } from "../../cluster/messages.ts"
+import { deriveKeys } from "../../protocols/heartbeat/frame.ts"
 import { sameBytes } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
@@ -12,11 +15,12 @@ import { answerIfDone, asked, without } from "./handing-over.ts"
 import { interfaceActor, type InterfaceMessage, type InterfaceNews, type InterfaceSettings } from "./interface.ts"
 import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
 import { linksOf, macsOf, mastersOf, nodesHeardOn, reportOf, withNodesHeard } from "./report.ts"
+import { NodeResources } from "./node-resources.ts"
 import { compilePattern, type InterfacePattern, judgeInterface, type NamePattern } from "./selection.ts"
 import { requestsHeard } from "./requests-heard.ts"
 import type { Answering, Layer2State } from "./state.ts"
 import type { WatchReports } from "./watch.ts"
-import { noLivenessCounts, plus } from "./wire.ts"
+import { plus } from "./wire.ts"
 
 /** Must survive structured clone: it is sent to the worker thread. */
 export interface Layer2Config {
@@ -28,6 +32,8 @@ export interface Layer2Config {
   readonly allMulticastInterfaces?: string
   /** Each address is announced again after this time. Absent: only when it is new on an interface. */
   readonly repeatSeconds?: number
+  /** Limit for ARP and NDP packets from each port. Absent: no limit. */
+  readonly maxPacketsPerSecond?: number
 }
 
 /** The commands, and what its children, its timers and the kernel tell it. */
@@ -35,6 +41,7 @@ export type Layer2Message =
   | Layer2Command
   | InterfaceNews
   | WatchReports
+  | GossipKeys
   | { readonly kind: "links-changed" }
   | { readonly kind: "scan" }
   | { readonly kind: "ready"; readonly name: string }
@@ -62,6 +69,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
     const table: Layer2State["table"] = new Replica()
     return {
       useOf: memoize((link) => judgeInterface(link, exclude).decision),
+      resources: new NodeResources(context.environment.clock, config.maxPacketsPerSecond),
       settingsOf: settingsOf(config),
       stopWatching: watchLinks(context),
       table,
@@ -72,6 +80,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       leaving: false,
       masters: new Map(),
       present: [],
+      down: [],
       answering: new Map(),
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
@@ -96,7 +105,12 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         return subscribed(state, message.subscriber, context)
       case "links-changed":
         return changed(state, context)
+      case "keys":
+        state.resources.keys = deriveKeys(message.keys)
+        return state
       case "scan":
+        // A gossip actor that was restarted has forgotten its subscriber.
+        subscribeKeys(state.wire, context)
         return scan(state, "told-again", context)
       case "ready":
         tell(state, message.name, [], context)
@@ -168,6 +182,10 @@ function settingsOf(config: Layer2Config): (name: string) => InterfaceSettings {
   }
 }
 
+function subscribeKeys(wire: Layer2State["wire"], context: Self): void {
+  if (wire?.gossip !== undefined) context.send(wire.gossip, { kind: "subscribe-keys", subscriber: context.self })
+}
+
 function tellNodes(state: Layer2State, context: Self): Layer2State {
   if (state.nodeWatch !== undefined) context.send(state.nodeWatch, nodesHeardOn(state.nodesHeard))
   return state
@@ -190,6 +208,7 @@ function updateTable(state: Layer2State, { update, taken }: Layer2Table, context
   const previous = table.apply(update, context)
   if (previous === undefined) return state
   totals.prune(previous.keys())
+  if (state.resources.keys.length === 0) subscribeKeys(table.header?.wire, context)
   context.environment.realTime?.(table.entries.size > 0)
   return notifyInterfaces({ ...state, wire: table.header?.wire, takenBefore: taken }, [...previous.keys()], context)
 }
@@ -228,6 +247,7 @@ function scan(state: Layer2State, how: "changes-only" | "told-again", context: S
   }
   const judged = links.value.map((link) => ({ link, use: state.useOf(link) }))
   const wanted = judged.filter(({ use }) => use.arp || use.ndp)
+  state.resources.setLinks(wanted.map(({ link }) => link))
   const names = new Set(wanted.map(({ link }) => link.name))
   for (const [name, { child }] of state.answering) {
     if (names.has(name)) continue
@@ -241,6 +261,7 @@ function scan(state: Layer2State, how: "changes-only" | "told-again", context: S
     answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp })
   }
   const present = judged.filter(({ use }) => use.present).map(({ link }) => link.name)
+  const down = judged.filter(({ link, use }) => use.present && !link.up && !link.hasMaster).map(({ link }) => link)
   const handed = [...state.answering.keys()].filter((name) => !names.has(name)).reduce(without, state.handingOver)
   const macs = macsOf(answering)
   const next = {
@@ -248,6 +269,7 @@ function scan(state: Layer2State, how: "changes-only" | "told-again", context: S
     scannedMs,
     masters: mastersOf(judged.map(({ link }) => link)),
     present,
+    down,
     answering,
     macs,
     wired,
@@ -263,7 +285,11 @@ function scan(state: Layer2State, how: "changes-only" | "told-again", context: S
   return same ? next : report(next, context)
 }
 
-function spawn({ settingsOf, table, ownMacs }: Layer2State, name: string, context: Self): ActorRef<InterfaceMessage> {
+function spawn(
+  { settingsOf, table, ownMacs, resources }: Layer2State,
+  name: string,
+  context: Self,
+): ActorRef<InterfaceMessage> {
   return context.spawn({
     id: name,
     actor: interfaceActor,
@@ -271,6 +297,7 @@ function spawn({ settingsOf, table, ownMacs }: Layer2State, name: string, contex
       parent: context.self,
       settings: settingsOf(name),
       table: table.entries,
+      resources,
       isOwnMac: (mac: string) => ownMacs.has(mac),
     },
     started: () => ({ kind: "ready", name }),

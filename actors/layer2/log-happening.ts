@@ -1,4 +1,3 @@
-import { describeLiveness } from "../../cluster/liveness/judge.ts"
 import type { Happening } from "../../cluster/liveness/state.ts"
 import type { Log } from "../../supervision/actor.ts"
 
@@ -7,7 +6,7 @@ export function logHappening(happening: Happening, where: Readonly<Record<string
   switch (happening.what) {
     case "taken-over": {
       const { ip, from, cause, because } = happening
-      const fields = { event: "takeOver", ip, from, cause, because: because.map(describeLiveness), ...where }
+      const fields = { event: "takeOver", ip, from, cause, because, ...where }
       return log.warn("leader is silent, taking over its address", fields)
     }
     case "yielded":

@@ -1,6 +1,7 @@
+import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { Happening, LivenessCounts, Member, NodesHeard } from "../../cluster/liveness/state.ts"
 import type { MarkSubnets } from "../../cluster/speaker-mark.ts"
-import type { Verify } from "../../cluster/messages.ts"
+import type { SubscribeKeys } from "../../cluster/messages.ts"
 import type { RequestsHeard } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { StateUpdate } from "../../supervision/desired-state.ts"
@@ -75,7 +76,7 @@ export interface Layer2Wire {
   /** The interfaces on which this node monitors other speakers, even if it has no address there. */
   readonly watchesNodesOn?: "all" | readonly string[]
   /** Absent: there is no gossip. Then this node listens only for the new leaders of addresses that it hands over. */
-  readonly gossip?: ActorRef<Verify>
+  readonly gossip?: ActorRef<SubscribeKeys>
 }
 
 /** The totals since the thread began. Sent after each change, at most once a second. */
@@ -89,6 +90,8 @@ export interface Layer2Report {
   readonly macs?: readonly string[]
   /** The subnets of those interfaces. Empty: there is none. */
   readonly subnets?: MarkSubnets
+  /** The interfaces that are down, and the subnets that only they reach. Absent if all are up. */
+  readonly down?: { readonly interfaces: readonly string[]; readonly subnets: MarkSubnets["list"] }
   /** The three totals list only the addresses that changed since the last report. A total of 0 removes the address. */
   readonly isPartial?: true
   readonly requestsReceived: Readonly<Record<string, number>>
@@ -101,6 +104,8 @@ export interface Layer2Report {
 
 export interface Layer2WireReport {
   readonly counts: LivenessCounts
+  /** By interface. Interfaces without other speakers are left out. */
+  readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
   /** Addresses that this node answers for without leading them, because their leader is silent. */
   readonly taken: readonly string[]
   /**

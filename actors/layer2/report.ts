@@ -3,19 +3,34 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Layer2NodesHeard, Layer2Report } from "./messages.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Layer2State } from "./state.ts"
-import { subnetsOf } from "./subnets.ts"
+import { subnetsOf, subnetsOfLink } from "./subnets.ts"
 import type { NodesHeardHere } from "./watch.ts"
 
-export const macsOf = (answering: Layer2State["answering"]): readonly string[] =>
-  [...new Set(answering.values().map(({ link }) => formatMac(link.mac)))].sort()
+/** Returns the MACs of interfaces with a subnet first, then by age: the node meta has room for only 16. */
+export function macsOf(answering: Layer2State["answering"]): readonly string[] {
+  const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
+  const addressed = links.filter((link) => subnetsOfLink(link).length > 0)
+  return [...new Set([...addressed, ...links].map(({ mac }) => formatMac(mac)))]
+}
 
 /** The part of the report on which elections depend. */
-export const linksOf = (state: Layer2State): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets"> => ({
+export const linksOf = (
+  state: Layer2State,
+): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down"> => ({
   interfaces: state.present,
   ...(state.masters.size > 0 && { masters: state.masters }),
   macs: state.macs,
+  ...(state.down.length > 0 && { down: downLinksOf(state) }),
   subnets: subnetsOf(state.answering.values().map(({ link }) => link)),
 })
+
+function downLinksOf({ down, answering }: Layer2State): NonNullable<Layer2Report["down"]> {
+  const up = new Set(subnetsOf(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix))
+  return {
+    interfaces: down.map(({ name }) => name),
+    subnets: subnetsOf(down).list.filter(({ prefix }) => !up.has(prefix)),
+  }
+}
 
 /** An interface that hears of nobody leaves nothing behind: those of Pods come and go by the thousand. */
 export function withNodesHeard(
@@ -49,6 +64,7 @@ export function reportOf(state: Layer2State, scope: "all" | "changes"): Layer2Re
       : {
           wire: {
             counts: wireTotals,
+            heartbeats: heartbeatsOf(wired),
             taken: all("taken"),
             yielded: all("yielded"),
             ...(handingOver.length === 0 ? {} : { handingOver }),
@@ -57,6 +73,14 @@ export function reportOf(state: Layer2State, scope: "all" | "changes"): Layer2Re
         }),
   }
 }
+
+const heartbeatsOf = (wired: Layer2State["wired"]) =>
+  Object.fromEntries(
+    wired
+      .entries()
+      .map(([name, { heartbeats }]) => [name, heartbeats] as const)
+      .filter(([, { responsive, unresponsive }]) => responsive.length + unresponsive.length > 0),
+  )
 
 /** A node that is heard on another interface is found by its clients there: it may announce nothing here. */
 function unheardOf(wired: Layer2State["wired"]): Readonly<Record<string, string>> {

@@ -17,6 +17,8 @@ import type {
   Environment,
 } from "../../supervision/environment.ts"
 import type { Ledger } from "./counts.ts"
+import type { LinkActivity } from "./link-activity.ts"
+import type { NodeResources } from "./node-resources.ts"
 
 /** What differs between the two: bytes, and words in the log. */
 const protocols = {
@@ -47,6 +49,8 @@ export interface ResponderSetup {
   readonly environment: Environment
   readonly log: Log
   readonly ledger: Ledger
+  readonly activity: LinkActivity
+  readonly resources: NodeResources
   readonly receive: PacketFilter["receive"] | undefined
   /** The code that answers has failed, outside of any message: the actor is to crash. */
   readonly failed: (error: Error) => void
@@ -148,21 +152,27 @@ export class Responder {
     )
   }
 
-  announce(ip: Ip): void {
-    for (const frame of this.#protocol.announcement(this.mac, ip)) {
+  /** Returns false if the packet limit does not allow the announcement now. */
+  announce(ip: Ip): boolean {
+    const frames = this.#protocol.announcement(this.mac, ip)
+    if (!this.#setup.resources.trySend("announcement", this.#macText, frames.length)) return false
+    for (const frame of frames) {
       const sent = this.#socket?.send(frame)
       if (sent?.ok === true) this.#setup.ledger.add("gratuitousSent", ip)
       else if (sent !== undefined) {
         const fields = { op: "gratuitousAnnounce", error: sent.error.message, ip, interface: this.#name }
         this.#setup.log.error(`failed to make gratuitous ${this.#protocol.label} announcement`, fields)
-        return
+        break
       }
     }
+    return true
   }
 
   #received(bytes: Uint8Array): void {
     try {
       this.#answer(bytes)
+      const { activity, environment } = this.#setup
+      activity.onRequest(this.#protocol === protocols.arp ? "arp" : "ndp", bytes, environment.clock.monotonicMs())
     } catch (error) {
       this.#setup.failed(error instanceof Error ? error : new Error(String(error)))
     }
@@ -180,6 +190,7 @@ export class Responder {
     }
     const { target: ip, senderIp, senderMac, frame } = verdict
     this.#setup.ledger.add("requestsReceived", ip)
+    if (!this.#setup.resources.trySend("reply", this.#macText)) return this.#setup.ledger.drop("packet-limit")
     const fields = () => {
       const sender = { senderIP: senderIp, [senderKey]: formatMac(senderMac), responseMAC: this.#macText }
       return { interface: this.#name, ip, ...sender }

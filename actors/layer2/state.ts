@@ -15,6 +15,7 @@ import type {
   Layer2Wire,
 } from "./messages.ts"
 import type { InterfaceUse } from "./selection.ts"
+import type { NodeResources } from "./node-resources.ts"
 import type { WatchCounted } from "./watch.ts"
 
 /** An interface that answers, and the actor that does it. */
@@ -27,6 +28,7 @@ export interface Answering {
 
 export interface Layer2State {
   readonly useOf: (link: NetworkInterface) => InterfaceUse
+  readonly resources: NodeResources
   readonly settingsOf: (name: string) => InterfaceSettings
   readonly stopWatching: Cancel | undefined
   readonly table: Replica<Layer2Header, Ip, Layer2Address>
@@ -38,6 +40,8 @@ export interface Layer2State {
   readonly ownMacs: Set<string>
   readonly wire: Layer2Wire | undefined
   readonly leaving: boolean
+  /** Interfaces that are switched off or have no carrier. */
+  readonly down: readonly NetworkInterface[]
   readonly present: readonly string[]
   readonly masters: ReadonlyMap<string, string>
   readonly answering: ReadonlyMap<string, Answering>
@@ -47,7 +51,7 @@ export interface Layer2State {
   readonly totals: Totals
   readonly wireTotals: LivenessCounts
   /** For each interface what its watch has told last: where answers differ from the table, and which are missing. */
-  readonly wired: ReadonlyMap<string, Pick<WatchCounted, "wire" | "unheard">>
+  readonly wired: ReadonlyMap<string, Pick<WatchCounted, "wire" | "unheard" | "heartbeats">>
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2Report>[]
   readonly told: ActorRef<Layer2Happened> | undefined

@@ -12,7 +12,8 @@ export function subnetsOf(links: Iterable<Pick<NetworkInterface, "name" | "addre
   return { list: [...links].flatMap(subnetsOfLink), complete: true }
 }
 
-const subnetsOfLink = memoize(({ name, addresses }: Pick<NetworkInterface, "name" | "addresses">) => {
+/** Returns the subnets of one interface. */
+export const subnetsOfLink = memoize(({ name, addresses }: Pick<NetworkInterface, "name" | "addresses">) => {
   const prefixes = new Set(addresses.flatMap((address) => subnetOf(address)?.text ?? []))
   return [...prefixes].sort().map((prefix) => ({ interface: interfaceTag(name), prefix }))
 })

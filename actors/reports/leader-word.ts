@@ -15,7 +15,7 @@ interface Counted {
 
 /** So long this node counts before it says anything. */
 const leastMs = 20_000
-/** Where many addresses are concerned, the next node in line asks for each of them once in so many times this. */
+/** Where many addresses are concerned, this node's monitor asks for each of them once in so many times this. */
 const forEachMs = 2_000
 
 /** Returns true if this node announces the Service and other nodes report that they get no reply. */

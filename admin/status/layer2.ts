@@ -1,3 +1,4 @@
+import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { PoliciesStatus, ServiceStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
 import { describeNodeFault } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
@@ -73,6 +74,7 @@ export function describeSpeaker(status: SpeakerStatus): string {
     ["configuration", [configured, ...configuration.faults].join("; ")],
     ["gossip", gossipText(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
+    ...(liveness?.state === "on" ? heartbeatRows(liveness.wire?.heartbeats ?? {}) : []),
     ...(policies === undefined ? [] : [["elections", policiesText(policies)]]),
     ...(witness === undefined ? [] : [["witness", witnessText(witness)]]),
     ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
@@ -80,6 +82,15 @@ export function describeSpeaker(status: SpeakerStatus): string {
     ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`],
   ]
   return `${node}\n${table(items.map(([what = "", text = ""]) => [`  ${what}`, text]))}`
+}
+
+function heartbeatRows(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
+  const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
+    if (responsive.length === 0) return ["heartbeats", `${name}: no speaker answers, so gossip alone decides`]
+    const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
+    return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
+  })
+  return rows.length > 0 ? rows : [["heartbeats", "none received, so gossip alone decides"]]
 }
 
 function policiesText({ state, reason, claims }: PoliciesStatus): string {

@@ -1,4 +1,4 @@
-// Loses a share of the ARP and neighbour discovery frames that reach an interface, at random, before any socket and the
+// Loses a share of the heartbeat, ARP and NDP frames that reach an interface, at random, before any socket and the
 // kernel itself see them: an XDP program, for kernels without netem. Usage: lossy INTERFACE PERCENT. Says "ready", runs
 // until its input ends, and then says how many frames of that kind it saw and how many it lost.
 #include <errno.h>
@@ -47,11 +47,11 @@ int main(int argc, char **argv) {
       /*  1 */ LOAD(BPF_W, 3, 1, 4),                  // data_end
       /*  2 */ MOVE(4, 2),
       /*  3 */ ADD(4, 55),
-      /*  4 */ SET(6, 0),                             // 1: a frame of the kind that may be lost
-      /*  5 */ MOVE(5, 2),
-      /*  6 */ ADD(5, 14),
-      /*  7 */ INSN(BPF_JMP | BPF_JGT | BPF_X, 5, 3, 32, 0),  // shorter than a header: pass (40)
-      /*  8 */ LOAD(BPF_H, 5, 2, 12),
+      /*  4 */ MOVE(5, 2),
+      /*  5 */ ADD(5, 14),
+      /*  6 */ INSN(BPF_JMP | BPF_JGT | BPF_X, 5, 3, 33, 0),  // shorter than a header: pass (40)
+      /*  7 */ LOAD(BPF_H, 5, 2, 12),
+      /*  8 */ IF(BPF_JEQ, 5, 0xb588, 7),             // a heartbeat (16)
       /*  9 */ IF(BPF_JEQ, 5, 0x0608, 6),             // ARP, as a little-endian machine reads it (16)
       /* 10 */ IF(BPF_JNE, 5, 0xdd86, 29),            // neither IPv6 (40)
       /* 11 */ INSN(BPF_JMP | BPF_JGT | BPF_X, 4, 3, 28, 0),  // (40)

@@ -7,13 +7,13 @@ import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import type { Lab } from "../../lab/lab.ts"
 
-/** Frames of ARP and neighbour discovery that reached the nodes, and how many of them were lost. */
+/** Heartbeat, ARP and NDP frames that reached the nodes, and how many of them were lost. */
 export interface Losses {
   readonly seen: number
   readonly lost: number
 }
 
-/** Every node loses that share of the ARP and neighbour discovery frames that reach it, until `stop`. */
+/** Every node loses that share of the heartbeat, ARP and NDP frames that reach it, until `stop`. */
 export async function lossyNodes(lab: Lab, percent: number): Promise<{ stop(): Promise<Losses> }> {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-lossy-"))
   const binary = path.join(directory, "lossy")

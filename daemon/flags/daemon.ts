@@ -233,7 +233,7 @@ export const speakerFlags: readonly Flag[] = [
     name: "layer2-liveness",
     kind: "boolean",
     default: "true",
-    help: "ask by ARP and NDP whether the announcing node is there, and take over in a fraction of a second when it is silent; needs gossip, and is off while a speaker without this flag takes part in it",
+    help: "exchange heartbeats with the other speakers, and take over within a fraction of a second when the announcing node fails. Needs gossip, and is off unless all speakers use it",
   },
   {
     name: "layer2-conflicts",
@@ -248,6 +248,12 @@ export const speakerFlags: readonly Flag[] = [
     default: "0",
     env: "METALLB_GRATUITOUS_ARP_INTERVAL",
     help: "announce each address again this often (gratuitous ARP, unsolicited NA); 0: when it is new on an interface",
+  },
+  {
+    name: "layer2-max-packets-per-second",
+    kind: "number",
+    default: "0",
+    help: "limit for ARP and NDP replies and announcements from each port, for switches with ARP inspection. Replies to clients come first. 0: no limit",
   },
   {
     name: "layer2-promiscuous",

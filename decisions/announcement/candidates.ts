@@ -3,6 +3,8 @@ import { selectsAny } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
+import { isLinkDownFor } from "./down-links.ts"
+import { interfacesOf } from "./interfaces.ts"
 import type { Precedence } from "./election.ts"
 import { countLocalEndpoints, isLocal, type LocalEndpoints } from "./endpoints.ts"
 import { describeNodeFault, isOurOwn, type NodeFault, nodeFault } from "./node-eligibility.ts"
@@ -15,6 +17,7 @@ export type Dropped =
   | "not-covered"
   | "no-local-endpoint"
   | "address-of-other-node"
+  | "link-down"
   | "unaware-of-drain"
   | SubnetFault
 
@@ -123,6 +126,25 @@ export function whyDropped(
 
 /** Undefined: it is a candidate if it is alive. */
 export function whyUnfit(node: string, question: Question): Dropped | undefined {
+  const reason = whyIneligible(node, question)
+  const { speakers } = question.view
+  if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, question)) return reason
+  // If no candidate has the link, the address may be served through another interface.
+  const hasAlternative = speakers
+    .values()
+    .some((other) => whyIneligible(other, question) === undefined && !hasLostLink(other, question))
+  return hasAlternative ? "link-down" : undefined
+}
+
+function hasLostLink(node: string, { ips, advertisements, view }: Question): boolean {
+  const down = view.downLinks?.get(node)
+  return (
+    down !== undefined &&
+    isLinkDownFor(ips[0], interfacesOf(advertisements.filter(({ nodes }) => nodes.has(node))), down)
+  )
+}
+
+function whyIneligible(node: string, question: Question): Dropped | undefined {
   const { ips, advertisements, policies, view } = question
   const fault = nodeFault(view, node)
   const rules = ineligibleForEveryone(node, question)
@@ -164,6 +186,8 @@ export function describeDropped(why: Dropped): string {
       return "externalTrafficPolicy is Local and no endpoint that can serve runs there"
     case "address-of-other-node":
       return "the address belongs to another node"
+    case "link-down":
+      return "its link to the network of the address is down"
     case "unaware-of-drain":
       return "its speaker knows of no draining and takes the drained node for the leader"
     case "network-unavailable":

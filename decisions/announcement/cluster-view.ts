@@ -1,3 +1,4 @@
+import type { DownLinks } from "../../cluster/speaker-mark.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import type { ElectionFacts } from "./policies.ts"
@@ -17,6 +18,8 @@ export interface ClusterView {
   readonly speakerNodes?: ReadonlySet<string>
   /** A living member of the ring is a MetalLB speaker, so only MetalLB's rules may decide who announces. */
   readonly mixedRing?: boolean
+  /** Links that live speakers report as down, by node. Absent if there are none, and in a mixed ring. */
+  readonly downLinks?: ReadonlyMap<string, DownLinks>
   /** Nodes that no BGPPeer selects. Absent: none, or there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
   /** The interfaces of this node that an L2Advertisement names. Absent until the layer 2 thread has listed them. */

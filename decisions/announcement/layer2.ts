@@ -133,6 +133,7 @@ const isNodeFault = (why: Dropped): why is NodeFault =>
   why !== "not-covered" &&
   why !== "address-of-other-node" &&
   why !== "no-local-endpoint" &&
+  why !== "link-down" &&
   why !== "unaware-of-drain"
 
 function withhold(reason: Withdrawal, ...because: readonly Layer2Reason[]): Verdict<Layer2Decision, Layer2Reason> {

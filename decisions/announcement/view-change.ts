@@ -36,7 +36,8 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
     const [old, now] = [was(node), is(node)]
     const hasSameFacts = old.facts === now.facts
     if (hasSameFacts && old.isAlive === now.isAlive && old.fault === now.fault) continue
-    if (isOwn || nodes.push(node) > maxChangedNodes) return "all"
+    // Whether a node without a link is a candidate depends on all other nodes.
+    if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameFacts || !old.isAlive || old.fault !== undefined) promoted.push(node)
   }
   const addressTags = changedAddresses(before, after)

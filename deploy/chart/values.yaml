@@ -167,6 +167,8 @@ speaker:
     conflicts: defend
     # Announces each address again after this many seconds. 0: only when the address is new on an interface.
     repeatSeconds: 0
+    # Limits ARP and NDP packets from each port, for switches with ARP inspection. Replies to clients come first. At least 3, or 0 for no limit.
+    maxPacketsPerSecond: 0
   # A Redis that all nodes reach. It shows when two nodes announce the same address because the network between them is cut.
   witness:
     # redis://HOST[:PORT][/DB], or rediss:// for TLS. Empty: no witness.

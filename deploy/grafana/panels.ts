@@ -137,9 +137,8 @@ export const rows: readonly Row[] = [
         ],
       },
       {
-        title: "Questions to announcing nodes without an answer",
-        about:
-          "The next node in line asks the announcing node for the address all the time. A few per cent are normal.",
+        title: "Missed heartbeats",
+        about: "Heartbeat pings that had to be repeated. A few per cent are normal.",
         shows: "graph",
         queries: one(
           "100 * sum by (instance) (rate(troupe_layer2_probes_missed_total[5m])) / sum by (instance) (rate(troupe_layer2_probes_sent_total[5m]))",
@@ -149,7 +148,7 @@ export const rows: readonly Row[] = [
       },
       {
         title: "ARP and NDP requests, top 10 addresses",
-        about: "How often hosts ask for an address. The questions of the next node in line are counted, too.",
+        about: "How often hosts ask for an address. Includes one reachability check a second for each node.",
         shows: "graph",
         queries: one("topk(10, sum by (ip) (rate(metallb_layer2_requests_received[5m])))", "{{ip}}"),
         unit: "reqps",

@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** IEEE 802 EtherTypes, https://www.iana.org/assignments/ieee-802-numbers */
-export const etherTypes = { ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd } as const
+/** Heartbeats use Local Experimental EtherType 1. https://www.iana.org/assignments/ieee-802-numbers */
+export const etherTypes = { ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
 
 export const headerLength = 14
 /** The shortest Ethernet frame, without its checksum; shorter ones are padded with zeros. */

@@ -8,6 +8,8 @@ export interface SimulatedInterface {
   /** Interfaces on the same segment hear each other. */
   readonly segment: string
   readonly addresses: readonly string[]
+  /** For a VLAN: an earlier interface of the host, whose MAC it shares. */
+  readonly parent?: string
 }
 
 interface Card extends SimulatedInterface {
@@ -42,9 +44,10 @@ export class SimulatedSegments {
 
   /** Interfaces keep their MAC when the host starts anew. */
   plug(host: Host, interfaces: readonly SimulatedInterface[]): void {
-    const before = this.#cards.get(host.name) ?? []
+    const macs = new Map(this.#cards.get(host.name)?.map(({ name, mac }) => [name, mac]))
     const cards = interfaces.map((each, at) => {
-      const mac = before.find(({ name }) => name === each.name)?.mac ?? this.#nextMac()
+      const mac = macs.get(each.parent ?? each.name) ?? this.#nextMac()
+      macs.set(each.name, mac)
       const ownGroups = new Set(each.addresses.filter(isIPv6).map((address) => `3333ff${lastThreeBytes(address)}`))
       return { ...each, host, index: at + 2, mac, macText: hex(mac), ownGroups, up: true }
     })
@@ -163,6 +166,7 @@ function read(frame: Uint8Array): Envelope {
     "arp-claim": arp === 2 || (arp === 1 && view.getUint32(28) === view.getUint32(38)),
     "neighbour-solicitation": icmpv6 === 135,
     "neighbour-advertisement": icmpv6 === 136,
+    heartbeat: etherType === 0x88b5,
     bfd: isBfd,
     // Nobody on this segment connects by frames.
     connection: false,

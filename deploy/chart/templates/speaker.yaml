@@ -78,6 +78,9 @@ spec:
             {{- if ne $speaker.layer2.conflicts "defend" }}
             - --layer2-conflicts={{ $speaker.layer2.conflicts }}
             {{- end }}
+            {{- with $speaker.layer2.maxPacketsPerSecond }}
+            - --layer2-max-packets-per-second={{ . }}
+            {{- end }}
             {{- with $speaker.layer2.repeatSeconds }}
             - --layer2-repeat-seconds={{ . }}
             {{- end }}

@@ -94,7 +94,7 @@ live(
     const stopped = await fails(() => void process.kill(pid, "SIGSTOP"))
     process.kill(pid, "SIGCONT")
     t.true(stopped.tookMs > 400 && stopped.tookMs < beforeGossipMs, `${stopped.tookMs}`)
-    t.deepEqual(stopped.causes, ["speaker-hung"])
+    t.deepEqual(stopped.causes, ["heartbeat-timeout"])
     await until("the leader to answer again", 10_000, async () => (prober.now() === leader ? true : undefined))
     t.log(
       `kill ${killed.tookMs.toFixed()} ms, link ${down.tookMs.toFixed()} ms, SIGSTOP ${stopped.tookMs.toFixed()} ms`,

@@ -391,6 +391,9 @@
 - values: {speaker: {layer2: {repeatSeconds: 30}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --layer2-repeat-seconds=30 new"
+- values: {speaker: {layer2: {maxPacketsPerSecond: 10}}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[speaker].args --layer2-max-packets-per-second=10 new"
 - values: {speaker: {witness: {url: "redis://witness:6379"}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --witness-prefix=troupe: new"

@@ -1,5 +1,5 @@
 import { type HistoryFiles, historyActor, historyMailbox, historyRef } from "../../../actors/history/history.ts"
-import { layer2Actor, type Layer2Message } from "../../../actors/layer2/layer2.ts"
+import { layer2Actor, type Layer2Config, type Layer2Message } from "../../../actors/layer2/layer2.ts"
 import type { Layer2Command } from "../../../actors/layer2/messages.ts"
 import type { DrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/messages.ts"
@@ -14,7 +14,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { NodeFacts } from "../../../config/facts.ts"
 import type { Actor, Log, ThreadEntry } from "../../../supervision/actor.ts"
-import { simulate } from "../../../supervision/simulator/environment.ts"
+import { simulate, type SimulatedInterface } from "../../../supervision/simulator/environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { refTo, startSystem, type System } from "../../../supervision/system.ts"
 import type { Environment } from "../../../supervision/environment.ts"
@@ -59,6 +59,9 @@ export interface Options {
   readonly policy?: string
   /** Further addresses of a host's interface. */
   readonly extra?: Readonly<Record<string, readonly string[]>>
+  /** Returns the second interface of the host with this number, counted from 1. */
+  readonly secondInterface?: (host: number) => SimulatedInterface
+  readonly layer2?: Layer2Config
   /** Of its gossip; those with another are in another ring. */
   readonly keyOf?: (host: string) => string
   /** What each speaker is given as its witness, on the clock of the simulation. */
@@ -93,7 +96,9 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
   const cut = new Set<string>()
 
   const start = (host: string) => {
-    const bare = sim.environment(host, { addresses: addressesOf(host) })
+    const first = { name: "eth0", segment: "lan", addresses: addressesOf(host) }
+    const second = options.secondInterface?.(hosts.indexOf(host) + 1)
+    const bare = sim.environment(host, { addresses: first.addresses, interfaces: second ? [first, second] : [first] })
     const environment = options.worldOf?.(host, bare) ?? bare
     const links = environment.packets.interfaces()
     const mac = links.ok ? formatMac(links.value[0]?.mac ?? new Uint8Array()) : ""
@@ -123,7 +128,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const layer2: ThreadEntry<Layer2Command> = {
       kind: "inline",
       actor: actor,
-      config: {},
+      config: options.layer2 ?? {},
     }
     const files = options.history?.(host)
     if (files !== undefined) {

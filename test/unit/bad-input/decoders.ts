@@ -152,6 +152,11 @@ export const targets: readonly Target[] = [
     good: [
       encodeMark({ version: 1, macs: ["02:00:00:00:00:03"] }),
       encodeMark({ version: 2, macs: ["02:00:00:00:00:03"], drained: true }),
+      encodeMark({
+        version: 2,
+        macs: [],
+        downLinks: { interfaces: [7], subnets: [{ interface: 7, prefix: "192.0.2.0/24" }] },
+      }),
     ],
     longest: 512,
     try(bytes) {

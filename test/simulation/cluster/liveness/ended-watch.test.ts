@@ -1,6 +1,6 @@
 // A watch has ended: what it said last is about the past, and what comes for it late wakes nobody.
 import test from "ava"
-import { livenessSettings } from "../../../../cluster/liveness/settings.ts"
+import { portProbeTimeoutMs } from "../../../../actors/layer2/watch.ts"
 import type { TcpHandlers, Environment } from "../../../../supervision/environment.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
 
@@ -27,7 +27,7 @@ test("a connection that ends after the watch does not wake it", async (t) => {
         ...network,
         connectTcp(to, on) {
           // The other connections are those of the node watch.
-          if (to.timeoutMs !== livenessSettings.connectWithinMs) return network.connectTcp(to, on)
+          if (to.timeoutMs !== portProbeTimeoutMs) return network.connectTcp(to, on)
           connections++
           if (held === undefined) return network.connectTcp(to, on)
           held.push(on)
@@ -63,7 +63,7 @@ test("a connection that ends after the watch does not wake it", async (t) => {
   await it.answeredBy("charlie", 1000)
   it.sim.network.pause("charlie", "process")
   held = []
-  await it.sim.runFor(150)
+  await it.sim.runFor(200)
   t.true(held.length > 0)
   it.api.deleteService("default/web-0")
   await it.sim.runFor(200)

@@ -1,17 +1,8 @@
 // Make before break, rule by rule: what another node leads is answered for until that one is heard.
 import test from "ava"
-import { livenessSettings } from "../../../../cluster/liveness/settings.ts"
-import {
-  type Answering,
-  answering,
-  type Desired,
-  type Effect,
-  type Event,
-  initialState,
-  type State,
-  type Watched,
-} from "../../../../cluster/liveness/state.ts"
-import { step } from "../../../../cluster/liveness/step.ts"
+import { Segment } from "../../../../cluster/liveness/segment.ts"
+import type { Answering, Desired, Watched } from "../../../../cluster/liveness/state.ts"
+import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
 const vip = ip("192.0.2.200")
@@ -21,14 +12,8 @@ const handingOver: Watched = { ip: vip, role: "handing-over", ahead: [] }
 const standby: Watched = { ip: vip, role: "standby", ahead: ["next"] }
 
 function scene(liveness = true) {
-  let state: State = initialState(livenessSettings)
-  let nowMs = 1000
-  const effects: Effect[] = []
-  const give = (event: Event) => {
-    const [next, more] = step(state, event, nowMs)
-    state = next
-    effects.push(...more)
-  }
+  const host = new RecordingHost()
+  const segment = new Segment(host, { session: 1, clockOffsetMs: 0 })
   const desired = (...addresses: readonly Watched[]): Desired => ({
     self: "us",
     mac: mac.us,
@@ -38,26 +23,16 @@ function scene(liveness = true) {
     strangers: "defend",
   })
   return {
-    tell: (...addresses: readonly Watched[]) => give({ kind: "desired", desired: desired(...addresses) }),
+    tell: (...addresses: readonly Watched[]) => segment.update(desired(...addresses)),
     adopt: (adopt: Answering, ...addresses: readonly Watched[]) =>
-      give({ kind: "desired", desired: desired(...addresses), adopt }),
-    claim: (by: string) => give({ kind: "heard", ip: vip, mac: by, gratuitous: true }),
-    pass(ms: number) {
-      const endMs = nowMs + ms
-      while (state.dueMs <= endMs) {
-        nowMs = Math.max(nowMs, state.dueMs)
-        give({ kind: "tick" })
-      }
-      nowMs = endMs
-    },
-    handsOver: () => answering(state).handingOver?.has(vip) === true,
-    takes: () => answering(state).taken.has(vip),
-    yields: () => answering(state).yielded.has(vip),
-    announced: () => effects.some(({ kind }) => kind === "announce"),
-    handedOver: () =>
-      effects.flatMap((effect) =>
-        effect.kind === "happened" && effect.happening.what === "handed-over" ? [effect.happening] : [],
-      ),
+      segment.update(desired(...addresses), undefined, adopt),
+    claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
+    pass: (ms: number) => host.run(segment, ms),
+    handsOver: () => segment.answering.handingOver?.has(vip) === true,
+    takes: () => segment.answering.taken.has(vip),
+    yields: () => segment.answering.yielded.has(vip),
+    announced: () => host.announced.length > 0,
+    handedOver: () => host.events.filter(({ what }) => what === "handed-over"),
   }
 }
 
@@ -124,6 +99,7 @@ test("our own announcement, which the segment sends back, is not the next leader
   it.tell(own)
   it.tell(handingOver)
   it.claim(mac.us)
+  it.pass(100)
   t.true(it.handsOver())
 })
 
@@ -140,7 +116,7 @@ test("what was not answered for is not begun", (t) => {
 test("what was taken over is handed over too", (t) => {
   const it = scene()
   it.adopt({ taken: new Set([vip]), yielded: new Set() }, standby)
-  t.true(it.takes())
+  t.true(it.handsOver(), "it answers until the detector has a verdict")
   it.tell(handingOver)
   t.true(it.handsOver())
 })

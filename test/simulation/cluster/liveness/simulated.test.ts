@@ -63,7 +63,7 @@ test("a speaker that hangs is replaced, and takes its address back when it moves
     it.sim.network.pause("charlie", "process")
     const tookMs = await it.answeredBy("bravo", 3000)
     t.true(tookMs >= 400 && tookMs < 600, `seed ${seed}: ${tookMs}`)
-    t.is(it.said("takeOver")[0]?.fields["cause"], "speaker-hung")
+    t.is(it.said("takeOver")[0]?.fields["cause"], "heartbeat-timeout")
     await it.sim.runFor(500)
     it.sim.network.resume("charlie")
     const backMs = await it.answeredBy("charlie", 1000)

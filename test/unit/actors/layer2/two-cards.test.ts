@@ -2,7 +2,7 @@
 import test from "ava"
 import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Address, Layer2Command } from "../../../../actors/layer2/messages.ts"
-import type { Verify } from "../../../../cluster/messages.ts"
+import type { SubscribeKeys } from "../../../../cluster/messages.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { refTo, startSystem } from "../../../../supervision/system.ts"
 import { recordingLog } from "../../../support/supervision/help.ts"
@@ -21,7 +21,7 @@ function scene() {
       refTo<Layer2Command>("/layer2"),
       fullTable(
         ips.map((ip) => ({ ip, role, interfaces: "all" })),
-        { self: "a", liveness: true, strangers: "cease", members: [], gossip: refTo<Verify>("/gossip") },
+        { self: "a", liveness: true, strangers: "cease", members: [], gossip: refTo<SubscribeKeys>("/gossip") },
       ),
     )
   const said = (text: string) => log.lines.filter(({ message }) => message.startsWith(text))

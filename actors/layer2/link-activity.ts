@@ -1,0 +1,25 @@
+import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
+
+/** Byte range of the sender's IP address in an ARP request and in a Neighbor Solicitation. */
+const senderRange = { arp: [28, 32], ndp: [22, 38] } as const
+/** Under load, a sender is decoded only this often. */
+const sampleIntervalMs = 100
+
+/** Evidence that an interface still receives, for a node that has no other speaker to ask. Mutable. */
+export class LinkActivity {
+  /** When the last ARP or NDP packet arrived. */
+  receivedMs = -Infinity
+  /** The last two hosts that sent a request. One of them may be the node that has failed. */
+  neighbours: readonly Ip[] = []
+  #sampledMs = -Infinity
+
+  onRequest(protocol: "arp" | "ndp", frame: Uint8Array, nowMs: number): void {
+    this.receivedMs = nowMs
+    if (nowMs - this.#sampledMs < sampleIntervalMs) return
+    this.#sampledMs = nowMs
+    const ip = ipFromBytes(frame.subarray(senderRange[protocol][0], senderRange[protocol][1]))
+    const isAnnouncement = protocol === "arp" && ip === ipFromBytes(frame.subarray(38, 42))
+    if (ip === undefined || isAnnouncement || ip === "0.0.0.0" || ip === "::" || ip === this.neighbours[0]) return
+    this.neighbours = [ip, ...this.neighbours.slice(0, 1)]
+  }
+}

@@ -1,0 +1,73 @@
+import { RateWindow } from "../../common/rate-window.ts"
+import { formatMac } from "../../protocols/ethernet/mac.ts"
+import type { HeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
+import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
+import { subnetsOfLink } from "./subnets.ts"
+
+/** ARP requests and Neighbor Solicitations that this thread sends per second, on all interfaces together. */
+const maxRequestsPerSecond = 3
+const checkIntervalMs = 1000
+/** Share of the packet limit that announcements and requests may use. The rest is reserved for replies to clients. */
+const unsolicitedShare = 2 / 3
+
+/** The lowest packet limit that leaves room for the two frames of an ARP announcement. */
+export const minPacketsPerSecond = 3
+
+/** The keys and packet budgets that all interfaces of the layer 2 thread share. Mutable. */
+export class NodeResources {
+  /** Heartbeat keys. Empty until the gossip actor has sent its keys. */
+  keys: HeartbeatKeys = []
+  readonly #clock: Environment["clock"]
+  readonly #maxPacketsPerSecond: number | undefined
+  /** By MAC, because VLAN interfaces share the MAC and the switch port of their parent. */
+  readonly #ports = new Map<string, RateWindow>()
+  readonly #requests = new RateWindow()
+  #subnets: readonly { readonly name: string; readonly prefix: Prefix }[] = []
+  #nextCheckMs = 0
+
+  /** `maxPacketsPerSecond` limits ARP and NDP for each port. Undefined means no limit. */
+  constructor(clock: Environment["clock"], maxPacketsPerSecond: number | undefined) {
+    this.#clock = clock
+    this.#maxPacketsPerSecond = maxPacketsPerSecond
+  }
+
+  /** Replaces the list of interfaces that answer. */
+  setLinks(links: readonly NetworkInterface[]): void {
+    this.#subnets = links.flatMap((link) =>
+      subnetsOfLink(link)
+        .flatMap(({ prefix }) => parsePrefix(prefix) ?? [])
+        .map((prefix) => ({ name: link.name, prefix })),
+    )
+    if (this.#ports.size <= links.length) return
+    const macs = new Set(links.map(({ mac }) => formatMac(mac)))
+    for (const mac of this.#ports.keys()) if (!macs.has(mac)) this.#ports.delete(mac)
+  }
+
+  /** Returns false if the address lies only in subnets of other interfaces. */
+  isOnLink(ip: Ip, interfaceName: string): boolean {
+    const matches = this.#subnets.filter(({ prefix }) => prefixContains(prefix, ip))
+    return matches.length === 0 || matches.some(({ name }) => name === interfaceName)
+  }
+
+  /** Counts ARP or NDP packets from `mac`. Returns false if they must not be sent now. */
+  trySend(kind: "reply" | "announcement" | "request", mac: string, count = 1): boolean {
+    if (kind === "request" && !this.#requests.tryAdd(this.#clock.monotonicMs(), maxRequestsPerSecond)) return false
+    const limit = this.#maxPacketsPerSecond
+    if (limit === undefined) return true
+    const port = this.#ports.get(mac) ?? new RateWindow()
+    this.#ports.set(mac, port)
+    return port.tryAdd(
+      this.#clock.monotonicMs(),
+      kind === "reply" ? limit : Math.floor(limit * unsolicitedShare),
+      count,
+    )
+  }
+
+  /** Returns the time of the next free reachability check. Interfaces take turns. */
+  reserveCheckMs(): number {
+    this.#nextCheckMs = Math.max(this.#clock.monotonicMs(), this.#nextCheckMs) + checkIntervalMs
+    return this.#nextCheckMs
+  }
+}

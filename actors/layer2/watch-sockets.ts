@@ -1,0 +1,89 @@
+import type { Claim } from "../../cluster/liveness/state.ts"
+import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { formatMac, isGroupMac, parseMac } from "../../protocols/ethernet/mac.ts"
+import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
+import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
+import { allNodes, groupMac } from "../../protocols/ndp/groups.ts"
+import { prefixAround, prefixContains } from "../../protocols/prefix.ts"
+import type { Log } from "../../supervision/actor.ts"
+import type { NetworkInterface, PacketFilter, PacketPort, PacketSocket } from "../../supervision/environment.ts"
+
+export interface WatchHandlers {
+  onClaim(claim: Claim): void
+  /** The bytes are valid only during the call. */
+  onHeartbeat(frame: Uint8Array): void
+  /** Called after each batch of frames. */
+  onBatchEnd(): void
+  onDrop(reason: "malformed-claim" | "group-claim"): void
+}
+
+/** Decoder errors for valid frames that claim no address. */
+const harmless: ReadonlySet<string> = new Set(["ether-type", "operation", "not-gratuitous", "probe"])
+
+/** The sockets of one interface for heartbeats and for the ARP and NDP claims of other hosts. */
+export class WatchSockets {
+  /** May be replaced as long as index and MAC stay the same. */
+  link: NetworkInterface
+  /** False if a socket could not be opened. The error has been logged. */
+  isOpen = true
+  readonly #sockets = new Map<PacketFilter["frames"], PacketSocket>()
+
+  constructor(
+    { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
+    packets: PacketPort,
+    log: Log,
+    handlers: WatchHandlers,
+  ) {
+    this.link = link
+    const open = (frames: PacketFilter["frames"], frame: (bytes: Uint8Array) => void) => {
+      // The parent actor learns of link errors from the interface list.
+      const callbacks = { frame, allRead: () => handlers.onBatchEnd(), error: () => undefined }
+      const opened = packets.open({ interfaceIndex: link.index, frames }, callbacks)
+      if (opened.ok) return void this.#sockets.set(frames, opened.value)
+      this.isOpen = false
+      const fields = { op: "openClaimSocket", error: opened.error.message, frames, interface: link.name }
+      log.error("failed to watch claims", fields)
+    }
+    const onClaim = (claim: ReturnType<typeof decodeArpClaim | typeof decodeAdvertisementClaim>) => {
+      if (!claim.ok) {
+        if (!harmless.has(claim.error.kind)) handlers.onDrop("malformed-claim")
+      } else if (isGroupMac(claim.value.mac)) handlers.onDrop("group-claim")
+      else handlers.onClaim({ ...claim.value, mac: formatMac(claim.value.mac) })
+    }
+    open("heartbeat", (bytes) => handlers.onHeartbeat(bytes))
+    if (arp) open("arp-claim", (bytes) => onClaim(decodeArpClaim(bytes)))
+    if (ndp) open("neighbour-advertisement", (bytes) => onClaim(decodeAdvertisementClaim(bytes)))
+    this.#sockets.get("neighbour-advertisement")?.joinGroup(groupMac(allNodes))
+  }
+
+  /** A frame that cannot be sent counts as lost. */
+  sendHeartbeat(frame: Uint8Array): void {
+    this.#sockets.get("heartbeat")?.send(frame)
+  }
+
+  /** Sends an ARP request or a Neighbor Solicitation to `mac`, or to all. Returns false if it could not be sent. */
+  resolve(target: Ip, mac: string | undefined): boolean {
+    const request = { mac: this.link.mac, target, to: mac === undefined ? undefined : parseMac(mac) }
+    const senderIp = this.#sourceFor(target)
+    if (familyOf(target) === "ipv4")
+      return this.#sockets.get("arp-claim")?.send(arpRequestFrame({ ...request, senderIp })).ok === true
+    const socket = this.#sockets.get("neighbour-advertisement")
+    return senderIp !== undefined && socket?.send(solicitationFrame({ ...request, senderIp })).ok === true
+  }
+
+  close(): void {
+    for (const socket of this.#sockets.values()) socket.close()
+    this.#sockets.clear()
+  }
+
+  /** For IPv4, prefers an address in the target's subnet. For IPv6, returns the link-local address. */
+  #sourceFor(target: Ip): Ip | undefined {
+    const candidates = this.link.addresses.flatMap(({ address, prefixLength, tentative }) => {
+      const ip = parseIp(address)
+      return ip === undefined || tentative || familyOf(ip) !== familyOf(target) ? [] : [{ ip, prefixLength }]
+    })
+    if (familyOf(target) === "ipv6") return candidates.find(({ ip }) => /^fe[89ab]/.test(ip))?.ip
+    const onLink = candidates.find(({ ip, prefixLength }) => prefixContains(prefixAround(ip, prefixLength), target))
+    return (onLink ?? candidates[0])?.ip
+  }
+}

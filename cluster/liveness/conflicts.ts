@@ -1,0 +1,186 @@
+import type { Ip } from "../../protocols/ip.ts"
+import type { Detector } from "./detector.ts"
+import type { Ownership } from "./ownership.ts"
+import { defendIntervalMs } from "./settings.ts"
+import type { Claim, SegmentContext } from "./state.ts"
+
+/** Recent claims by other hosts for one address of this node. */
+interface Dispute {
+  /** The claim that is handled at `dueMs`. If there is none, the dispute ends at `dueMs`. */
+  claim: Claim | undefined
+  dueMs: number
+  defendedMs: number
+  reportedMs: number
+  /** Announcements against other members. */
+  defences: number
+}
+
+/** A member's claim may be explained by news, such as a drain, that reaches this node a moment later. */
+const graceMs = 150
+/** Two members that both defend an address do so at most this often, and stop after `maxDefences`. */
+const minDefenceIntervalMs = 500
+const maxDefences = 16
+/** With the policy `cease`, this node answers again once the other host has been silent for this long. */
+const ceaseMs = 60_000
+const lookupValidMs = 60_000
+
+/** Handles ARP and NDP claims. They never show that a node is alive, but clients follow the last one. */
+export class Conflicts {
+  dueMs = Infinity
+  readonly #context: SegmentContext
+  readonly #detector: Detector
+  readonly #ownership: Ownership
+  readonly #disputes = new Map<Ip, Dispute>()
+  /** MACs of members that publish none, by node address. */
+  readonly #lookups = new Map<Ip, { readonly name: string; readonly sentMs: number; mac?: string }>()
+  /** Member names by MAC. Built on demand. */
+  #names: Map<string, string> | undefined
+
+  constructor(context: SegmentContext, detector: Detector, ownership: Ownership) {
+    this.#context = context
+    this.#detector = detector
+    this.#ownership = ownership
+  }
+
+  /** Must be called when the members change. */
+  invalidate(): void {
+    this.#names = undefined
+    for (const [ip, { name }] of this.#lookups)
+      if (this.#context.members.get(name)?.address !== ip) this.#lookups.delete(ip)
+  }
+
+  onClaim(claim: Claim): void {
+    const { ip, mac, gratuitous } = claim
+    const lookup = this.#lookups.get(ip)
+    if (lookup !== undefined && lookup.mac !== mac) {
+      lookup.mac = mac
+      this.#names = undefined
+    }
+    if (this.#ownership.stateOf(ip) === undefined) return
+    const name = this.#nameOf(mac)
+    // A switch or a kernel can reply in a member's name. Only a speaker announces.
+    if (name !== undefined && !gratuitous) return
+    if (name !== undefined) this.#onAnnouncement(ip, name)
+    if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
+    if (!this.#ownership.isAnnounced(ip) && this.#ownership.stateOf(ip) !== "ceased") return
+    const dispute = this.#disputes.get(ip) ?? newDispute()
+    if (dispute.claim !== undefined) return
+    const nowMs = this.#context.host.nowMs()
+    // A member that cannot receive will not yield. The short delay merges the two frames of an ARP announcement.
+    const delayMs = name === undefined || this.#detector.peers.get(name)?.cause !== undefined ? 10 : graceMs
+    dispute.claim = claim
+    dispute.dueMs = Math.max(nowMs + delayMs, name === undefined ? 0 : dispute.defendedMs + minDefenceIntervalMs)
+    this.#disputes.set(ip, dispute)
+    this.dueMs = Math.min(this.dueMs, dispute.dueMs)
+  }
+
+  tick(): void {
+    const nowMs = this.#context.host.nowMs()
+    if (nowMs < this.dueMs) return
+    this.dueMs = Infinity
+    for (const [ip, dispute] of this.#disputes) {
+      if (nowMs >= dispute.dueMs) {
+        if (dispute.claim === undefined) {
+          this.#disputes.delete(ip)
+          this.#ownership.setCeased(ip, false)
+          continue
+        }
+        this.#resolve(dispute, dispute.claim, nowMs)
+      }
+      this.dueMs = Math.min(this.dueMs, dispute.dueMs)
+    }
+  }
+
+  #onAnnouncement(ip: Ip, name: string): void {
+    const peer = this.#detector.peers.get(name)
+    const isAhead = this.#ownership.table.get(ip)?.ahead.includes(name) === true
+    if (peer?.failure !== undefined && isAhead && this.#ownership.stateOf(ip) === "taken" && !peer.isFiltered) {
+      peer.isFiltered = true
+      this.#ownership.evaluateAll()
+    }
+    if (this.#ownership.isAnnounced(ip)) this.#ownership.query(name, ip)
+    this.#detector.probe(name)
+  }
+
+  #resolve(dispute: Dispute, claim: Claim, nowMs: number): void {
+    const { ip, mac, gratuitous } = claim
+    const name = this.#nameOf(mac)
+    if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
+    if (name === undefined && this.#lookUpMembers(nowMs)) {
+      dispute.dueMs = nowMs + graceMs
+      return
+    }
+    if (this.#ownership.isAnnounced(ip)) {
+      if (name === undefined) this.#onConflict(dispute, claim, nowMs)
+      else if (gratuitous && this.#context.config.liveness) this.#onContest(dispute, claim, name, nowMs)
+    }
+    dispute.claim = undefined
+    dispute.dueMs = nowMs + (this.#ownership.stateOf(ip) === "ceased" ? ceaseMs : defendIntervalMs)
+  }
+
+  /** Another member has announced an address that this node keeps, so this node announces it again. */
+  #onContest(dispute: Dispute, { ip, mac }: Claim, by: string, nowMs: number): void {
+    const { host, counts, members } = this.#context
+    // Without heartbeats between the two nodes, the better candidate announces last.
+    const isOutranked =
+      this.#ownership.table.get(ip)?.ahead.includes(by) === true && this.#detector.peers.get(by)?.mac === undefined
+    const defended = !isOutranked && dispute.defences++ < maxDefences
+    counts.contests++
+    if (defended) {
+      dispute.defendedMs = nowMs
+      host.announce(ip, "once")
+    }
+    if (nowMs - dispute.reportedMs < defendIntervalMs) return
+    dispute.reportedMs = nowMs
+    host.report({ what: "contested", ip, by, mac, defended })
+    if ((members.get(by)?.state ?? "dead") !== "dead") return
+    counts.splits++
+    host.report({ what: "split-brain", ip, node: by, mac })
+  }
+
+  /** A host outside the cluster uses the address (RFC 5227 §2.4). */
+  #onConflict(dispute: Dispute, { ip, mac }: Claim, nowMs: number): void {
+    const { host, counts, config } = this.#context
+    counts.conflicts++
+    if (nowMs - dispute.defendedMs >= defendIntervalMs || dispute.defences > 0) {
+      dispute.defendedMs = nowMs
+      dispute.defences = 0
+      host.announce(ip, "once")
+      host.report({ what: "conflict", ip, mac, answer: "defended" })
+    } else if (config.strangers === "cease") {
+      this.#ownership.setCeased(ip, true)
+      host.report({ what: "conflict", ip, mac, answer: "ceased" })
+    }
+  }
+
+  /** Resolves the node addresses of members without known MACs. Returns true while replies may still arrive. */
+  #lookUpMembers(nowMs: number): boolean {
+    let isPending = false
+    for (const { name, address, macs } of this.#context.members.values()) {
+      const { mac = this.#detector.peers.get(name)?.mac, sentMs = -Infinity } = this.#lookups.get(address) ?? {}
+      if (macs.length > 0 || mac !== undefined) continue
+      const isExpired = nowMs - sentMs > lookupValidMs + 1000 * this.#lookups.size
+      if (isExpired && this.#context.host.resolve(address, undefined) === "limited") return true
+      if (isExpired) this.#lookups.set(address, { name, sentMs: nowMs })
+      isPending ||= isExpired || nowMs - sentMs < graceMs
+    }
+    return isPending
+  }
+
+  #nameOf(mac: string): string | undefined {
+    const { members } = this.#context
+    this.#names ??= new Map([
+      ...this.#lookups.values().map((lookup) => [lookup.mac ?? "", lookup.name] as const),
+      ...members.values().flatMap(({ name, macs }) => macs.map((each) => [each, name] as const)),
+    ])
+    return this.#names.get(mac) ?? this.#detector.peers.values().find((peer) => peer.mac === mac)?.name
+  }
+}
+
+const newDispute = (): Dispute => ({
+  claim: undefined,
+  dueMs: 0,
+  defendedMs: -Infinity,
+  reportedMs: -Infinity,
+  defences: 0,
+})

@@ -1,0 +1,412 @@
+import { RateWindow } from "../../common/rate-window.ts"
+import type { Heartbeat, Suspect } from "../../protocols/heartbeat/message.ts"
+import { deadlineMs, type Evidence, judge, retryIntervalMs } from "./judge.ts"
+import { Peer, type Suspicion } from "./peer.ts"
+import {
+  heartbeatIntervalMs,
+  maxFramesPerSecond,
+  maxTimerLagMs,
+  minMissedPings,
+  minTimeoutMs,
+  monitorCount,
+  pauseToleranceMs,
+} from "./settings.ts"
+import type { Member, SegmentContext } from "./state.ts"
+
+/** The layer above the detector. It learns of failures, and its address queries travel in pings and acks. */
+export interface DetectorListener {
+  /** Returns true if this node's addresses depend on the peer. */
+  dependsOn(name: string): boolean
+  /** Returns the peers for which address queries are waiting. */
+  queriedPeers(): Iterable<string>
+  pingPayload(name: string): Heartbeat["addresses"]
+  ackPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
+  /** Called for fresh acks only. */
+  onAck(ack: Heartbeat): void
+  /** The peer has appeared, failed or recovered. */
+  onPeerChange(peer: Peer): void
+  /** This node was isolated or declared down, so clients may have been sent elsewhere. */
+  onRejoin(): void
+}
+
+export interface DetectorOptions {
+  /** A random 32-bit number that ties acks to this instance. */
+  readonly session: number
+  /** Wall clock minus monotonic clock. All nodes ping at the same moments, so that each wakes up once per interval. */
+  readonly clockOffsetMs: number
+}
+
+/** Older acks prove nothing, and older requests for a confirmation are dropped. */
+const maxAgeMs = 2000
+const portProbeIntervalMs = 10_000
+/** Acks and the pings of monitors are never postponed. This limit only stops a flood of replayed pings. */
+const floodLimit = 2000
+/** Address queries leave room for retries. */
+const queryLimit = maxFramesPerSecond - minMissedPings
+
+/** Finds out which other speakers are down on one segment. README.md describes the protocol. */
+export class Detector {
+  readonly peers = new Map<string, Peer>()
+  /** Until then, this node answers no pings, so that the others replace it. */
+  mutedUntilMs = 0
+  readonly #context: SegmentContext
+  readonly #listener: DetectorListener
+  readonly #options: DetectorOptions
+  readonly #sent = new RateWindow()
+  /** Peers with an unanswered ping that are not down yet. */
+  readonly #suspects = new Set<Peer>()
+  /** Peers that have been seen and are not down, by name, starting after this node. */
+  #ring: Peer[] = []
+  /** The peers that this node monitors. */
+  #subjects: readonly Peer[] = []
+  #nextRoundMs = Infinity
+  #nextHelloMs = 0
+  #helloIntervalMs = heartbeatIntervalMs
+
+  constructor(context: SegmentContext, listener: DetectorListener, options: DetectorOptions) {
+    this.#context = context
+    this.#listener = listener
+    this.#options = options
+  }
+
+  get dueMs(): number {
+    if (!this.#context.config.liveness) return Infinity
+    let dueMs = this.#ring.length === 0 ? this.#nextHelloMs : this.#nextRoundMs
+    for (const { suspicion } of this.#suspects) dueMs = Math.min(dueMs, suspicion?.dueMs ?? Infinity)
+    return dueMs
+  }
+
+  /** The nearest of this node's monitors. */
+  get firstMonitor(): string | undefined {
+    return this.#ring.at(-1)?.name
+  }
+
+  /** The monitored peers that answer. */
+  get responsive(): readonly string[] {
+    return this.#subjects.filter((peer) => peer.isResponsive).map(({ name }) => name)
+  }
+
+  /** Returns true if heartbeats work on this segment and the member's are not known to be filtered. */
+  covers(name: string): boolean {
+    return this.peers.get(name)?.isFiltered !== true && this.responsive.length > 0
+  }
+
+  /** Applies a change of the members or of the configuration. */
+  update(before: ReadonlyMap<string, Member>): void {
+    const { config, members } = this.#context
+    for (const peer of this.peers.values()) {
+      const member = members.get(peer.name)
+      const hasChanged = member?.state !== before.get(peer.name)?.state
+      // Nothing would show that an unwatched peer is gone. If it is still there, its next hello brings it back.
+      const isUnwatched =
+        member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
+      if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
+        this.peers.delete(peer.name)
+        this.#suspects.delete(peer)
+      } else if (hasChanged) {
+        // A firewall that has split gossip may also refuse connections.
+        this.#retestPort(peer)
+        if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
+      }
+    }
+    if (!config.liveness) this.#helloSoon()
+    this.#ring = this.#ring.filter(({ name }) => this.peers.has(name))
+    this.#updateSubjects()
+  }
+
+  /** Pings a member now, unless a ping is under way. A node that is alone on its segment does not search for members. */
+  probe(name: string): void {
+    const peer = this.#ring.length > 0 ? this.#peer(name) : this.peers.get(name)
+    if (peer === undefined) return
+    const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minTimeoutMs : heartbeatIntervalMs
+    if (this.#context.host.nowMs() - peer.pingedMs >= pauseMs) this.#ping(peer, maxFramesPerSecond)
+  }
+
+  /** Discards unconfirmed evidence, after this node was paused or cut off itself. */
+  #resetSuspicions(): void {
+    const nowMs = this.#context.host.nowMs()
+    for (const peer of this.#suspects) peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs }
+  }
+
+  tick(): void {
+    const { config, host, counts } = this.#context
+    if (!config.liveness) return
+    const nowMs = host.nowMs()
+    const lateMs = nowMs - this.dueMs
+    if (lateMs > maxTimerLagMs && this.#ring.length > 0) {
+      counts.pauses++
+      host.report({ what: "paused", lateMs })
+      this.#resetSuspicions()
+    }
+    if (nowMs >= this.#nextRoundMs) this.#round(nowMs)
+    if (nowMs >= this.#nextHelloMs) this.#hello(nowMs)
+    for (const peer of this.#suspects) {
+      if (peer.suspicion !== undefined && nowMs >= peer.suspicion.dueMs) this.#investigate(peer, peer.suspicion, nowMs)
+    }
+  }
+
+  /** Handles an authenticated heartbeat. Only an ack is known to be fresh; other messages merely prompt a ping. */
+  receive(message: Heartbeat): void {
+    const { self } = this.#context.config
+    if (message.from === self || (message.to !== "" && message.to !== self)) return
+    const peer = this.#peer(message.from)
+    if (message.kind === "ping") this.#acknowledge(message, peer)
+    if (peer === undefined) return
+    if (message.kind === "ack") return this.#onAck(peer, message)
+    const isNew = peer.mac === undefined
+    if (isNew || peer.failure !== undefined || (peer.suspicion?.pings ?? 0) > 1) peer.mac = message.mac
+    if (isNew) this.#onChange(peer)
+    if (peer.cause !== undefined) this.probe(peer.name)
+    else if (message.kind === "hello") {
+      // A node that has just started learns from this ping which peers it has to monitor.
+      if (!this.#subjects.includes(peer) && this.#ring.slice(-monitorCount).includes(peer)) this.probe(peer.name)
+    } else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
+    // If all subjects have failed at once, a monitor has to confirm it.
+    else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
+  }
+
+  onPortProbe(name: string, result: "accepts" | "refused"): void {
+    const peer = this.peers.get(name)
+    if (peer === undefined) return
+    if (result === "accepts") peer.isPortOpen = true
+    if (peer.suspicion !== undefined && peer.suspicion.pings > 2) peer.suspicion.port = result
+  }
+
+  #round(nowMs: number): void {
+    this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
+    for (const peer of this.#subjects) this.#ping(peer, floodLimit)
+    const queried = [...this.#listener.queriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
+    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorCount))
+      if (peer.suspicion === undefined && peer.failure === undefined) this.#ping(peer, queryLimit)
+  }
+
+  /** Hellos back off until all nodes of a segment together send at most ten a second. */
+  #hello(nowMs: number): void {
+    if (this.#sent.tryAdd(nowMs, maxFramesPerSecond)) this.#send("hello", undefined, {})
+    const hasFailures = this.#ring.length < this.peers.size
+    const maxMs = this.peers.size === 0 ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
+    this.#helloIntervalMs = Math.min(maxMs, 2 * this.#helloIntervalMs)
+    this.#nextHelloMs = nowMs + this.#helloIntervalMs
+  }
+
+  #helloSoon(): void {
+    this.#helloIntervalMs = heartbeatIntervalMs
+    this.#nextHelloMs = Math.min(this.#nextHelloMs, this.#context.host.nowMs())
+  }
+
+  #ping(peer: Peer, limit: number): void {
+    const { host, counts, members } = this.#context
+    const nowMs = host.nowMs()
+    if (peer.failure === undefined && (peer.suspicion?.pings ?? 0) === 0) {
+      peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs + this.#timeoutMs(peer) }
+      this.#suspects.add(peer)
+    }
+    if (!this.#sent.tryAdd(nowMs, limit)) return
+    const pings = peer.suspicion === undefined ? 0 : ++peer.suspicion.pings
+    const isOverdue = peer.suspicion !== undefined && nowMs - peer.suspicion.sinceMs >= this.#timeoutMs(peer)
+    peer.pingedMs = nowMs
+    counts.probesSent++
+    if (isOverdue) counts.probesMissed++
+    const suspects: Suspect[] = []
+    for (const other of this.#suspects) {
+      const isSuspected = (other.suspicion?.pings ?? 0) > 2 || !this.#subjects.includes(other)
+      if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
+    }
+    const addresses = this.#listener.pingPayload(peer.name)
+    // One retry is a broadcast, in case the peer's MAC has changed.
+    this.#send("ping", pings === minMissedPings - 1 ? undefined : peer.mac, { to: peer.name, suspects, addresses })
+    const member = isOverdue && pings > 2 && peer.isPortOpen ? members.get(peer.name) : undefined
+    if (member !== undefined && peer.cause === undefined) host.probePort(member)
+  }
+
+  #acknowledge(ping: Heartbeat, sender: Peer | undefined): void {
+    const nowMs = this.#context.host.nowMs()
+    if (nowMs < this.mutedUntilMs || !this.#sent.tryAdd(nowMs, floodLimit)) return
+    const suspects: Suspect[] = []
+    for (const { name } of ping.suspects) {
+      const peer = this.#peer(name)
+      if (peer === undefined) continue
+      // The first request may be about a ping that is still under way.
+      const isRepeated = nowMs - peer.queriedMs < 2 * heartbeatIntervalMs
+      peer.queriedMs = nowMs
+      if (peer.cause !== undefined) suspects.push({ name, cause: peer.cause })
+      else if (isRepeated && !this.#subjects.includes(peer)) this.probe(name)
+    }
+    const { from: to, session, sentMs } = ping
+    const downCount = sender?.downCount ?? 0
+    this.#send("ack", ping.mac, { to, session, sentMs, downCount, suspects, ...this.#listener.ackPayload(ping) })
+  }
+
+  #onAck(peer: Peer, ack: Heartbeat): void {
+    const { host, members } = this.#context
+    const nowMs = host.nowMs()
+    if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
+    const { isResponsive: wasResponsive, cause } = peer
+    const wasIsolated = cause !== undefined && this.responsive.length === 0
+    peer.addRoundTrip(nowMs - ack.sentMs)
+    peer.mac = ack.mac
+    peer.ackedMs = ack.sentMs
+    peer.suspicion = undefined
+    peer.failure = undefined
+    peer.isFiltered = false
+    this.#suspects.delete(peer)
+    if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
+    else {
+      // The outage may have been this node's own, or the whole switch's.
+      this.#resetSuspicions()
+      this.#retestPort(peer)
+      this.#helloSoon()
+    }
+    if (!wasResponsive) this.#onChange(peer)
+    if (wasIsolated || (ack.downCount !== peer.remoteDownCount && ack.downCount !== 0)) this.#listener.onRejoin()
+    peer.remoteDownCount = ack.downCount
+    this.#listener.onAck(ack)
+    const member = peer.isPortOpen || nowMs < peer.nextPortProbeMs ? undefined : members.get(peer.name)
+    if (member === undefined || !this.#subjects.includes(peer)) return
+    peer.nextPortProbeMs = nowMs + portProbeIntervalMs
+    host.probePort(member)
+  }
+
+  /** Pings the suspect, and asks the monitor to repeat its verdict in an ack. */
+  #onAlert(monitor: Peer, [suspect]: readonly Suspect[]): void {
+    const peer = suspect && this.peers.get(suspect.name)
+    if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
+    this.probe(peer.name)
+    if (peer.suspicion !== undefined && peer.suspicion.confirmation === undefined)
+      this.#ping(monitor, maxFramesPerSecond)
+  }
+
+  #confirm(by: string, suspects: readonly Suspect[], nowMs: number): void {
+    for (const { name, cause } of suspects) {
+      const suspicion = this.peers.get(name)?.suspicion
+      if (suspicion === undefined || cause === undefined) continue
+      suspicion.confirmation = { by, cause }
+      if (suspicion.pings > 1) suspicion.dueMs = nowMs
+    }
+  }
+
+  /** Retries, judges the evidence, and declares the peer down once the verdict is confirmed. */
+  #investigate(peer: Peer, suspicion: Suspicion, nowMs: number): void {
+    const isSubject = this.#subjects.includes(peer)
+    const evidence: Evidence = {
+      missedPings: suspicion.pings,
+      silentMs: nowMs - suspicion.sinceMs,
+      timeoutMs: this.#timeoutMs(peer),
+      port: peer.isPortOpen ? (suspicion.port ?? "no-answer") : "unknown",
+      wasSeen: peer.mac !== undefined,
+    }
+    const verdict = suspicion.cause === undefined ? judge(evidence) : undefined
+    if (verdict !== undefined) {
+      suspicion.cause = verdict
+      if (isSubject && this.#sent.tryAdd(nowMs, floodLimit))
+        this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
+      this.#publishNodes()
+      this.#listener.onPeerChange(peer)
+    }
+    // A node that cannot test the peer's port relies on a monitor that can.
+    const canAdopt = !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
+    const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
+    const confirmation = cause && this.#confirmationOf(peer, suspicion, evidence)
+    if (cause !== undefined && confirmation !== undefined) {
+      const missed = `${evidence.missedPings} heartbeats were not answered in ${Math.round(evidence.silentMs)} ms`
+      peer.failure = { cause, because: [missed, confirmation] }
+      peer.downCount = (peer.downCount % 255) + 1
+      // If the first link test failed, the peer may have replaced this node before it failed itself.
+      if ((suspicion.linkTestMs ?? 0) > suspicion.sinceMs + 2 * pauseToleranceMs) this.#listener.onRejoin()
+      this.#endSuspicion(peer)
+      this.#publishNodes()
+      return this.#onChange(peer)
+    }
+    if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
+      return this.#endSuspicion(peer)
+    const isRetry = suspicion.pings < minMissedPings
+    const isRecent = evidence.silentMs < deadlineMs(evidence) + pauseToleranceMs
+    suspicion.dueMs = nowMs + (isRecent ? retryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
+    if (isRetry) this.#ping(peer, maxFramesPerSecond)
+    else if (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4) this.#ping(peer, queryLimit)
+  }
+
+  /** Returns what shows that the fault is the peer's and not this node's, or undefined if nothing does. */
+  #confirmationOf(peer: Peer, suspicion: Suspicion, { silentMs }: Evidence): string | undefined {
+    const { host, members } = this.#context
+    const { cause, confirmation, linkTestMs } = suspicion
+    if (confirmation !== undefined) return `${confirmation.by} cannot reach it either`
+    const member = members.get(peer.name)
+    if (member?.state !== "alive") return "it is not a live gossip member"
+    const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
+    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= pauseToleranceMs)) return undefined
+    // A node that cannot receive must not attract traffic.
+    if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs) return "other hosts answer on this segment"
+    if (linkTestMs === undefined || host.nowMs() - linkTestMs >= Math.max(pauseToleranceMs, silentMs / 8)) {
+      suspicion.linkTestMs = host.nowMs()
+      host.testLink(member.address)
+    }
+    return undefined
+  }
+
+  #endSuspicion(peer: Peer): void {
+    peer.suspicion = undefined
+    this.#suspects.delete(peer)
+  }
+
+  #retestPort(peer: Peer): void {
+    peer.isPortOpen = false
+    peer.nextPortProbeMs = 0
+  }
+
+  #isRelevant(peer: Peer): boolean {
+    return this.#subjects.includes(peer) || this.#listener.dependsOn(peer.name)
+  }
+
+  /** The round trip of a peer that is not monitored is estimated from the subjects. */
+  #timeoutMs(peer: Peer): number {
+    if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
+      return heartbeatIntervalMs
+    return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
+  }
+
+  /** Returns undefined for a name that is neither a member nor a known peer, so the map stays bounded. */
+  #peer(name: string): Peer | undefined {
+    const { config, members } = this.#context
+    if (!this.peers.has(name) && config.liveness && members.has(name)) this.peers.set(name, new Peer(name))
+    return this.peers.get(name)
+  }
+
+  #onChange(peer: Peer): void {
+    if (this.#ring.length === 0) this.#helloSoon()
+    const { self } = this.#context.config
+    let [low, high] = [0, this.#ring.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      const name = this.#ring[middle]?.name ?? ""
+      const isBefore = name < self === peer.name < self ? name < peer.name : name > self
+      if (isBefore) low = middle + 1
+      else high = middle
+    }
+    this.#ring.splice(low, this.#ring[low] === peer ? 1 : 0, ...(peer.failure === undefined ? [peer] : []))
+    this.#updateSubjects()
+    this.#listener.onPeerChange(peer)
+  }
+
+  #updateSubjects(): void {
+    this.#subjects = this.#ring.slice(0, monitorCount)
+    if (this.#ring.length === 0) this.#nextRoundMs = Infinity
+    else if (this.#nextRoundMs === Infinity) this.#nextRoundMs = this.#context.host.nowMs()
+    this.#publishNodes()
+  }
+
+  #publishNodes(): void {
+    const silent = this.#subjects.filter((peer) => peer.cause !== undefined)
+    this.#context.host.onNodesChange({ heard: this.responsive, silent: silent.map(({ name }) => name) })
+  }
+
+  #send(kind: Heartbeat["kind"], mac: string | undefined, fields: Partial<Heartbeat>): void {
+    const { config, host } = this.#context
+    const { to = "", session = this.#options.session, sentMs = host.nowMs(), downCount = 0, sample } = fields
+    const { suspects = [], addresses = [] } = fields
+    host.send(
+      { kind, from: config.self, mac: config.mac, to, session, sentMs, downCount, suspects, addresses, sample },
+      mac,
+    )
+  }
+}

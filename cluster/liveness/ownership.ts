@@ -1,0 +1,357 @@
+import { type AddressState, type Heartbeat, maxAddresses, precedences } from "../../protocols/heartbeat/message.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import type { Detector } from "./detector.ts"
+import type { Failure, Peer } from "./peer.ts"
+import { defendIntervalMs, gossipDelayMs, handOverTimeoutMs } from "./settings.ts"
+import type { Answering, SegmentContext, Watched } from "./state.ts"
+
+/** State of an address that this node answers for or is entitled to. A plain standby address has none. */
+type Entry =
+  | Active
+  /** Left to `holder` for as long as its acks say that it answers. */
+  | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
+  /** Given up because of an address conflict. */
+  | { readonly state: "ceased" }
+  | HandOver
+
+interface Active {
+  readonly state: "own" | "taken"
+  announcedMs: number
+  /** Another member that also answers for the address. */
+  rival?: { readonly name: string; readonly sinceMs: number }
+}
+
+interface HandOver {
+  readonly state: "handing-over"
+  readonly sinceMs: number
+  /** The address had been taken over, and its return has been reported as a yield. */
+  readonly isReturned: boolean
+  endMs: number
+  successor?: { readonly to?: string; readonly mac: string; readonly afterMs: number }
+}
+
+/** A hand-over continues this long after the new owner has started, for requests that are under way. */
+const overlapMs = 50
+/** An announcement that began less than this time ago will still be repeated. */
+const burstMs = 3000
+
+const isActive = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
+
+/** Decides which addresses this node answers for on one segment, from the election and the detector's verdicts. */
+export class Ownership {
+  readonly table = new Map<Ip, Watched>()
+  /** Addresses to compare with each peer. */
+  readonly queries = new Map<string, Set<Ip>>()
+  /** When the next hand-over ends. */
+  dueMs = Infinity
+  readonly #context: SegmentContext
+  readonly #detector: Detector
+  readonly #entries = new Map<Ip, Entry>()
+  readonly #deviations = { taken: new Set<Ip>(), yielded: new Set<Ip>(), handingOver: new Set<Ip>() }
+  /** Peers whose failure or recovery changes what this node answers for. */
+  #dependencies = new Set<string>()
+  #previousDependencies = new Set<string>()
+
+  constructor(context: SegmentContext, detector: Detector) {
+    this.#context = context
+    this.#detector = detector
+  }
+
+  get answering(): Answering {
+    const { taken, yielded, handingOver } = this.#deviations
+    const sets = { taken: new Set(taken), yielded: new Set(yielded) }
+    return handingOver.size === 0 ? sets : { ...sets, handingOver: new Set(handingOver) }
+  }
+
+  stateOf(ip: Ip): Entry["state"] | undefined {
+    return this.#entries.get(ip)?.state
+  }
+
+  isAnnounced(ip: Ip): boolean {
+    return isActive(this.#entries.get(ip))
+  }
+
+  *announced(): Generator<Ip, undefined> {
+    for (const [ip, entry] of this.#entries) if (isActive(entry)) yield ip
+  }
+
+  dependsOn(name: string): boolean {
+    return this.#dependencies.has(name) || this.queries.has(name)
+  }
+
+  /** Adds or replaces an address. `wasAnswered`: the interface answered for it before this instance started. */
+  upsert(watched: Watched, wasAnswered: boolean): void {
+    if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
+    this.table.set(watched.ip, watched)
+  }
+
+  remove(ip: Ip): void {
+    this.table.delete(ip)
+    this.#set(ip, undefined)
+  }
+
+  evaluateAll(): void {
+    this.#previousDependencies = this.#dependencies
+    this.#dependencies = new Set()
+    // Without peers, as on a Pod's interface, no standby address can change.
+    for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
+    this.#previousDependencies.clear()
+    for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
+  }
+
+  /** Applies the rule: this node answers if every better candidate is dead in gossip or down on this segment. */
+  evaluate(ip: Ip): void {
+    const watched = this.table.get(ip)
+    const entry = this.#entries.get(ip)
+    if (watched === undefined) return
+    if (watched.role === "own") return this.#acquire(watched, entry)
+    let replaced: (Failure & { from: string }) | undefined
+    for (const name of watched.ahead) {
+      if (this.#context.members.get(name)?.state !== "alive") continue
+      const failure = this.#failureOf(name, watched)
+      if (failure === undefined) return this.#release(ip, watched.role, entry, name)
+      replaced ??= { ...failure, from: name }
+    }
+    // The members can change a moment before the election does.
+    const isKept = watched.role === "standby" && entry?.state === "taken" && this.#context.config.liveness
+    if (replaced !== undefined) this.#acquire(watched, entry, replaced)
+    else if (!isKept) this.#release(ip, watched.role, entry, undefined)
+  }
+
+  /** A peer that appears or recovers may have answered for this node's addresses in the meantime. */
+  onPeerChange({ name }: Peer): void {
+    if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
+    for (const ip of this.announced()) if (this.#precedence(ip, name) !== "first") this.query(name, ip)
+  }
+
+  /** Asks a peer, in the next ping, whether it answers for the address. */
+  query(name: string, ip: Ip): void {
+    if (this.#isReachable(name)) this.queries.set(name, (this.queries.get(name) ?? new Set<Ip>()).add(ip))
+  }
+
+  /** Returns the next addresses to compare with the peer, in rotation. */
+  pingPayload(name: string): readonly AddressState[] {
+    const ips = this.queries.get(name)
+    if (ips === undefined) return []
+    const next = ips.values().take(maxAddresses).toArray()
+    for (const ip of next) if (ips.delete(ip)) ips.add(ip)
+    return next.map((ip) => ({ ip, precedence: this.#precedence(ip, name) }))
+  }
+
+  /** Answers a peer's queries. If the peer has released an address, this node announces it last. */
+  ackPayload({ from, addresses }: Heartbeat): readonly AddressState[] {
+    return addresses.map(({ ip, precedence }) => {
+      if (precedence === "released") this.reannounce(ip, burstMs)
+      else if (precedence !== "none" && this.#precedence(ip, from) !== "first" && this.isAnnounced(ip))
+        this.query(from, ip)
+      return { ip, precedence: this.#precedence(ip, from) }
+    })
+  }
+
+  onAck({ from, mac, addresses }: Heartbeat): void {
+    for (const { ip, precedence } of addresses) {
+      const entry = this.#entries.get(ip)
+      const watched = this.table.get(ip)
+      const isAnswered = precedence !== "none" && precedence !== "released"
+      if (entry?.state === "handing-over") {
+        if (!isAnswered) continue
+        this.onSuccessor(ip, from, mac)
+      } else if (entry?.state === "yielded" && entry.holder === from && watched !== undefined) {
+        if (isAnswered) {
+          this.#reportSplit(watched, entry, mac)
+          continue
+        }
+        this.#succeed(watched, from, { cause: "released", because: [] })
+      } else if (isActive(entry) && isAnswered && this.#contest(ip, entry, { from, mac }, precedence)) continue
+      this.queries.get(from)?.delete(ip)
+    }
+    if (this.queries.get(from)?.size === 0) this.queries.delete(from)
+  }
+
+  /** Ends a hand-over, because another host has started to answer. */
+  onSuccessor(ip: Ip, to: string | undefined, mac: string): void {
+    const entry = this.#entries.get(ip)
+    if (entry?.state !== "handing-over" || entry.successor !== undefined) return
+    const nowMs = this.#context.host.nowMs()
+    entry.successor = { ...(to !== undefined && { to }), mac, afterMs: nowMs - entry.sinceMs }
+    entry.endMs = Math.min(entry.endMs, nowMs + overlapMs)
+    this.dueMs = Math.min(this.dueMs, entry.endMs)
+  }
+
+  /** Announces an address of this node again, unless the last announcement began within `minAgeMs`. */
+  reannounce(ip: Ip, minAgeMs: number): void {
+    const { host } = this.#context
+    const entry = this.#entries.get(ip)
+    if (!isActive(entry) || host.nowMs() - entry.announcedMs < minAgeMs) return
+    entry.announcedMs = host.nowMs()
+    host.announce(ip, "burst")
+  }
+
+  /** Stops or resumes answering for an address that a host outside the cluster claims. */
+  setCeased(ip: Ip, isCeased: boolean): void {
+    if (isCeased) return this.#set(ip, { state: "ceased" })
+    if (this.stateOf(ip) === "ceased") this.#set(ip, undefined)
+    this.evaluate(ip)
+  }
+
+  tick(): void {
+    const { host } = this.#context
+    const nowMs = host.nowMs()
+    if (nowMs < this.dueMs) return
+    this.dueMs = Infinity
+    for (const ip of this.#deviations.handingOver) {
+      const entry = this.#entries.get(ip)
+      if (entry?.state !== "handing-over") continue
+      if (nowMs < entry.endMs) this.dueMs = Math.min(this.dueMs, entry.endMs)
+      else {
+        this.#set(ip, undefined)
+        // The others have not learned of this node's drain, so gossip is cut. Missing acks tell them sooner.
+        const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
+        if (isOrphaned && this.#entries.size === 0) this.#detector.mutedUntilMs = nowMs + handOverTimeoutMs.standby
+        if (!entry.isReturned)
+          host.report({ what: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
+      }
+    }
+  }
+
+  /** Returns why a live gossip member cannot answer for the address on this segment, or undefined if it may. */
+  #failureOf(name: string, { ip, elsewhere }: Watched): Failure | undefined {
+    const { peers } = this.#detector
+    if (peers.size === 0) return undefined
+    const peer = peers.get(name)
+    const isExpected =
+      peer?.mac !== undefined || (elsewhere?.includes(name) !== true && this.#context.host.isOnLink(ip))
+    if (!this.#dependencies.has(name)) {
+      this.#dependencies.add(name)
+      if (isExpected && !this.#previousDependencies.has(name)) this.#detector.probe(name)
+    }
+    if (isExpected && peer === undefined) this.#detector.probe(name)
+    return isExpected && peer?.isFiltered === false ? peer.failure : undefined
+  }
+
+  #acquire(watched: Watched, entry: Entry | undefined, replaced?: Failure & { from: string }): void {
+    const { ip, role } = watched
+    if (entry === undefined) return this.#succeed(watched, replaced?.from, replaced, 0)
+    if (entry.state === "ceased") return
+    if (entry.state === "yielded") {
+      const { holder } = entry
+      if (this.#isReachable(holder) && this.#rank(watched, holder) !== "first") return this.#set(ip, entry)
+      return this.#succeed(watched, holder, this.#detector.peers.get(holder)?.failure)
+    }
+    const state = role === "own" ? "own" : "taken"
+    if (entry.state === state) return
+    this.#set(ip, { state, announcedMs: this.#context.host.nowMs() })
+    // Gossip alone would announce now, and the earlier announcements may not have reached the clients.
+    if (entry.state === "taken") this.#context.host.announce(ip, "burst")
+  }
+
+  /** Starts to answer, unless a better candidate is on the segment although gossip calls it dead. */
+  #succeed(
+    { ip, role, ahead }: Watched,
+    from: string | undefined,
+    failure: Failure | undefined,
+    firstIndex = ahead.indexOf(from ?? "") + 1,
+  ): void {
+    const { host, members, counts } = this.#context
+    const holder = ahead.find(
+      (name, i) => i >= firstIndex && members.get(name)?.state === "dead" && this.#isReachable(name),
+    )
+    if (holder !== undefined) {
+      this.#set(ip, { state: "yielded", holder, sinceMs: host.nowMs() })
+      this.query(holder, ip)
+      return this.#detector.probe(holder)
+    }
+    this.#set(ip, { state: role === "own" ? "own" : "taken", announcedMs: host.nowMs() })
+    if (from === undefined || failure === undefined) return
+    const { cause, because } = failure
+    counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
+    host.report({ what: "taken-over", ip, from, cause, because })
+  }
+
+  /** Make before break: this node stops announcing, and answers until the new owner does. */
+  #release(ip: Ip, role: "standby" | "handing-over", entry: Entry | undefined, to: string | undefined): void {
+    if (entry === undefined) return
+    const mac = to === undefined ? undefined : this.#detector.peers.get(to)?.mac
+    const isLedElsewhere = to !== undefined && mac === undefined && this.table.get(ip)?.elsewhere?.includes(to) === true
+    if (entry.state === "yielded" || entry.state === "ceased" || isLedElsewhere) return this.#set(ip, undefined)
+    const isReturned = entry.state === "taken" && to !== undefined
+    const next: HandOver =
+      entry.state === "handing-over"
+        ? entry
+        : { state: "handing-over", sinceMs: this.#context.host.nowMs(), endMs: Infinity, isReturned }
+    next.endMs = Math.min(next.endMs, next.sinceMs + handOverTimeoutMs[role])
+    this.dueMs = Math.min(this.dueMs, next.endMs)
+    this.#set(ip, next)
+    if (to !== undefined) this.query(to, ip)
+    if (isReturned) this.#reportYield(ip, to, mac ?? "")
+  }
+
+  /** Both nodes answer, and the one with the lower precedence yields. Returns true if this node has to ask again. */
+  #contest(ip: Ip, entry: Active, { from, mac }: Pick<Heartbeat, "from" | "mac">, theirs: AddressState["precedence"]) {
+    const { host, config } = this.#context
+    const ours = this.#precedence(ip, from)
+    const lead = precedences.indexOf(ours) - precedences.indexOf(theirs)
+    if (ours === "first" || lead > 0 || (lead === 0 && config.self < from)) return false
+    const nowMs = host.nowMs()
+    if (ours === "disputed") {
+      if (entry.rival?.name !== from || nowMs - entry.rival.sinceMs > defendIntervalMs) {
+        entry.rival = { name: from, sinceMs: nowMs }
+        host.report({ what: "contested", ip, by: from, mac, defended: false })
+      }
+      if (nowMs - entry.rival.sinceMs < gossipDelayMs) return true
+    }
+    this.#set(ip, { state: "yielded", holder: from, sinceMs: nowMs })
+    this.#reportYield(ip, from, mac)
+    return true
+  }
+
+  #precedence(ip: Ip, peer: string): AddressState["precedence"] {
+    const entry = this.#entries.get(ip)
+    const watched = this.table.get(ip)
+    if (isActive(entry) && watched !== undefined) return this.#rank(watched, peer)
+    const isReleased = entry?.state === "handing-over" || (entry?.state === "yielded" && entry.isReported !== true)
+    return isReleased ? "released" : "none"
+  }
+
+  #rank({ role, ahead, aheadIfGossipIsLate }: Watched, peer: string): "second" | "disputed" | "first" {
+    if (ahead.includes(peer)) return "second"
+    return role !== "own" || aheadIfGossipIsLate?.includes(peer) === true ? "disputed" : "first"
+  }
+
+  #isReachable(name: string): boolean {
+    const peer = this.#detector.peers.get(name)
+    return peer?.mac !== undefined && peer.cause === undefined
+  }
+
+  #reportYield(ip: Ip, to: string, mac: string): void {
+    this.#context.counts.yields++
+    this.#context.host.report({ what: "yielded", ip, to, mac })
+  }
+
+  #reportSplit({ ip, role }: Watched, entry: Entry & { state: "yielded" }, mac: string): void {
+    const { host, counts } = this.#context
+    if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipDelayMs) return
+    entry.isReported = true
+    if (role !== "own") return
+    counts.splits++
+    host.report({ what: "split-brain", ip, node: entry.holder, mac })
+  }
+
+  #set(ip: Ip, entry: Entry | undefined): void {
+    if (entry === undefined) this.#entries.delete(ip)
+    else this.#entries.set(ip, entry)
+    if (isActive(entry)) this.#detector.mutedUntilMs = 0
+    const { taken, yielded, handingOver } = this.#deviations
+    const isSilent = entry?.state === "ceased" || (entry?.state === "yielded" && this.table.get(ip)?.role === "own")
+    this.#include(taken, ip, entry?.state === "taken")
+    this.#include(yielded, ip, isSilent)
+    this.#include(handingOver, ip, entry?.state === "handing-over")
+  }
+
+  #include(set: Set<Ip>, ip: Ip, isMember: boolean): void {
+    if (set.has(ip) === isMember) return
+    if (isMember) set.add(ip)
+    else set.delete(ip)
+    this.#context.host.onAnsweringChange()
+  }
+}

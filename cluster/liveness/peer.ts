@@ -1,0 +1,70 @@
+import type { Cause } from "../../protocols/heartbeat/message.ts"
+import { minTimeoutMs } from "./settings.ts"
+
+/** Lasts from a ping until the next ack. */
+export interface Suspicion {
+  readonly sinceMs: number
+  pings: number
+  /** When to retry or judge next. */
+  dueMs: number
+  port?: "accepts" | "refused"
+  /** This node's own verdict. */
+  cause?: Cause
+  /** When this node last tested its own link, for lack of a confirmation. */
+  linkTestMs?: number
+  /** The verdict of another node that this node can reach. */
+  confirmation?: { readonly by: string; readonly cause: Cause }
+}
+
+/** Why a peer is down on a segment. */
+export interface Failure {
+  readonly cause: Cause
+  readonly because: readonly string[]
+}
+
+const roundTripSamples = 8
+
+/** The failure detector's state for one other speaker on one segment. */
+export class Peer {
+  readonly name: string
+  /** Undefined until a heartbeat of the peer has been seen. */
+  mac: string | undefined
+  pingedMs = -Infinity
+  /** Send time of the newest ping that the peer has acknowledged. */
+  ackedMs = -Infinity
+  /** When another node last asked this one to confirm the peer's failure. */
+  queriedMs = -Infinity
+  suspicion: Suspicion | undefined
+  failure: Failure | undefined
+  /** The peer announces addresses although its heartbeats do not arrive, so gossip alone decides about it. */
+  isFiltered = false
+  /** Its gossip port has accepted a connection, so a refusal or a timeout is evidence. */
+  isPortOpen = false
+  nextPortProbeMs = 0
+  /** How often this node has declared the peer down, and the reverse, modulo 256. */
+  downCount = 0
+  remoteDownCount = 0
+  readonly #roundTripsMs: number[] = []
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  addRoundTrip(ms: number): void {
+    if (this.#roundTripsMs.push(ms) > roundTripSamples) this.#roundTripsMs.shift()
+  }
+
+  /** The ack timeout: one and a half times the longest recent round trip. */
+  get timeoutMs(): number {
+    return Math.max(minTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
+  }
+
+  /** Why the peer does not answer this node, confirmed or not. Undefined while it answers. */
+  get cause(): Cause | undefined {
+    return this.failure?.cause ?? this.suspicion?.cause
+  }
+
+  get isResponsive(): boolean {
+    return this.ackedMs > -Infinity && this.cause === undefined
+  }
+}

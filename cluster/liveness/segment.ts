@@ -1,0 +1,159 @@
+import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { Conflicts } from "./conflicts.ts"
+import { Detector, type DetectorListener, type DetectorOptions } from "./detector.ts"
+import { Ownership } from "./ownership.ts"
+import { Reachability, type Unheard } from "./reachability.ts"
+import { heartbeatIntervalMs } from "./settings.ts"
+import {
+  type Answering,
+  type Claim,
+  type Desired,
+  type LivenessCounts,
+  noLivenessCounts,
+  type SegmentContext,
+  type SegmentHost,
+} from "./state.ts"
+
+/** The state of heartbeats on one interface, for `troupe status`. */
+export interface HeartbeatStatus {
+  /** Monitored peers that answer. */
+  readonly responsive: readonly string[]
+  /** Live gossip members that do not answer on this interface. */
+  readonly unresponsive: readonly string[]
+}
+
+/**
+ * Failure detection and address ownership for one interface. It does no I/O of its own and is deterministic. After each
+ * call, the host must arrange for `tick` to run at `dueMs`.
+ */
+export class Segment {
+  readonly #context: SegmentContext
+  readonly #detector: Detector
+  readonly #ownership: Ownership
+  readonly #conflicts: Conflicts
+  readonly #reachability: Reachability
+  #members: Desired["members"] = []
+
+  constructor(host: SegmentHost, options: DetectorOptions) {
+    const config = { self: "", mac: "", liveness: false, strangers: "defend" } as const
+    this.#context = { host, config, members: new Map(), counts: { ...noLivenessCounts } }
+    this.#detector = new Detector(this.#context, this.#listener(), options)
+    this.#ownership = new Ownership(this.#context, this.#detector)
+    this.#conflicts = new Conflicts(this.#context, this.#detector, this.#ownership)
+    this.#reachability = new Reachability(this.#context, this.#ownership)
+  }
+
+  /** When `tick` has to run next, or Infinity. */
+  get dueMs(): number {
+    return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
+  }
+
+  get answering(): Answering {
+    return this.#ownership.answering
+  }
+
+  get unheard(): Unheard {
+    return this.#reachability.result
+  }
+
+  get heartbeats(): HeartbeatStatus {
+    const { peers, responsive } = this.#detector
+    const isAlive = (name: string) => this.#context.members.get(name)?.state === "alive"
+    const silent = [...peers.values()].filter(({ name, cause }) => cause !== undefined && isAlive(name))
+    return { responsive, unresponsive: silent.map(({ name }) => name) }
+  }
+
+  /** Returns the counts since the last call. */
+  takeCounts(): LivenessCounts {
+    const counts = { ...this.#context.counts }
+    Object.assign(this.#context.counts, noLivenessCounts)
+    return counts
+  }
+
+  /**
+   * Applies election results. With `removed`, `desired.addresses` holds only the changed addresses; without it, all.
+   * `inherited` lists the addresses that the interface answered for before this instance started.
+   */
+  update(desired: Desired, removed?: readonly Ip[], inherited?: Answering): void {
+    const { self, mac, liveness, strangers, members, addresses } = desired
+    const { config, members: before } = this.#context
+    const ownership = this.#ownership
+    this.#context.config = { self, mac, liveness, strangers }
+    const gone = removed ?? new Set(ownership.table.keys()).difference(new Set(addresses.map(({ ip }) => ip)))
+    for (const ip of gone) ownership.remove(ip)
+    for (const watched of addresses) {
+      const { ip } = watched
+      ownership.upsert(watched, inherited?.taken.has(ip) === true || inherited?.handingOver?.has(ip) === true)
+    }
+    if (members !== this.#members || liveness !== config.liveness) {
+      this.#members = members
+      this.#context.members = indexByName(members)
+      this.#detector.update(before)
+      this.#conflicts.invalidate()
+      ownership.evaluateAll()
+      // Where heartbeats cannot tell who has announced what, announce after a membership change, as MetalLB does.
+      const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
+      if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
+    }
+    for (const { ip } of addresses) ownership.evaluate(ip)
+  }
+
+  /** Handles a heartbeat whose authentication tag has been verified. */
+  onHeartbeat(message: Heartbeat): void {
+    this.#detector.receive(message)
+  }
+
+  /** Handles a claim. The host filters out those of this node's other interfaces. */
+  onClaim(claim: Claim): void {
+    if (claim.mac === this.#context.config.mac) return
+    this.#reachability.onClaim(claim.ip)
+    this.#conflicts.onClaim(claim)
+  }
+
+  onPortProbe(name: string, result: "accepts" | "refused"): void {
+    this.#detector.onPortProbe(name, result)
+  }
+
+  /** Runs the timers that are due. */
+  tick(): void {
+    this.#detector.tick()
+    this.#conflicts.tick()
+    this.#ownership.tick()
+  }
+
+  #reannounce(): void {
+    for (const ip of this.#ownership.announced())
+      if (this.#context.host.isOnLink(ip)) this.#ownership.reannounce(ip, heartbeatIntervalMs)
+  }
+
+  #listener(): DetectorListener {
+    return {
+      dependsOn: (name) => this.#ownership.dependsOn(name),
+      queriedPeers: () => this.#ownership.queries.keys(),
+      pingPayload: (name) => this.#ownership.pingPayload(name),
+      ackPayload: (ping) => ({
+        addresses: this.#ownership.ackPayload(ping),
+        sample: ping.from === this.#detector.firstMonitor ? this.#reachability.nextSample() : undefined,
+      }),
+      onAck: (ack) => {
+        this.#ownership.onAck(ack)
+        this.#reachability.onAck(ack)
+      },
+      onPeerChange: (peer) => {
+        this.#ownership.onPeerChange(peer)
+        this.#reachability.forget(peer.name)
+      },
+      onRejoin: () => this.#reannounce(),
+    }
+  }
+}
+
+/** All interfaces of a node get the same array, and share its index. */
+const indexes = new WeakMap<Desired["members"], SegmentContext["members"]>()
+
+function indexByName(members: Desired["members"]): SegmentContext["members"] {
+  const index = indexes.get(members) ?? new Map(members.map((member) => [member.name, member]))
+  indexes.set(members, index)
+  return index
+}

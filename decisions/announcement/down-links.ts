@@ -1,0 +1,33 @@
+import { type DownLinks, interfaceTag } from "../../cluster/speaker-mark.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
+import type { ClusterView } from "./cluster-view.ts"
+
+/** Selects the down links that an L2Advertisement names or whose subnet overlaps a pool. Returns undefined if none does. */
+export function relevantDownLinks(
+  down: { readonly interfaces: readonly string[]; readonly subnets: DownLinks["subnets"] },
+  view: ClusterView,
+): DownLinks | undefined {
+  const interfaces = down.interfaces.filter((name) => view.interfaces?.has(name)).map(interfaceTag)
+  const subnets = down.subnets.filter((subnet) => {
+    const prefix = parsePrefix(subnet.prefix)
+    const blocks = view.snapshot.pools.values().flatMap((pool) => pool.blocks)
+    return (
+      prefix && blocks.some((block) => prefixContains(prefix, block.address) || prefixContains(block, prefix.address))
+    )
+  })
+  return interfaces.length + subnets.length === 0 ? undefined : { interfaces, subnets }
+}
+
+/**
+ * Returns true if a node has lost its link to the network of `ip`: all `interfaces` that its L2Advertisements name are
+ * down, or the one in whose subnet the address lies.
+ */
+export function isLinkDownFor(ip: Ip, interfaces: "all" | readonly string[], down: DownLinks): boolean {
+  const tags = interfaces === "all" ? undefined : interfaces.map(interfaceTag)
+  if (tags?.every((tag) => down.interfaces.includes(tag)) === true) return true
+  return down.subnets.some((subnet) => {
+    const prefix = parsePrefix(subnet.prefix)
+    return prefix !== undefined && prefixContains(prefix, ip) && tags?.includes(subnet.interface) !== false
+  })
+}

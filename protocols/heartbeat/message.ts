@@ -1,0 +1,49 @@
+import type { Ip } from "../ip.ts"
+
+/** The index in each of these lists is the value on the wire. */
+export const kinds = ["hello", "ping", "ack", "alert"] as const
+export const causes = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
+export const precedences = ["none", "released", "second", "disputed", "first"] as const
+
+/** Why a node is replaced. */
+export type Cause = (typeof causes)[number]
+
+/** Maximum number of `addresses` in one message. */
+export const maxAddresses = 32
+
+/** A message between the speakers of one segment. `cluster/liveness/README.md` describes the protocol. */
+export interface Heartbeat {
+  readonly kind: (typeof kinds)[number]
+  /** The sender's node name. */
+  readonly from: string
+  /** The sender's MAC. The Ethernet source is not used, because some bonds rewrite it. */
+  readonly mac: string
+  /** The recipient's node name. Empty in a hello or an alert. */
+  readonly to: string
+  /** `session` and `sentMs` are the nonce of a ping, which its ack repeats. `sentMs` is on the pinging node's clock. */
+  readonly session: number
+  readonly sentMs: number
+  /** In an ack: a byte that changes whenever the sender declares the recipient down. 0 if it never has. */
+  readonly downCount: number
+  /** Nodes that do not answer the sender. An ack lists only nodes that its ping listed. */
+  readonly suspects: readonly Suspect[]
+  /** An ack lists the addresses of its ping. */
+  readonly addresses: readonly AddressState[]
+  /** In an ack: an address of the sender that the recipient should check with ARP or NDP. */
+  readonly sample: Ip | undefined
+}
+
+export interface Suspect {
+  readonly name: string
+  /** Set in an ack. */
+  readonly cause?: Cause
+}
+
+export interface AddressState {
+  readonly ip: Ip
+  /**
+   * `none`: the sender does not announce the address. `released`: it has just stopped. Otherwise it does, and ranks itself
+   * behind the recipient (`second`), ahead of it (`first`), or ahead only by facts that the recipient may lack (`disputed`).
+   */
+  readonly precedence: (typeof precedences)[number]
+}

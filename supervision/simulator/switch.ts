@@ -1,0 +1,52 @@
+import { RateWindow } from "../../common/rate-window.ts"
+
+/** An ARP or NDP packet. `mac` is the sender's; `ip` is the address that is requested or claimed. */
+export interface NeighbourPacket {
+  readonly type: "request" | "reply" | "announcement"
+  readonly ip: string
+  readonly mac: string
+}
+
+export interface SwitchOptions {
+  /**
+   * `suppression`: the switch answers requests from its table with the learned MAC, as in EVPN (RFC 9161).
+   * `proxy`: it answers with its own MAC and routes by its table (RFC 1027).
+   */
+  readonly answers?: "suppression" | "proxy"
+  /** ARP and NDP packets per second that a port accepts, as with Dynamic ARP Inspection. */
+  readonly maxPacketsPerSecond?: number
+}
+
+const proxyMac = "02:00:00:ff:ff:fe"
+
+/** The ARP and NDP handling of a managed switch. Its table never ages. */
+export class SimulatedSwitch {
+  options: SwitchOptions
+  readonly #table = new Map<string, string>()
+  readonly #ports = new Map<string, RateWindow>()
+
+  constructor(options: SwitchOptions = {}) {
+    this.options = options
+  }
+
+  /** Returns what happens to a packet from `port`. If the switch replies itself, it does not forward the request. */
+  inspect(port: string, packet: NeighbourPacket, nowMs: number): "forward" | "drop" | { readonly replyMac: string } {
+    const window = this.#ports.get(port) ?? new RateWindow()
+    this.#ports.set(port, window)
+    if (!window.tryAdd(nowMs, this.options.maxPacketsPerSecond ?? Infinity)) return "drop"
+    if (packet.type !== "request") this.#table.set(packet.ip, packet.mac)
+    const replyMac = packet.type === "request" ? this.replyFor(packet.ip) : undefined
+    return replyMac === undefined ? "forward" : { replyMac }
+  }
+
+  /** Returns the MAC with which the switch answers requests for the address, or undefined if it floods them. */
+  replyFor(ip: string): string | undefined {
+    const learned = this.options.answers === undefined ? undefined : this.#table.get(ip)
+    return learned !== undefined && this.options.answers === "proxy" ? proxyMac : learned
+  }
+
+  /** Returns the MAC that finally receives a packet for `ip` that a client sends to `mac`. */
+  destinationOf(ip: string, mac: string | undefined): string | undefined {
+    return mac === proxyMac ? this.#table.get(ip) : mac
+  }
+}

@@ -1,0 +1,149 @@
+// Whole speakers on the networks of real servers: managed switches, second cards, VLANs and slow links.
+import test from "ava"
+import { ip, node } from "../../../support/announcer/facts.ts"
+import { peakPerSecond } from "../../../support/liveness/model.ts"
+import { type NetworkOptions, switchedNetwork } from "../../../support/liveness/switched-network.ts"
+
+for (const [family, prefix] of [
+  ["IPv4", "192.0.2."],
+  ["IPv6", "2001:db8::"],
+]) {
+  const address = ip(`${prefix}10`)
+  const many = (length: number) => Array.from({ length }, (_, i) => ip(`${prefix}${10 + i}`))
+
+  const start = async (options: NetworkOptions = {}) => {
+    const it = switchedNetwork(1, { addresses: [address], ...options })
+    await it.settled()
+    const leader = it.cache.get(address) ?? ""
+    const others = it.hosts.filter((host) => host !== leader)
+    const restart = async (hosts: readonly string[]) => {
+      for (const host of hosts) {
+        await it.shutDown(host)
+        it.start(host)
+        await it.sim.runFor(3000)
+      }
+    }
+    /** Exactly one node other than the leader answers, and the router's cache points to it. */
+    const hasMoved = async () =>
+      it.cache.get(address) !== leader && (await it.resolve(address)).join() === it.cache.get(address)
+    return { ...it, leader, others, restart, hasMoved }
+  }
+
+  for (const answers of ["suppression", "proxy"] as const)
+    test(`${family}: a switch that answers for a dead leader (${answers}) does not delay the fail-over`, async (t) => {
+      const it = await start({ switch: { answers } })
+      it.sim.network.kill(it.leader)
+      await it.sim.runFor(250)
+      t.true(await it.hasMoved())
+    })
+
+  test(`${family}: a port limit of 15 packets a second loses no reply`, async (t) => {
+    const it = await start({ addresses: many(13), switch: { maxPacketsPerSecond: 15 } })
+    const peak = () => {
+      const packets = it.sent.splice(0).filter(({ type }) => type !== "announcement")
+      return Math.max(
+        ...it.hosts.map((name) => peakPerSecond(packets.filter(({ host }) => host === name).map(({ atMs }) => atMs))),
+      )
+    }
+    await it.sim.runFor(3000)
+    t.true(peak() <= 5, "at rest")
+    for (let i = 0; i < 30; i++) {
+      t.deepEqual(await it.resolve(address), [it.leader])
+      await it.sim.runFor(150)
+    }
+    t.deepEqual(it.said("takeOver"), [])
+    it.sent.length = 0
+    it.sim.network.kill(it.leader)
+    await it.sim.runFor(2000)
+    t.true(peak() <= 10, "during a failure")
+  })
+
+  test(`${family}: the packet limit paces announcements and leaves room for replies`, async (t) => {
+    const addresses = many(40)
+    const it = switchedNetwork(1, { hosts: 1, addresses, layer2: { maxPacketsPerSecond: 12 } })
+    it.start("alpha")
+    await it.sim.runFor(1000)
+    for (let i = 0; i < 70; i++) {
+      t.deepEqual(await it.resolve(address), ["alpha"])
+      await it.sim.runFor(300)
+    }
+    t.is(it.cache.size, addresses.length, "no announcement is repeated before all addresses have had one")
+    for (let i = 0; i < 100; i++) await it.resolve(address)
+    t.is(peakPerSecond(it.sent.filter(({ host }) => host === "alpha").map(({ atMs }) => atMs)), 12)
+  })
+
+  test(`${family}: after a short outage with carrier, clients return to the leader`, async (t) => {
+    const it = await start()
+    for (const outageMs of [300, 700, 1500]) {
+      it.sim.network.partition(it.leader)
+      await it.sim.runFor(outageMs)
+      t.not(it.cache.get(address), it.leader)
+      it.sim.network.heal()
+      await it.sim.runFor(400)
+      t.is(it.cache.get(address), it.leader, `${outageMs} ms`)
+      await it.sim.runFor(5000)
+      t.deepEqual([it.cache.get(address), await it.resolve(address)], [it.leader, [it.leader]])
+    }
+  })
+
+  test(`${family}: with 3 speakers among 100 Nodes, each address moves once and at once`, async (t) => {
+    const addresses = many(41)
+    const it = await start({ addresses })
+    for (let i = 0; i < 97; i++) it.api.putNode(node(`worker-${i}`))
+    await it.restart(it.hosts)
+    const led = addresses.filter((each) => it.cache.get(each) === it.leader)
+    it.sim.network.kill(it.leader)
+    await it.sim.runFor(1000)
+    t.false([...it.cache.values()].includes(it.leader))
+    t.deepEqual(
+      it
+        .said("takeOver")
+        .map(({ fields }) => String(fields["ip"]))
+        .sort(),
+      led.sort(),
+    )
+  })
+
+  for (const [fault, second, hosts] of [
+    ["link", "card", 3],
+    ["link", "card", 2],
+    ["link", "vlan", 3],
+    ["trunk", "vlan", 3],
+  ] as const)
+    test(`${family}: the leader loses its ${second} (${fault}, ${hosts} nodes), and restarts do not undo the fail-over`, async (t) => {
+      const it = await start({ second, hosts })
+      if (fault === "link") it.sim.network.setLink(it.leader, "eth1", false)
+      else it.blocked.set(it.leader, "all")
+      await it.sim.runFor(1000)
+      t.true(await it.hasMoved())
+      if (second === "vlan") t.true(it.api.events.some(({ reason }) => reason === "takenOver"))
+      await it.restart(it.others)
+      t.true(await it.hasMoved(), "after the restarts")
+      it.sim.network.setLink(it.leader, "eth1", true)
+      it.blocked.clear()
+      await it.sim.runFor(2000)
+      t.deepEqual([it.cache.get(address), await it.resolve(address)], [it.leader, [it.leader]])
+    })
+
+  test(`${family}: a delay of 150 ± 50 ms with 2 % loss moves nothing, and fail-over still works`, async (t) => {
+    const it = await start()
+    it.sim.network.shape({ delayMs: [100, 200], loss: 0.02 })
+    await it.sim.runFor(30_000)
+    t.deepEqual(it.said("takeOver"), [])
+    it.sim.network.kill(it.leader)
+    await it.sim.runFor(3500)
+    t.not(it.cache.get(address), it.leader)
+  })
+
+  test(`${family}: if the leader's port drops heartbeats, gossip alone decides`, async (t) => {
+    const it = await start()
+    it.blocked.set(it.leader, "heartbeats")
+    await it.sim.runFor(3000)
+    t.deepEqual([it.cache.get(address), await it.resolve(address)], [it.leader, [it.leader]])
+    const { responsive, unresponsive } = (await it.status(it.leader))?.liveness?.wire?.heartbeats?.["eth0"] ?? {}
+    t.deepEqual([responsive, unresponsive?.toSorted()], [[], it.others])
+    it.sim.network.kill(it.leader)
+    await it.sim.runFor(10_000)
+    t.true(await it.hasMoved())
+  })
+}

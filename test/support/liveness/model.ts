@@ -1,0 +1,331 @@
+// A fast, synchronous model of one segment. Each node runs the real `Segment`. Gossip's verdicts and the election are inputs,
+// and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
+import { Segment } from "../../../cluster/liveness/segment.ts"
+import type { Answering, Happening, Member, SegmentHost, Watched } from "../../../cluster/liveness/state.ts"
+import type { Heartbeat } from "../../../protocols/heartbeat/message.ts"
+import type { Ip } from "../../../protocols/ip.ts"
+import { type NeighbourPacket, SimulatedSwitch, type SwitchOptions } from "../../../supervision/simulator/switch.ts"
+
+export interface ModelOptions {
+  readonly seed: number
+  readonly nodes: number
+  /** For each address, the candidates' indexes, best first. An index from `nodes` on is a Node without a speaker. */
+  readonly rankings: ReadonlyMap<Ip, readonly number[]>
+  readonly liveness?: boolean
+  readonly strangers?: "defend" | "cease"
+  readonly switch?: SwitchOptions
+  /** One way. */
+  readonly delayMs?: readonly [number, number]
+  readonly loss?: number
+  /** Gossip uses another segment, which faults of this one do not affect. */
+  readonly hasManagementNetwork?: boolean
+}
+
+/** Returns a generator of numbers in [0, 1): a Weyl sequence through MurmurHash3's finalizer. */
+export function randomFrom(seed: number): () => number {
+  let state = Math.imul(seed, 0x2c1b3c6d)
+  return () => {
+    state = (state + 0x9e3779b9) | 0
+    let x = Math.imul(state ^ (state >>> 16), 0x85ebca6b)
+    x = Math.imul(x ^ (x >>> 13), 0xc2b2ae35)
+    return ((x ^ (x >>> 16)) >>> 0) / 2 ** 32
+  }
+}
+
+const nameOf = (index: number): string => `node-${String(index).padStart(4, "0")}`
+
+export class Model {
+  readonly options: ModelOptions
+  readonly nodes: readonly ModelNode[]
+  readonly switch: SimulatedSwitch
+  /** The neighbour cache of a router. Its entries do not expire within a run. */
+  readonly cache = new Map<string, string>()
+  readonly events: (Happening & { readonly at: string; readonly atMs: number })[] = []
+  readonly byMac: ReadonlyMap<string, ModelNode>
+  readonly members: readonly Member[]
+  readonly random: () => number
+  nowMs = 0
+  /** Observes every frame that a node sends. */
+  tap: ((from: ModelNode, frame: Heartbeat | NeighbourPacket) => void) | undefined
+  /** Tasks by millisecond. */
+  readonly #agenda = new Map<number, (() => void)[]>()
+  readonly #clientLoss = new Map<string, () => number>()
+
+  constructor(options: ModelOptions) {
+    this.options = options
+    this.random = randomFrom(options.seed)
+    this.switch = new SimulatedSwitch(options.switch)
+    this.nodes = Array.from({ length: options.nodes }, (_, index) => new ModelNode(this, index))
+    this.byMac = new Map(this.nodes.map((node) => [node.mac, node]))
+    this.members = this.nodes.map(({ name, mac, index }) => {
+      return { name, macs: [mac], address: `10.0.${index >> 8}.${index & 255}` as Ip, port: 7946, state: "alive" }
+    })
+    for (const node of this.nodes) node.start()
+  }
+
+  node(index: number): ModelNode {
+    const node = this.nodes[index]
+    if (node === undefined) throw new Error(`there is no node ${index}`)
+    return node
+  }
+
+  after(delayMs: number, run: () => void): void {
+    const atMs = this.nowMs + Math.max(1, Math.ceil(delayMs))
+    if (this.#agenda.get(atMs)?.push(run) === undefined) this.#agenda.set(atMs, [run])
+  }
+
+  run(forMs: number): this {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; ) {
+      const tasks = this.#agenda.get(++this.nowMs)
+      if (tasks === undefined) continue
+      this.#agenda.delete(this.nowMs)
+      for (const task of tasks) task()
+    }
+    return this
+  }
+
+  /** Returns the indexes of the nodes that would answer a client's request now. */
+  answering(ip: Ip): number[] {
+    return this.nodes.filter((node) => node.answersClients(ip)).map(({ index }) => index)
+  }
+
+  /** Returns true if traffic that a client sends to `mac` is served. Forwarding needs the kernel, not the speaker. */
+  serves(ip: Ip, mac: string | undefined): boolean {
+    return this.byMac.get(this.switch.destinationOf(ip, mac) ?? "")?.reachesClients === true
+  }
+
+  /** Returns true if a packet for the gossip port gets from one node to the other. */
+  routes(from: ModelNode, to: ModelNode): boolean {
+    if (!from.isPowered || !to.isPowered || from.blocksGossip || to.blocksGossip) return false
+    return this.options.hasManagementNetwork === true || (from.canSend && to.canReceive && from.side === to.side)
+  }
+
+  /** Runs `arrive` after the network's delay, unless the packet is lost. */
+  transmit(arrive: () => void, random = this.random): void {
+    const { loss = 0, delayMs } = this.options
+    if (loss > 0 && random() < loss) return
+    this.after(delayMs === undefined ? 1 : delayMs[0] + random() * (delayMs[1] - delayMs[0]), arrive)
+  }
+
+  deliver(from: ModelNode, mac: string | undefined, receive: (segment: Segment, node: ModelNode) => void): void {
+    for (const to of mac === undefined ? this.nodes : [this.byMac.get(mac)])
+      if (to !== undefined && to !== from && to.canReceive && to.side === from.side)
+        this.transmit(() => to.run(receive))
+  }
+
+  sendNeighbourPacket(from: ModelNode, type: NeighbourPacket["type"], ip: Ip, to?: string): void {
+    const { mac } = from
+    this.tap?.(from, { type, ip, mac })
+    if (!from.canSend) return
+    const action = from.side === 0 ? this.switch.inspect(mac, { type, ip, mac }, this.nowMs) : "forward"
+    if (action === "drop") return
+    if (action !== "forward")
+      return this.transmit(() => from.run((each) => each.onClaim({ ip, mac: action.replyMac, gratuitous: false })))
+    // Only candidates react to an announcement, which matters for speed with a thousand nodes.
+    const receivers =
+      type === "announcement" ? this.options.rankings.get(ip)?.flatMap((i) => this.nodes[i]?.mac ?? []) : undefined
+    for (const receiver of receivers ?? [to])
+      this.deliver(from, receiver, (segment, node) => {
+        if (type !== "request") segment.onClaim({ ip, mac, gratuitous: type === "announcement" })
+        else if (node.answers(ip)) this.sendNeighbourPacket(node, "reply", ip, mac)
+      })
+    if (type !== "announcement" || from.side !== 0) return
+    // Heartbeats must not change which announcements are lost, or two runs of a seed could not be compared.
+    const stream = ip.charCodeAt(ip.length - 1) * this.nodes.length + from.index
+    const random = this.#clientLoss.get(mac + ip) ?? randomFrom(this.options.seed * 1009 + stream)
+    this.#clientLoss.set(mac + ip, random)
+    this.transmit(() => this.cache.set(ip, mac), random)
+  }
+}
+
+/** A machine with its speaker. The public flags are the faults that a test can inject. */
+export class ModelNode implements SegmentHost {
+  readonly index: number
+  readonly name: string
+  readonly mac: string
+  isPowered = true
+  /** The speaker process exists. Without `segment`, its interface is down. */
+  isRunning = true
+  canSend = true
+  canReceive = true
+  blocksGossip = false
+  blocksHeartbeats = false
+  /** The part of a partitioned segment. The clients are on side 0. */
+  side = 0
+  segment: Segment | undefined
+  /** Indexes of the nodes that this node's gossip calls dead. Call `elect` after a change. */
+  readonly dead = new Set<number>()
+  readonly #model: Model
+  #own = new Set<Ip>()
+  #answering: Answering = { taken: new Set(), yielded: new Set() }
+  /** The running burst of each announced address. */
+  readonly #bursts = new Map<Ip, object>()
+  #backlog: ((segment: Segment, node: ModelNode) => void)[] | undefined
+  #hasChanged = false
+  #timerMs = Infinity
+  #receivedMs = -Infinity
+
+  constructor(model: Model, index: number) {
+    this.#model = model
+    this.index = index
+    this.name = nameOf(index)
+    this.mac = `02:00:00:00:${index.toString(16).padStart(4, "0").replace(/^../, "$&:")}`
+  }
+
+  get isPaused(): boolean {
+    return this.#backlog !== undefined
+  }
+
+  get reachesClients(): boolean {
+    return this.isPowered && this.canSend && this.canReceive && this.side === 0
+  }
+
+  answers(ip: Ip): boolean {
+    return this.segment !== undefined && (this.#bursts.has(ip) || this.#answering.handingOver?.has(ip) === true)
+  }
+
+  answersClients(ip: Ip): boolean {
+    return this.reachesClients && !this.isPaused && this.answers(ip)
+  }
+
+  start(): void {
+    this.stop()
+    const { random } = this.#model
+    this.segment = new Segment(this, {
+      session: Math.floor(random() * 2 ** 32),
+      clockOffsetMs: Math.floor(random() * 5),
+    })
+    this.elect()
+  }
+
+  stop(): void {
+    this.segment = undefined
+    this.#bursts.clear()
+  }
+
+  setPaused(isPaused: boolean): void {
+    const backlog = this.#backlog ?? []
+    this.#backlog = isPaused ? [] : undefined
+    for (const work of backlog) this.run(work)
+  }
+
+  elect(): void {
+    const { options, members: all } = this.#model
+    const { rankings, nodes, liveness = true, strangers = "defend" } = options
+    const addresses: Watched[] = []
+    for (const [ip, ranking] of rankings) {
+      if (!ranking.includes(this.index)) continue
+      const ahead = ranking.slice(0, ranking.indexOf(this.index))
+      const isOwn = ahead.every((index) => index >= nodes || this.dead.has(index))
+      addresses.push({ ip, role: isOwn ? "own" : "standby", ahead: ahead.map(nameOf) })
+    }
+    const members =
+      this.dead.size === 0 ? all : all.map((each, i): Member => (this.dead.has(i) ? { ...each, state: "dead" } : each))
+    this.run((segment) => {
+      this.#own = new Set(addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
+      this.#hasChanged = true
+      segment.update({ self: this.name, mac: this.mac, members, addresses, liveness, strangers })
+    })
+  }
+
+  /** Runs `work` in the speaker, then applies its decisions as the interface actor does. */
+  run(work: (segment: Segment, node: ModelNode) => void): void {
+    const { segment } = this
+    if (segment === undefined) return
+    if (this.#backlog !== undefined) return void this.#backlog.push(work)
+    work(segment, this)
+    if (this.#hasChanged) {
+      this.#hasChanged = false
+      this.#answering = segment.answering
+      const announced = this.#own.union(this.#answering.taken).difference(this.#answering.yielded)
+      for (const ip of this.#bursts.keys()) if (!announced.has(ip)) this.#bursts.delete(ip)
+      for (const ip of announced) if (!this.#bursts.has(ip)) this.announce(ip, "burst")
+    }
+    const { dueMs } = segment
+    if (dueMs >= this.#timerMs) return
+    this.#timerMs = dueMs
+    this.#model.after(dueMs - this.nowMs(), () => {
+      if (this.#timerMs !== dueMs) return
+      this.#timerMs = Infinity
+      this.run((current) => current.tick())
+    })
+  }
+
+  nowMs(): number {
+    return this.#model.nowMs
+  }
+
+  send(message: Heartbeat, mac: string | undefined): void {
+    this.#model.tap?.(this, message)
+    if (!this.canSend || this.blocksHeartbeats) return
+    this.#model.deliver(this, mac, (segment, node) => {
+      if (!node.blocksHeartbeats) segment.onHeartbeat(message)
+    })
+  }
+
+  probePort({ name, macs: [mac = ""] }: Member): void {
+    const model = this.#model
+    const peer = model.byMac.get(mac)
+    if (peer === undefined || !model.routes(this, peer) || !model.routes(peer, this)) return
+    const result = peer.isRunning ? "accepts" : "refused"
+    model.transmit(() => model.transmit(() => this.run((segment) => segment.onPortProbe(name, result))))
+  }
+
+  resolve(ip: Ip, mac: string | undefined): "sent" {
+    this.#model.sendNeighbourPacket(this, "request", ip, mac)
+    return "sent"
+  }
+
+  announce(ip: Ip, how: "burst" | "once"): void {
+    const send = () => {
+      for (let i = ip.includes(":") ? 1 : 2; i > 0; i--) this.#model.sendNeighbourPacket(this, "announcement", ip)
+    }
+    if (how === "once") return send()
+    const burst = { left: 5 }
+    this.#bursts.set(ip, burst)
+    const repeat = () => {
+      if (this.#bursts.get(ip) !== burst) return
+      send()
+      if (--burst.left > 0) this.#model.after(1100, () => this.run(repeat))
+    }
+    this.#model.after(1, () => this.run(repeat))
+  }
+
+  /** The router replies. */
+  testLink(): void {
+    const receive = () => void (this.reachesClients && (this.#receivedMs = this.nowMs()))
+    if (this.reachesClients) this.#model.transmit(() => this.#model.transmit(receive))
+  }
+
+  receivedMs(): number {
+    return this.#receivedMs
+  }
+
+  reserveCheckMs(): number {
+    return this.nowMs() + 1000
+  }
+
+  isOnLink(): boolean {
+    return true
+  }
+
+  onAnsweringChange(): void {
+    this.#hasChanged = true
+  }
+
+  onNodesChange(): void {}
+
+  report(event: Happening): void {
+    this.#model.events.push({ ...event, at: this.name, atMs: this.nowMs() })
+  }
+}
+
+/** Returns the largest number of the sorted `timesMs` within any one second. */
+export function peakPerSecond(timesMs: readonly number[]): number {
+  let [peak, first] = [0, 0]
+  for (const [last, atMs] of timesMs.entries()) {
+    while (atMs - (timesMs[first] ?? atMs) >= 1000) first++
+    peak = Math.max(peak, last - first + 1)
+  }
+  return peak
+}

@@ -1,0 +1,38 @@
+import type { Segment } from "../../../cluster/liveness/segment.ts"
+import type { Happening, SegmentHost } from "../../../cluster/liveness/state.ts"
+import type { Ip } from "../../../protocols/ip.ts"
+
+/** The host of a single `Segment` that has no network. It records the effects. */
+export class RecordingHost implements SegmentHost {
+  readonly events: Happening[] = []
+  readonly announced: Ip[] = []
+  readonly resolved: Ip[] = []
+  #nowMs = 1000
+
+  /** Advances the clock and runs the segment's timers. */
+  run(segment: Segment, forMs: number): void {
+    const endMs = this.#nowMs + forMs
+    while (segment.dueMs <= endMs) {
+      this.#nowMs = Math.max(this.#nowMs, segment.dueMs)
+      segment.tick()
+    }
+    this.#nowMs = endMs
+  }
+
+  resolve(ip: Ip): "sent" {
+    this.resolved.push(ip)
+    return "sent"
+  }
+
+  nowMs = () => this.#nowMs
+  announce = (ip: Ip) => void this.announced.push(ip)
+  report = (event: Happening) => void this.events.push(event)
+  reserveCheckMs = () => Infinity
+  isOnLink = () => true
+  receivedMs = () => -Infinity
+  testLink(): void {}
+  send(): void {}
+  probePort(): void {}
+  onAnsweringChange(): void {}
+  onNodesChange(): void {}
+}

@@ -1,0 +1,120 @@
+// Whole speakers behind a managed switch, and a client with a neighbour cache. All frames are real ARP, NDP and heartbeats.
+import { arpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { respond as respondToArp } from "../../../protocols/arp/respond.ts"
+import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
+import { familyOf, type Ip, ipFromBytes } from "../../../protocols/ip.ts"
+import { decodeAdvertisementClaim, solicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { allNodes, groupMac } from "../../../protocols/ndp/groups.ts"
+import { respond as respondToNdp } from "../../../protocols/ndp/respond.ts"
+import type { Environment, PacketHandlers, PacketPort } from "../../../supervision/environment.ts"
+import { type NeighbourPacket, SimulatedSwitch, type SwitchOptions } from "../../../supervision/simulator/switch.ts"
+import { ip } from "../announcer/facts.ts"
+import { cluster, type Options } from "./cluster.ts"
+
+export interface NetworkOptions extends Options {
+  readonly switch?: SwitchOptions
+  /** The clients are on a second segment, `eth1`: a card with addresses, or a VLAN with the MAC of `eth0` and none. */
+  readonly second?: "card" | "vlan"
+}
+
+const claimFrames = { ipv4: "arp-claim", ipv6: "neighbour-advertisement" } as const
+
+/** Returns undefined for a heartbeat. */
+function parse(frame: Uint8Array): (NeighbourPacket & { readonly ip: Ip }) | undefined {
+  if (frame[12] === 0x88) return undefined
+  const isArp = frame[13] === 0x06
+  const claim = isArp ? decodeArpClaim(frame) : decodeAdvertisementClaim(frame)
+  const mac = formatMac(frame.subarray(6, 12))
+  if (claim.ok) return { type: claim.value.gratuitous ? "announcement" : "reply", ip: claim.value.ip, mac }
+  const target = ipFromBytes(isArp ? frame.subarray(38, 42) : frame.subarray(62, 78))
+  return target && { type: "request", ip: target, mac }
+}
+
+export function switchedNetwork(seed: number, { second, ...options }: NetworkOptions) {
+  const device = new SimulatedSwitch(options.switch)
+  const hostsByMac = new Map<string, string>()
+  /** Hosts whose port on the clients' segment keeps its carrier, and drops all frames or only heartbeats. */
+  const blocked = new Map<string, "all" | "heartbeats">()
+  const sent: (NeighbourPacket & { readonly host: string; readonly atMs: number })[] = []
+
+  function attach(host: string, environment: Environment): Environment {
+    const links = environment.packets.interfaces()
+    const link = links.ok ? links.value.at(-1) : undefined
+    if (link === undefined) throw new Error(`${host} has no interface`)
+    hostsByMac.set(formatMac(link.mac), host)
+    const handlers = new Map<string, PacketHandlers>()
+    const open: PacketPort["open"] = (at, on) => {
+      if (at.interfaceIndex !== link.index) return environment.packets.open(at, on)
+      const isBlocked = () => blocked.get(host) === "all" || (blocked.has(host) && at.frames === "heartbeat")
+      const opened = environment.packets.open(at, { ...on, frame: (bytes) => void (isBlocked() || on.frame(bytes)) })
+      if (!opened.ok) return opened
+      handlers.set(at.frames, on)
+      const send = (frame: Uint8Array) =>
+        !isBlocked() && isForwarded(frame) ? opened.value.send(frame) : ({ ok: true, value: undefined } as const)
+      return { ok: true, value: { ...opened.value, send } }
+    }
+    const isForwarded = (frame: Uint8Array): boolean => {
+      const packet = parse(frame)
+      if (packet === undefined) return true
+      const atMs = environment.clock.monotonicMs()
+      sent.push({ ...packet, host, atMs })
+      const action = device.inspect(host, packet, atMs)
+      if (typeof action === "string") return action === "forward"
+      const respond = familyOf(packet.ip) === "ipv4" ? respondToArp : respondToNdp
+      const reply = respond(frame, parseMac(action.replyMac) ?? link.mac, new Map([[packet.ip, "here" as const]]))
+      if (reply.decision !== "reply") return true
+      environment.timers.after(1, () => {
+        const receiver = handlers.get(claimFrames[familyOf(packet.ip)])
+        receiver?.frame(reply.frame)
+        receiver?.allRead?.()
+      })
+      return false
+    }
+    return { ...environment, packets: { ...environment.packets, open } }
+  }
+
+  const secondInterface = (n: number) => ({
+    name: "eth1",
+    segment: "clients",
+    ...(second === "vlan"
+      ? { addresses: [`fe80::${n}`], parent: "eth0" }
+      : { addresses: [`fe80::1:${n}`, `192.0.2.${240 + n}`, `2001:db8::1:${n}`] }),
+  })
+  const speakers = cluster(seed, { ipv6: true, worldOf: attach, ...(second && { secondInterface }), ...options })
+  const interfaces = [{ name: "eth0", segment: second ? "clients" : "lan", addresses: [] }]
+  const { packets } = attach("router", speakers.sim.environment("router", { addresses: ["10.0.0.101"], interfaces }))
+  const mac = parseMac([...hostsByMac.keys()][0] ?? "") ?? new Uint8Array(6)
+  /** The host to which the router sends the traffic of each address. Entries do not expire. */
+  const cache = new Map<Ip, string | undefined>()
+  let replies: (string | undefined)[] = []
+  const onClaim = (frame: Uint8Array) => {
+    const packet = parse(frame)
+    const host = packet && hostsByMac.get(device.destinationOf(packet.ip, packet.mac) ?? "")
+    if (packet?.type === "reply") replies.push(host)
+    else if (packet !== undefined) cache.set(packet.ip, host)
+  }
+  const [socket] = Object.values(claimFrames).map((frames) => {
+    const opened = packets.open({ interfaceIndex: 2, frames }, { frame: onClaim, error: () => undefined })
+    if (!opened.ok) throw new Error(opened.error.message)
+    opened.value.joinGroup(groupMac(allNodes))
+    return opened.value
+  })
+
+  return {
+    ...speakers,
+    blocked,
+    cache,
+    sent,
+    /** Returns the hosts that answer one request within 10 ms. The cache is not updated. */
+    async resolve(target: Ip): Promise<readonly (string | undefined)[]> {
+      replies = []
+      socket?.send(
+        familyOf(target) === "ipv4"
+          ? arpRequestFrame({ mac, target, to: undefined, senderIp: ip("10.0.0.101") })
+          : solicitationFrame({ mac, target, to: undefined, senderIp: ip("fe80::101") }),
+      )
+      await speakers.sim.runFor(10)
+      return replies
+    },
+  }
+}

@@ -1,0 +1,70 @@
+import test from "ava"
+import { Segment } from "../../../../cluster/liveness/segment.ts"
+import type { Desired, Member } from "../../../../cluster/liveness/state.ts"
+import { ip } from "../../../support/arp/frames.ts"
+import { RecordingHost } from "../../../support/liveness/recording-host.ts"
+
+const address = ip("192.0.2.200")
+const mac = "02:00:00:00:00:ee"
+const member: Member = { name: "other", address: ip("10.0.0.2"), port: 7946, macs: [mac], state: "dead" }
+
+function start(change: Partial<Desired>, ahead: readonly string[] = []) {
+  const host = new RecordingHost()
+  const segment = new Segment(host, { session: 1, clockOffsetMs: 0 })
+  const addresses = [{ ip: address, role: "own", ahead } as const]
+  segment.update({
+    self: "self",
+    mac: "02:00:00:00:00:01",
+    members: [],
+    addresses,
+    liveness: true,
+    strangers: "cease",
+    ...change,
+  })
+  const claim = (thenMs: number, gratuitous = true) => {
+    segment.onClaim({ ip: address, mac, gratuitous })
+    host.run(segment, thenMs)
+  }
+  return { host, segment, claim, isAnswering: () => segment.answering.yielded.size === 0 }
+}
+
+test("cease gives an address up at the second conflict, until the other host has been silent for a minute", (t) => {
+  const { host, segment, claim, isAnswering } = start({})
+  claim(1000)
+  t.true(isAnswering())
+  claim(50_000)
+  claim(50_000)
+  t.false(isAnswering())
+  host.run(segment, 11_000)
+  t.true(isAnswering())
+  t.like(host.events, [{ answer: "defended" }, { answer: "ceased" }])
+})
+
+for (const state of ["alive", "left"] as const)
+  test(`a MetalLB speaker (${state}) is identified by its node address and causes no conflict`, (t) => {
+    const { host, segment, claim } = start({ members: [{ ...member, macs: [], state }], liveness: false })
+    claim(20)
+    t.deepEqual(host.resolved, [member.address])
+    segment.onClaim({ ip: member.address, mac, gratuitous: false })
+    host.run(segment, 1000)
+    t.deepEqual([host.events, host.announced], [[], []])
+  })
+
+test("a MAC that no member turns out to have is a conflict", (t) => {
+  const { host, claim } = start({ members: [{ ...member, macs: [] }] })
+  claim(200)
+  t.like(host.events, [{ what: "conflict", mac }])
+})
+
+test("neither a reply nor an announcement keeps a dead member alive", (t) => {
+  const { claim, isAnswering } = start({ members: [member] }, [member.name])
+  claim(1000, false)
+  claim(1000)
+  t.true(isAnswering())
+})
+
+test("a member that keeps announcing is contradicted 16 times", (t) => {
+  const { host, claim } = start({ members: [member] })
+  for (let i = 0; i < 30; i++) claim(1100)
+  t.is(host.announced.length, 16)
+})
