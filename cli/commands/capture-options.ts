@@ -19,7 +19,7 @@ directions. The output is pcapng with one interface for each node.
   troupe capture peer/router --seconds 30 -w router.pcapng
 ${whichDaemons}
 
-A speaker with --capture=false refuses.
+Also needs create serviceaccounts/token in Troupe's namespace. A speaker with --capture=false refuses.
 
 Exit code: 0 all nodes captured; 1 a node did not.`)
     .action(async (words: string[], options) =>

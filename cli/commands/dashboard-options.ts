@@ -15,7 +15,8 @@ Serves a read-only page on this machine and prints its URL. The page uses your r
 Services of all namespaces unless you use -n or -l.
 
 Rights: list and watch services, endpointslices, nodes, namespaces, pods, and the resources of metallb.io and ${apiGroup}. The
-timeline and the diagnosis also need create pods/portforward; without it, a fail-over appears about 5 s late. The page names
+timeline and the diagnosis also need create pods/portforward; without it, a fail-over appears about 5 s late. Probes need
+create serviceaccounts/token. The page names
 missing rights.
 
 Exit code: 0 stopped with Ctrl-C; 1 the cluster is unreachable, or the port is in use.`)

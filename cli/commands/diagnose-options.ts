@@ -24,7 +24,7 @@ Without a name, tests the LoadBalancer Services of all namespaces, or those that
 Follows the path of a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
 
 Rights: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
-pods/portforward. The output names missing rights.
+pods/portforward and serviceaccounts/token. The output names missing rights.
 
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`)
     .action(async (words: string[], options) => {

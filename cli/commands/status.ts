@@ -31,6 +31,8 @@ interface Report {
   readonly scope: string
 }
 
+const readOnlyHint = "\n`troupe get` and `troupe status bgp --objects` work without port forwarding."
+
 /** Reads the speakers that the options select. `errors` describes those that did not respond. */
 const withSpeakers = <T>(
   options: StatusOptions,
@@ -42,7 +44,8 @@ const withSpeakers = <T>(
     if (speakers.length + missing.length === 0) throw new UserError("there is no speaker")
     const { answers, silent } = await readStatuses(speakers, () => query)
     const errors = [...missing, ...silent.values()]
-    if (answers.length === 0) throw new UserError(errors.join("\ntroupe: "))
+    if (answers.length === 0)
+      throw new UserError(errors.join("\ntroupe: ") + (errors.join().includes("pods/portforward") ? readOnlyHint : ""))
     return use(answers, errors)
   })
 
@@ -102,7 +105,8 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
     )
     if (summary.state !== "works") complain(describeSummary(summary, scope))
   } else {
-    const details = statuses.length > 1 ? [describeSpeakers(statuses)] : statuses.map(describeSpeaker)
+    const details =
+      statuses.length > 1 && options.output !== "wide" ? [describeSpeakers(statuses)] : statuses.map(describeSpeaker)
     print([describeSummary(summary, scope), ...details].join("\n\n"))
   }
   return summary.exitCode

@@ -42,7 +42,7 @@ test("the page follows a lab: an address moves and was elsewhere before, a Servi
 
     await at(leader).click()
     await page.getByText("Standby", { exact: true }).waitFor()
-    await page.getByText(/^default\/web works: /).waitFor()
+    t.regex(await page.locator(".works .verdict, .works .warning").innerText(), /^default\/web works\b/)
     t.deepEqual(await accessibilityViolations(page), [])
     await screenshot(page, "dashboard-map")
     await page.keyboard.press("Escape")
