@@ -50,7 +50,7 @@ export function diagnose(known: Known): Diagnosis {
     service: service.key,
     state: summary.state,
     steps: stepNames.map((step) => stepOf(step, checks)),
-    checks: checks.map(({ finding: _, ...check }) => check),
+    checks: checks.map((check): StepCheck => omitUndefined({ ...check, finding: undefined })),
     warnings: warningsFor(known).map(singleLine),
   }
   const failedAt = checks.findIndex(({ result }) => result === "failed")

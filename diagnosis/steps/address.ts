@@ -23,7 +23,9 @@ export function checkAddress(known: Known): readonly ServiceCheck[] {
 
 /** A node's own address works for a Service only while that node announces it. */
 function checkOwner({ nodes, pool, announced, home }: Known, address: string): ServiceCheck {
-  const owner = nodes.values().find(({ internalIPs }) => internalIPs.some((ip) => ip === address))?.name
+  const owner = nodes
+    .values()
+    .find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].some((ip) => ip === address))?.name
   const described = `${address}${pool === undefined ? "" : ` (pool ${pool.name})`}`
   if (owner === undefined) return passed({ address }, described)
   const measured = `${described} is the address of ${owner}`
