@@ -36,7 +36,7 @@ interface Resource {
 type Resources = ReadonlyMap<string, Resource>
 
 /** Marks a generated object. The value is `SECRET/NAME`, so a user's copy under another name is not taken for one. */
-const generatedAnnotation = `${apiGroup}/generated-as`
+const generatedAnnotation = `chart.${apiGroup}/generated-as`
 const resyncMs = 20_000
 const leaderPollMs = 1_000
 

@@ -28,7 +28,7 @@ async function start(t: ExecutionContext) {
         .list(apiVersion, "IPAddressPool")
         .map((one) => `${one.metadata.name} ${textsOf(objectAt(one, "spec")["addresses"]).join()}`),
     /** Writes the Secret, and returns the message of the resulting Event. */
-    async apply(items: unknown): Promise<string> {
+    apply: async (items: unknown): Promise<string> => {
       for (const { metadata } of objects.list("v1", "Event")) objects.delete("v1", "Event", metadata.name ?? "", ours)
       const data = { "resources.json": btoa(JSON.stringify(items)) }
       objects.put({ apiVersion: "v1", kind: "Secret", metadata: { name: "values", namespace: ours }, data })
@@ -50,7 +50,7 @@ test("resources are created, updated, deleted and restored", async (t) => {
 
 test("a user's object stays, even with a listed name or a copied annotation", async (t) => {
   const { objects, apply, pools } = await start(t)
-  const annotations = { "troupe.dev/generated-as": "values/a" }
+  const annotations = { "chart.troupe.dev/generated-as": "values/a" }
   objects.put({ ...pool("mine", ["10.9.0.0/24"]), metadata: { name: "mine", namespace: ours, annotations } })
   t.regex(await apply([item("a", "10.0.0.0/24"), item("mine", "10.0.1.0/24")]), /^IPAddressPool mine already exists/)
   t.deepEqual(pools(), ["a 10.0.0.0/24", "mine 10.9.0.0/24"])
