@@ -31,7 +31,9 @@ export function startDaemon({ directory, name, program, networkNamespace, args }
   const line = [process.execPath, main, program, ...own, ...args]
   const inside = networkNamespace === undefined ? [] : ["ip", "netns", "exec", networkNamespace]
   const [command = "", ...rest] = [...inside, ...line]
-  const child = spawn(command, rest, { stdio: ["ignore", "pipe", "inherit"], env: childEnvironment })
+  const child = spawn(command, rest, { stdio: ["ignore", "pipe", "pipe"], env: childEnvironment })
+  // Not inherited: after a timeout, ava would wait for the orphaned daemon to close it.
+  child.stderr.on("data", (data: Buffer) => process.stderr.write(data))
   let out = ""
   child.stdout.on("data", (data) => {
     out += String(data)

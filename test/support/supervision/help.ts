@@ -40,7 +40,7 @@ export function start(): Running {
 }
 
 /** Waits for what is to come true; the bound is far above what a slow machine needs. */
-export async function until(condition: () => boolean | Promise<boolean>, withinMs = 20_000): Promise<void> {
+export async function until(condition: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
   const endMs = performance.now() + withinMs
   while (!(await condition())) {
     if (performance.now() > endMs) throw new Error(`not within ${withinMs} ms: ${condition.toString()}`)

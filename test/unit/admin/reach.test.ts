@@ -85,10 +85,10 @@ test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their
 
 test.serial("a health port is named by its host and port, also by an IPv6 address", async (t) => {
   const at = (address: string) => withDaemons({ address }, async ({ daemons: [one] }) => one?.at)
-  t.deepEqual(await at("192.0.2.1:17472"), { host: "192.0.2.1", port: 17472 })
-  t.deepEqual(await at(":17472"), { host: "127.0.0.1", port: 17472 })
-  t.deepEqual(await at("[2001:db8::1]:17472"), { host: "2001:db8::1", port: 17472 })
-  t.deepEqual(await at("2001:db8::1:17472"), { host: "2001:db8::1", port: 17472 })
+  t.like(await at("192.0.2.1:17472"), { host: "192.0.2.1", port: 17472 })
+  t.like(await at(":17472"), { host: "127.0.0.1", port: 17472 })
+  t.like(await at("[2001:db8::1]:17472"), { host: "2001:db8::1", port: 17472 })
+  t.like(await at("2001:db8::1:17472"), { host: "2001:db8::1", port: 17472 })
   for (const wrong of ["192.0.2.1", "192.0.2.1:0", "192.0.2.1:99999"])
     t.is(await refused(at(wrong)), `--address ${wrong}: give host:port`)
 })

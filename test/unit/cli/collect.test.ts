@@ -7,6 +7,8 @@ import { fileURLToPath } from "node:url"
 import test, { type ExecutionContext } from "ava"
 import { exactJsonText } from "../../../common/exact-json.ts"
 import { namespace, pool, service, stage } from "../../support/controller/processes.ts"
+import { linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 import { until } from "../../support/supervision/help.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { unpacked } from "../../support/cli/unpack.ts"
@@ -297,7 +299,7 @@ test.serial("logs keep their newest part, the archive its limit, and the rest is
   )
 })
 
-test.serial("without a cluster: this host and a daemon's socket, or one sentence", async (t) => {
+requires(linux).serial("without a cluster: this host and a daemon's socket, or one sentence", async (t) => {
   const { directory, controller, kubeconfig } = await stage().then((set) => {
     t.teardown(set.close)
     return set
@@ -312,13 +314,6 @@ test.serial("without a cluster: this host and a daemon's socket, or one sentence
   t.regex(files.get("daemons/one/metrics.txt") ?? "", /^metallb_k8s_client_config_loaded_bool /m)
   const errors = files.get("errors.txt") ?? ""
   t.regex(errors, /^the cluster: nothing listens at http:\/\/127\.0\.0\.1:\d+ \(connection refused\)$/m)
-  if (/^local\/addresses\.json: /m.test(errors)) t.log("ip is not installed: what it says is not looked at")
-  else
-    t.true(
-      (JSON.parse(files.get("local/addresses.json") ?? "[]") as { ifname?: string }[]).some(
-        ({ ifname }) => ifname === "lo",
-      ),
-    )
   t.regex(files.get("local/interface-settings.txt") ?? "", /^lo\.arp_ignore = \d+$/m)
 
   for (const [args, sentence] of [

@@ -46,17 +46,20 @@ function ask(port: number, options: http.RequestOptions = {}, body = ""): Promis
   })
 }
 
-requires(linux)("idle connections take no place from those who ask; one address has a hundred of them", async (t) => {
-  const server = await opened(t)
-  for (let last = 1; last <= 7; last++) {
-    await strangers(t, server.port, 110, last % 2 === 0 ? "GET / HTTP/1.1\r\n" : "", `127.0.0.${last}`)
-    t.is(await ask(server.port), 200, `after ${last} addresses`)
-    t.is(await ask(server.port, { localAddress: "127.0.0.9" }), 200)
-  }
-  const refused = server.refused()
-  const [ofSource = 0, ofAll = 0] = [refused.get("connections-of-source"), refused.get("connections")]
-  t.true(ofSource >= 40 && ofSource + ofAll >= 7 * 110 - 500, `${ofSource} and ${ofAll}`)
-})
+requires(linux).serial(
+  "idle connections take no place from those who ask; one address has a hundred of them",
+  async (t) => {
+    const server = await opened(t)
+    for (let last = 1; last <= 7; last++) {
+      await strangers(t, server.port, 110, last % 2 === 0 ? "GET / HTTP/1.1\r\n" : "", `127.0.0.${last}`)
+      t.is(await ask(server.port), 200, `after ${last} addresses`)
+      t.is(await ask(server.port, { localAddress: "127.0.0.9" }), 200)
+    }
+    const refused = server.refused()
+    const [ofSource = 0, ofAll = 0] = [refused.get("connections-of-source"), refused.get("connections")]
+    t.true(ofSource >= 40 && ofSource + ofAll >= 7 * 110 - 500, `${ofSource} and ${ofAll}`)
+  },
+)
 
 test("a connection whose headers do not come is closed after seconds", async (t) => {
   const server = await opened(t)

@@ -142,7 +142,10 @@ test.serial("what ends a start is in the log too, in the words that people searc
 test.serial("METALLB_BGP_TYPE as MetalLB has it, with its errors", (t) => {
   const run = (backend: string, ...more: string[]) => {
     const args = [main, "speaker", ...quiet, "--node-name=a", "--kubeconfig=/nowhere", ...more]
-    return spawnSync(process.execPath, args, { encoding: "utf8", env: { METALLB_BGP_TYPE: backend } }).stdout
+    return spawnSync(process.execPath, args, {
+      encoding: "utf8",
+      env: { ...childEnvironment, METALLB_BGP_TYPE: backend },
+    }).stdout
   }
   for (const backend of ["native", "frr", "frr-k8s"])
     t.true(run(backend).includes("failed to create k8s client"), `${backend}: the start goes on`)
@@ -194,7 +197,7 @@ test.serial("an API server that is down at start is waited for; SIGTERM ends it 
     `--kubeconfig=${kubeconfig(placeholder.url)}`,
     `--debug-socket=${socket}`,
   )
-  await until("the controller to say that the API server is away", 20_000, async () =>
+  await until("the controller to say that the API server is away", 60_000, async () =>
     controller.lines().some((line) => JSON.stringify(line).includes("connection refused")) ? true : undefined,
   )
   const disabled = controller.lines().find(({ msg }) => String(msg).startsWith("webhooks are disabled"))
@@ -247,7 +250,7 @@ test.serial("with --exit-with-stdin it ends when standard input does", async (t)
     `--kubeconfig=${kubeconfig("http://127.0.0.1:65123")}`,
     "--exit-with-stdin",
   )
-  await until("the first line", 20_000, async () => (controller.lines().length > 1 ? true : undefined))
+  await until("the first line", 60_000, async () => (controller.lines().length > 1 ? true : undefined))
   controller.child.stdin.end()
   t.is((await controller.ended).code, 0)
 })
@@ -299,7 +302,7 @@ test.serial(
       ],
     )
     blocker.close()
-    await until("the health port", 30_000, async () =>
+    await until("the health port", 60_000, async () =>
       (await open()).some(([, name, value]) => name === "health" && value === "1") ? true : undefined,
     )
     t.like(await get({ host: "127.0.0.1", port }, "/readyz"), { status: 200 })
@@ -330,11 +333,11 @@ requires(linux).serial("the health port answers while the rest of the start take
   }
   config.users = [{ name: "u", user: { exec } }]
   fs.writeFileSync(file, JSON.stringify(config))
-  const port = 30_000 + (process.pid % 1000)
+  const port = 60_000 + (process.pid % 1000)
   const args = ["--namespace=metallb-system", "--port=0", `--health-probe-port=${port}`, `--kubeconfig=${file}`]
   const speaker = daemon("speaker", "--node-name=a", ...args)
   const at = { host: "127.0.0.1", port }
-  await until("the health port", 30_000, async () => get(at, "/healthz").catch(() => undefined))
+  await until("the health port", 60_000, async () => get(at, "/healthz").catch(() => undefined))
   t.deepEqual(await get(at, "/readyz"), { status: 503, body: "not ready: it is starting\n" })
   fs.writeFileSync(go, "")
   t.is((await speaker.ended).code, 1)

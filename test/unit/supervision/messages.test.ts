@@ -295,7 +295,7 @@ test("ask fails at once when nobody is there and when the target dies, even whil
   await sim.settle(system.stop(), { withinMs })
 })
 
-test("100 000 asks at once all get their own answer", async (t) => {
+test.serial("100 000 asks at once all get their own answer", async (t) => {
   const { system } = start()
   const ref = system.spawn({
     id: "echo",
@@ -380,7 +380,7 @@ test("after stop the process ends by itself, with timers, asks, sockets and a th
   t.deepEqual([run.status, run.stdout.trim(), run.stderr], [0, "stopped", ""])
 })
 
-test("a thread that is stopped while it loads native code does not take the process with it", (t) => {
+test.serial("a thread that is stopped while it loads native code does not take the process with it", (t) => {
   const module = new URL("./threads/early-end.ts", import.meta.url).pathname
   const run = spawnSync(process.execPath, [module], { encoding: "utf8", timeout: 90_000 })
   t.deepEqual([run.status, run.stdout.trim(), run.stderr], [0, "stopped", ""])

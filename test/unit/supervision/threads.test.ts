@@ -71,7 +71,7 @@ const worker = refTo<WorkerMessage>("/parent/worker")
 const parentText = refTo<string>("/parent")
 const get = (replyTo: ActorRef<number>): WorkerMessage => ({ kind: "get", replyTo })
 
-test("messages, asks and the tree cross into a thread and back", async (t) => {
+test.serial("messages, asks and the tree cross into a thread and back", async (t) => {
   const environment = withThread(t)
   const { system } = environment
   // The parent handles this right after its start, long before the worker has loaded.
@@ -105,7 +105,7 @@ for (const [kind, error] of [
   ["late-throw", "TypeError: thrown later"],
   ["late-reject", "rejected later"],
 ] as const) {
-  test(`a thread that ends by ${kind} is restarted, told again, and the reason is known`, async (t) => {
+  test.serial(`a thread that ends by ${kind} is restarted, told again, and the reason is known`, async (t) => {
     const environment = withThread(t)
     await until(() => environment.started.length === 1)
     environment.system.send(worker, { kind: "add", by: 5 })
@@ -119,7 +119,7 @@ for (const [kind, error] of [
   })
 }
 
-test("a thread that hangs is terminated and restarted", async (t) => {
+test.serial("a thread that hangs is terminated and restarted", async (t) => {
   const environment = withThread(t, { silentMs: 500 })
   await until(() => environment.started.length === 1)
   environment.system.send(worker, { kind: "hang" })
@@ -128,7 +128,7 @@ test("a thread that hangs is terminated and restarted", async (t) => {
   await environment.system.stop()
 })
 
-test("a thread that hangs shows as unreachable, and can be killed before its silence is up", async (t) => {
+test.serial("a thread that hangs shows as unreachable, and can be killed before its silence is up", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
   environment.system.send(worker, { kind: "hang" })
@@ -149,7 +149,7 @@ test.serial("this thread being busy is not held against a worker", async (t) => 
   await environment.system.stop()
 })
 
-test("an ask across threads fails at once when the worker dies", async (t) => {
+test.serial("an ask across threads fails at once when the worker dies", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
   const asked = environment.system.ask<WorkerMessage, number>(worker, (replyTo) => ({ kind: "never", replyTo }), 60_000)
@@ -167,7 +167,7 @@ test("an ask across threads fails at once when the worker dies", async (t) => {
   await environment.system.stop()
 })
 
-test("threads reach each other, ask each other and watch each other", async (t) => {
+test.serial("threads reach each other, ask each other and watch each other", async (t) => {
   const environment = withThread(t, { ids: ["a", "b"] })
   await until(() => environment.started.length === 2)
   const { system } = environment
@@ -191,7 +191,7 @@ test("threads reach each other, ask each other and watch each other", async (t) 
   await system.stop()
 })
 
-test("a child inside a thread is restarted there, and can be killed from outside", async (t) => {
+test.serial("a child inside a thread is restarted there, and can be killed from outside", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
   const child = refTo<WorkerMessage>("/parent/worker/child")
@@ -207,7 +207,7 @@ test("a child inside a thread is restarted there, and can be killed from outside
   await environment.system.stop()
 })
 
-test("killing a thread actor terminates its worker", async (t) => {
+test.serial("killing a thread actor terminates its worker", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
   const before = await nodeAt(environment, "/parent/worker")
@@ -221,7 +221,7 @@ test("killing a thread actor terminates its worker", async (t) => {
   await environment.system.stop()
 })
 
-test("what a busy thread cannot take is refused, and flow resumes afterwards", async (t) => {
+test.serial("what a busy thread cannot take is refused, and flow resumes afterwards", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
   const { system } = environment
@@ -236,7 +236,7 @@ test("what a busy thread cannot take is refused, and flow resumes afterwards", a
   await system.stop()
 })
 
-test("what cannot be cloned is one dead letter and harms no other message", async (t) => {
+test.serial("what cannot be cloned is one dead letter and harms no other message", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
   const { system } = environment
@@ -251,7 +251,7 @@ test("what cannot be cloned is one dead letter and harms no other message", asyn
   await system.stop()
 })
 
-test("a thread whose start fails is tried again, and a stop is heard meanwhile", async (t) => {
+test.serial("a thread whose start fails is tried again, and a stop is heard meanwhile", async (t) => {
   const environment = withThread(t, { config: { failStart: true } })
   await until(async () => ((await nodeAt(environment, "/parent/worker"))?.restarts ?? 0) >= 2)
   t.is((await nodeAt(environment, "/parent/worker"))?.lastError, "cannot start")
@@ -260,7 +260,7 @@ test("a thread whose start fails is tried again, and a stop is heard meanwhile",
   t.is(environment.system.counters().actors, 0)
 })
 
-test("a stop does not wait for a thread that hangs, at work or at its start", async (t) => {
+test.serial("a stop does not wait for a thread that hangs, at work or at its start", async (t) => {
   const atWork = withThread(t, { shutdownMs: 200 })
   await until(() => atWork.started.length === 1)
   atWork.system.send(worker, { kind: "hang" })
@@ -274,7 +274,7 @@ test("a stop does not wait for a thread that hangs, at work or at its start", as
   }
 })
 
-test("a thread whose configuration comes later starts then, and after a crash at once", async (t) => {
+test.serial("a thread whose configuration comes later starts then, and after a crash at once", async (t) => {
   let arrives: (config: WorkerConfig) => void = () => {}
   const config = new Promise<WorkerConfig>((resolve) => {
     arrives = resolve
@@ -295,7 +295,7 @@ test("a thread whose configuration comes later starts then, and after a crash at
   t.is(never.system.counters().actors, 0)
 })
 
-test("a module that does not exist is a crash, not the end of the process", async (t) => {
+test.serial("a module that does not exist is a crash, not the end of the process", async (t) => {
   const running = start()
   const parent: Actor<undefined, undefined, never> = {
     kind: "parent",
@@ -312,7 +312,7 @@ test("a module that does not exist is a crash, not the end of the process", asyn
   t.is(running.system.counters().actors, 0)
 })
 
-requires(linux)("a thread that sleeps in a system call answers, lives on, is restarted and stops", async (t) => {
+requires(linux).serial("a thread that sleeps in a system call answers, lives on, is restarted and stops", async (t) => {
   const running = start()
   t.teardown(() => running.system.stop())
   let started = 0

@@ -144,7 +144,7 @@ test("without a valid configuration no status is touched", async (t) => {
   await system.stop()
 })
 
-test("a conflicting write is decided again on fresh facts", async (t) => {
+test.serial("a conflicting write is decided again on fresh facts", async (t) => {
   const { api, addresses, system } = run(one)
   let meddle = true
   api.beforeWrite = () => {

@@ -83,7 +83,7 @@ test("a process that is started again remembers its earlier life, also after hal
   t.is((await life(t, file).entries()).filter(({ what }) => what === "taken-over").length, 2)
 })
 
-test("files stay small, and what still holds is in the newest one", async (t) => {
+test.serial("files stay small, and what still holds is in the newest one", async (t) => {
   const folder = directory(t)
   const file = `${folder}/speaker.jsonl`
   const first = life(t, file, 100)
@@ -102,7 +102,7 @@ test("files stay small, and what still holds is in the newest one", async (t) =>
   t.true(entries.length > 90 && entries.length <= 102, `${entries.length}`)
 })
 
-test("files stay small with many Services, and the newest says which addresses they have", async (t) => {
+test.serial("files stay small with many Services, and the newest says which addresses they have", async (t) => {
   const folder = directory(t)
   const one = life(t, `${folder}/controller.jsonl`)
   const pools = new Map()

@@ -80,7 +80,7 @@ test("without a link it tries every second and says so once; when it is back, it
   )
 })
 
-test("one sender for each link with an unnumbered peer, until the last such peer goes", async (t) => {
+test.serial("one sender for each link with an unnumbered peer, until the last such peer goes", async (t) => {
   const devices: string[] = []
   const speaker = startSpeaker({
     parts: {
