@@ -6,7 +6,6 @@
 // `api-server`: the API server of all surviving speakers and controllers. The other roles are the leaders of etcd,
 // kube-controller-manager and Troupe's controller. Each run prints the roles that the node really had, and the controllers' log.
 import { setTimeout } from "node:timers/promises"
-import { succeeds } from "../dev-cluster/administrator.ts"
 import type { Cluster } from "../dev-cluster/cluster.ts"
 import { routeApi, shellOn, stackedPackages } from "../dev-cluster/stacked.ts"
 import { addService, installTroupe } from "../dev-cluster/troupe.ts"
@@ -86,9 +85,20 @@ async function printControllerLog(cluster: Cluster, { name }: Host, lostMs: numb
   }
 }
 
+/** On a busy machine, a step that prepares a run can time out. That should not end the series. */
+async function retry<T>(step: () => Promise<T>, attempts = 4): Promise<T> {
+  try {
+    return await step()
+  } catch (error) {
+    if (attempts === 1) throw error
+    console.error(`retrying after: ${String(error)}`)
+    return retry(step, attempts - 1)
+  }
+}
+
 async function measureAll(cluster: Cluster): Promise<void> {
-  await until("Troupe", 300_000, () => succeeds(installTroupe(cluster, "--set", "controller.deadNodes=fence")))
-  const web = await addWeb(cluster)
+  await retry(() => installTroupe(cluster, "--set", "controller.deadNodes=fence"))
+  const web = await retry(() => addWeb(cluster))
   const ipByNode = new Map([[await arpAnswerer(cluster, web), web]])
   for (let i = 0; ipByNode.size < cluster.layout.nodes.length; i++) {
     const { ipv4 } = await addService(cluster, `web-${i}`)
@@ -97,8 +107,8 @@ async function measureAll(cluster: Cluster): Promise<void> {
   let restoreNode = async () => {}
   for (let run = 0; run < options.runs; run++)
     for (const role of options.roles) {
-      await restoreNode()
-      restoreNode = await measure(cluster, role, ipByNode)
+      await retry(restoreNode)
+      restoreNode = await retry(() => measure(cluster, role, ipByNode))
     }
 }
 

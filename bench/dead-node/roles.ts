@@ -73,7 +73,7 @@ export async function pinApiServer(host: Host, server: Host): Promise<() => Prom
   const chains = ["output", "prerouting"].map(
     (hook) => `chain ${hook} { type nat hook ${hook} priority -110; ${rule}; };`,
   )
-  await shellOn(host, `nft 'table ip pin { ${chains.join(" ")} }'`)
+  await shellOn(host, `nft 'add table ip pin; flush table ip pin; table ip pin { ${chains.join(" ")} }'`)
   for (const other of new Set(await apiServersOf(host)))
     if (other !== server.address)
       await shellOn(host, `conntrack --delete --orig-dst ${apiService} --reply-src ${other} || true`)
