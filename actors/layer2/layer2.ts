@@ -51,6 +51,8 @@ type Self = Context<Layer2Message>
 
 /** As often as MetalLB. The kernel reports most changes at once; this is for what it missed, and for what failed. */
 const scanEveryMs = 10_000
+/** With more than 40 interfaces the interval grows, so that the cost at rest does not. */
+const scanMsPerInterface = 250
 /**
  * A node that starts many Pods changes many links at the same time. One scan after this pause is enough for all of
  * them.
@@ -64,7 +66,6 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
   kind: "layer2",
   start(config, context) {
     const exclude = compiled("excludeInterfaces", config.excludeInterfaces)
-    context.timers.every("scan", scanEveryMs, { kind: "scan" })
     context.send(context.self, { kind: "scan" })
     const table: Layer2State["table"] = new Replica()
     return {
@@ -109,6 +110,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         state.resources.keys = deriveKeys(message.keys)
         return state
       case "scan":
+        context.timers.set("scan", Math.max(scanEveryMs, scanMsPerInterface * state.answering.size), message)
         // A gossip actor that was restarted has forgotten its subscriber.
         subscribeKeys(state.wire, context)
         return scan(state, "told-again", context)

@@ -1,4 +1,5 @@
 import type { Answering as OnWire } from "../../cluster/liveness/state.ts"
+import { memoize } from "../../common/collections.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Layer2NodesHeard, Layer2Report } from "./messages.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
@@ -6,11 +7,13 @@ import type { Layer2State } from "./state.ts"
 import { subnetsOf, subnetsOfLink } from "./subnets.ts"
 import type { NodesHeardHere } from "./watch.ts"
 
+const macTextOf = memoize(({ mac }: NetworkInterface) => formatMac(mac))
+
 /** Returns the MACs of interfaces with a subnet first, then by age: the node meta has room for only 16. */
 export function macsOf(answering: Layer2State["answering"]): readonly string[] {
   const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
   const addressed = links.filter((link) => subnetsOfLink(link).length > 0)
-  return [...new Set([...addressed, ...links].map(({ mac }) => formatMac(mac)))]
+  return [...new Set([...addressed, ...links].map(macTextOf))]
 }
 
 /** The part of the report on which elections depend. */
