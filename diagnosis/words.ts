@@ -1,4 +1,5 @@
 import type { Known } from "./known.ts"
+import type { ServicePool } from "../decisions/announcement/service-pool.ts"
 
 /** `node-1`, `node-1 and node-2`, `node-1, node-2 and node-3`; of many the first few. */
 export function list(names: readonly string[], most = 4): string {
@@ -9,6 +10,15 @@ export function list(names: readonly string[], most = 4): string {
 
 export const addressesOf = ({ service }: Pick<Known, "service">): readonly string[] =>
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
+
+/** Returns false if the Service uses two pools, and this address is advertised only with the other protocol. */
+export function usesProtocol({ pool }: { readonly pool?: ServicePool }, address: string, protocol: "layer2" | "bgp"): boolean {
+  const { layer2Ips, l2Advertisements = [], bgpAdvertisements = [] } = pool ?? {}
+  if (!bgpAdvertisements.some(({ family }) => family !== undefined)) return true
+  const hasLayer2 = layer2Ips?.some((ip) => ip === address) ?? l2Advertisements.length > 0
+  const hasBgp = bgpAdvertisements.some(({ family }) => family === (address.includes(":") ? "ipv6" : "ipv4"))
+  return protocol === "layer2" ? hasLayer2 || !hasBgp : hasBgp || !hasLayer2
+}
 
 export const plural = (count: number, one: string, many = `${one}s`): string => `${count} ${count === 1 ? one : many}`
 

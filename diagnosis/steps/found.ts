@@ -6,7 +6,7 @@ import type { Known } from "../known.ts"
 import type { ProbePlan } from "../plan.ts"
 import { failed, notProbed, passed, seenBy, unknown, untestable } from "../seen.ts"
 import { attachedTo, interfacesOn, subnetOf } from "../subnets.ts"
-import { addressesOf, list, unique } from "../words.ts"
+import { addressesOf, list, unique, usesProtocol } from "../words.ts"
 import { addressConflict } from "./conflicts.ts"
 import { interfaceFault } from "./interfaces.ts"
 import { layer2Nobody } from "./nobody/layer2.ts"
@@ -23,7 +23,7 @@ export function checkFound(known: Known, { leader, resolvers }: ProbePlan): read
         .filter((one) => one.address === address)
         .map((one) => ({ ...one, node })),
     )
-    if (leader === undefined) return [...missing, ...resolutions.flatMap((one) => checkBgpOnly(known, one))]
+    if (leader === undefined || !usesProtocol(known, address, "layer2")) return [...missing, ...resolutions.flatMap((one) => checkBgpOnly(known, one))]
     return [...missing, ...checkLayer2(known, leader, address, resolutions)]
   })
 }

@@ -5,7 +5,7 @@ import type { IngressSeen, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import { failed, isInapplicable, notProbed, passed, seenBy, unknown, untestable } from "../seen.ts"
 import { attachedTo, interfacesOn, isSameFamily, subnetOf } from "../subnets.ts"
-import { addressesOf, list, portNames, silentAt, unique } from "../words.ts"
+import { addressesOf, list, portNames, silentAt, unique, usesProtocol } from "../words.ts"
 import { isFilteredOn } from "./return-path.ts"
 import { routerProbes } from "./routes.ts"
 
@@ -71,8 +71,8 @@ export function checkIngress(known: Known, plan: ProbePlan): readonly ServiceChe
     const hasResolved = (node: string) =>
       seenBy(known, node, "answerers")?.some((one) => one.address === address && one.byBroadcast.replies.length > 0)
     return [
-      ...(leader === undefined ? [] : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
-      ...nextHops.flatMap(({ node, prober }) =>
+      ...(leader === undefined || !usesProtocol(known, address, "layer2") ? [] : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
+      ...(usesProtocol(known, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) =>
         checkNode(
           "next-hop",
           node,

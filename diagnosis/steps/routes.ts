@@ -4,7 +4,7 @@ import type { Known } from "../known.ts"
 import type { RouterSeen } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import { failed, isInapplicable, notProbed, passed, seenBy, untestable } from "../seen.ts"
-import { addressesOf, silentAt, unique } from "../words.ts"
+import { addressesOf, silentAt, unique, usesProtocol } from "../words.ts"
 
 /** The probes of one address that went through one router. */
 export interface RouterProbes {
@@ -32,7 +32,7 @@ export function routerProbes(known: Known, plan: ProbePlan): readonly RouterProb
     return able.length > 0 ? able : peers
   }
   return addressesOf(known).flatMap((address) =>
-    peersFor(address).map((peer) => ({
+    (usesProtocol(known, address, "bgp") ? peersFor(address) : []).map((peer) => ({
       address,
       peer,
       probes: all.filter((one) => one.address === address && one.peer === peer),

@@ -4,6 +4,8 @@ import type { Pool, Snapshot } from "../../../../config/snapshot.ts"
 import { decideService } from "../../../../decisions/announcement/service.ts"
 import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
 import { l2Named, nothing, poolNamed } from "../../../support/configuration.ts"
+import { findServicePool } from "../../../../decisions/announcement/service-pool.ts"
+import { usesProtocol } from "../../../../diagnosis/words.ts"
 
 const names = ["alpha", "bravo", "charlie"]
 const pair = ["192.0.2.10", "2001:db8::5"]
@@ -44,4 +46,10 @@ test("a node's address is announced by that node only", (t) => {
     const compiled = compile({ ...nothing, nodes, pools, l2Advertisements: [l2Named("all", {})] })
     t.deepEqual(compiled.ok && announcers(compiled.value, ["192.0.2.10"]), [owner])
   }
+})
+
+test("diagnose checks each address from two pools with the protocol of its pool", (t) => {
+  const combined = findServicePool(pair.map(ip), twoPools({ l2Advertisements: [l2()] }, { bgpAdvertisements: [bgp()] }), {})
+  const checked = (protocol: "layer2" | "bgp") => pair.filter((one) => combined && usesProtocol({ pool: combined }, one, protocol))
+  t.deepEqual([checked("layer2"), checked("bgp")], [["192.0.2.10"], ["2001:db8::5"]])
 })
