@@ -71,7 +71,7 @@ function hear(state: AllocatorState, message: Message, context: Self): void {
     case "connection": {
       const { connected, reason } = message
       if (connected) context.log.info("connected to the API server", { reason })
-      else context.log.warn("API server not reachable, everything stays as it is", { reason })
+      else context.log.warn("the API server is unreachable; existing assignments are kept", { reason })
       return
     }
     case "pool-up": {

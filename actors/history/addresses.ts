@@ -35,5 +35,5 @@ export const serviceGoneEntry = ({
   what: "address-freed",
   service,
   ips,
-  because: "the Service was deleted, or has another load-balancer class now",
+  because: "the Service was deleted or changed its load-balancer class",
 })

@@ -54,6 +54,7 @@ const mostCandidates = 3
 function shortLayer2(reason: Layer2Reason): string {
   if (reason.rule !== "election") return describeLayer2(reason)
   const names = reason.candidates.map(({ node }) => node)
+  const [leader, ...standbys] = names.slice(0, mostCandidates)
   const more = names.length > mostCandidates ? " and others" : ""
-  return `the leader first: ${names.slice(0, mostCandidates).join(", ")}${more}`
+  return `leader: ${leader}; standby: ${standbys.join(", ") || "none"}${more}`
 }

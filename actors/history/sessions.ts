@@ -28,7 +28,7 @@ export function sessionEntries(
   return [
     ...changes,
     ...gone.map((session): Entry => {
-      const because = "this node has no such BGPPeer any more"
+      const because = "the BGPPeer no longer applies to this node"
       return { ...aboutOf(session), atMs, what: "session-down", because }
     }),
   ]

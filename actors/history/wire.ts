@@ -15,7 +15,7 @@ export function wireEntry({ atMs, interface: name, happening }: Layer2Happened):
       return { atMs, what: "given-back", ips: [happening.ip], to: happening.to, because: `on ${name}` }
     case "handed-over": {
       const { ip, to, mac, afterMs } = happening
-      const heard = mac === undefined ? "nobody was heard to take it" : `${to ?? "its new node"} was heard as ${mac}`
+      const heard = mac === undefined ? "no takeover was observed" : `${to ?? "the new leader"} announced it from ${mac}`
       const because = `on ${name}, ${heard} after ${Math.round(afterMs)} ms`
       return { atMs, what: "handed-over", ips: [ip], ...(to !== undefined && { to }), because }
     }
@@ -34,7 +34,7 @@ export function wireEntry({ atMs, interface: name, happening }: Layer2Happened):
 }
 
 const answers = {
-  defended: "this node has announced the address again",
-  waited: "this node has contradicted a moment ago, and waits",
+  defended: "this node defended the address",
+  waited: "this node defended the address recently and waits",
   ceased: "this node has stopped answering",
 } as const

@@ -7,59 +7,62 @@ export const tellerOf = ({ component, by }: Pick<Told, "component" | "by">): str
 
 /** What happened, as a sentence without its subject: that is the node or the controller which tells it. */
 export function describeEntry(entry: Entry): string {
-  const { because } = entry
-  return because === undefined || because === "" ? happened(entry) : `${happened(entry)}: ${because}`
+  // An allocation's reason starts with the addresses, which the action already names.
+  const reason = entry.because?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
+  if (reason === "") return happened(entry)
+  const isDetail = /^(pool |leader: |on \S+$)/.test(reason)
+  return isDetail ? `${happened(entry)} (${reason})` : `${happened(entry)}: ${reason}`
 }
 
 function happened(entry: Entry): string {
   switch (entry.what) {
     case "started":
-      return `has started, version ${entry.version}`
+      return `starts version ${entry.version}`
     case "stopped":
-      return "ends, as it was told"
+      return "shuts down"
     case "address-given":
-      return `gives ${entry.ips.join(", ")} to ${entry.service}`
+      return `assigns ${entry.ips.join(", ")} to ${entry.service}`
     case "address-kept":
-      return `leaves ${entry.ips.join(", ")} to ${entry.service}`
+      return `keeps ${entry.ips.join(", ")} for ${entry.service}`
     case "address-freed":
-      return `takes ${entry.ips.join(", ")} from ${entry.service}`
+      return `releases ${entry.ips.join(", ")} from ${entry.service}`
     case "address-refused":
-      return `has no address for ${entry.service}`
+      return `cannot assign an address to ${entry.service}`
     case "announcement-begun": {
-      const how = entry.protocol === "layer2" ? "leads" : "announces by BGP"
-      return `${how} ${entry.ips.join(", ")} of ${entry.service}`
+      const subject = `${entry.ips.join(", ")} for ${entry.service}`
+      return entry.protocol === "layer2" ? `announces ${subject}` : `advertises ${subject} over BGP`
     }
     case "announcement-ended": {
       const { ips, service, protocol, to } = entry
-      if (protocol === "bgp") return `withdraws from BGP ${ips.join(", ")} of ${service}`
-      const now = to === undefined ? "" : `, ${to} does`
-      return `does not lead ${ips.join(", ")} of ${service} any more${now}`
+      if (protocol === "bgp") return `withdraws ${ips.join(", ")} for ${service} from BGP`
+      const now = to === undefined ? "" : ` in favor of ${to}`
+      return `stops announcing ${ips.join(", ")} for ${service}${now}`
     }
     case "taken-over":
-      return `answers for ${entry.ips.join(", ")} in place of ${entry.from}`
+      return `takes over ${entry.ips.join(", ")} from ${entry.from}`
     case "given-back":
-      return `leaves ${entry.ips.join(", ")} to ${entry.to}`
+      return `yields ${entry.ips.join(", ")} to ${entry.to}`
     case "handed-over":
-      return `has stopped answering for ${entry.ips.join(", ")}${entry.to === undefined ? "" : `, ${entry.to} answers`}`
+      return `stops answering for ${entry.ips.join(", ")}${entry.to === undefined ? "" : ` after ${entry.to} took over`}`
     case "conflict":
-      return `hears ${entry.mac} claim ${entry.ips.join(", ")}, which is no speaker's`
+      return `detects an address conflict with ${entry.mac} for ${entry.ips.join(", ")}`
     case "split-brain":
-      return `hears ${entry.node} answer for ${entry.ips.join(", ")} as well, which gossip calls dead`
+      return `detects a split brain with ${entry.node} for ${entry.ips.join(", ")}`
     case "session-up":
-      return `has a BGP session with ${entry.peer} (${entry.address})`
+      return `establishes a BGP session to ${entry.peer} (${entry.address})`
     case "session-down":
-      return `has lost the BGP session with ${entry.peer} (${entry.address})`
+      return `loses the BGP session to ${entry.peer} (${entry.address})`
     case "routes-sent":
-      return `has sent ${entry.peer} (${entry.address}) ${entry.routes} ${entry.routes === 1 ? "route" : "routes"}`
+      return `advertises ${entry.routes} ${entry.routes === 1 ? "route" : "routes"} to ${entry.peer} (${entry.address})`
     case "path-up":
-      return `reaches ${entry.address} by BFD`
+      return `establishes a BFD session to ${entry.address}`
     case "path-down":
-      return `does not reach ${entry.address} by BFD`
+      return `loses the BFD session to ${entry.address}`
     case "configuration-adopted":
-      return "has adopted the newest configuration"
+      return "activates a new configuration"
     case "configuration-refused":
-      return "refuses the newest configuration and keeps the one before"
+      return "rejects a new configuration and keeps the last valid one"
     case "actor-crashed":
-      return `starts its actor ${entry.actor} again, which has crashed`
+      return `restarts the crashed actor ${entry.actor}`
   }
 }

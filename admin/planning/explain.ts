@@ -1,5 +1,5 @@
 import { incompatibility, tiersFor } from "../../decisions/allocation/compatibility.ts"
-import { type AllocationReason, describe, describeRefusal } from "../../decisions/allocation/reasons.ts"
+import { type AllocationReason, describe, describeRefusal, methodText } from "../../decisions/allocation/reasons.ts"
 import {
   poolAnnotation,
   requestedAddresses,
@@ -118,15 +118,15 @@ function explainOne(
     notes: [
       ...faults.map(
         ({ object, text }) =>
-          `the pools are not valid, the controller keeps those it had: ${object.kind} ${object.name}: ${text}`,
+          `the pools are invalid, so the last valid ones stay active: ${object.kind} ${object.name}: ${text}`,
       ),
-      ...facts.unreadable.map(({ id, text }) => `${idText(id)} is left out, its schema refuses it: ${text}`),
+      ...facts.unreadable.map(({ id, text }) => `${idText(id)} is ignored because it does not match its schema: ${text}`),
       ...(force.without === undefined || options.told !== undefined
         ? []
         : [
-            `the configuration is not valid, and the speakers keep the one before it. Who announces is computed without ${force.without.join(", ")}`,
+            `the configuration is invalid, so the last valid one stays active. Announcements are predicted without ${force.without.join(", ")}`,
           ]),
-      ...(facts.speakers === "off" ? ["no speaker Pod is known: every node is taken for one that can announce"] : []),
+      ...(facts.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
     ],
   })
 }
@@ -142,7 +142,7 @@ function asksOf(service: ServiceFacts): readonly string[] {
     ...(requested.ok && requested.value.length > 0 ? [`addresses ${requested.value.join(", ")}`] : []),
     ...(requested.ok ? [] : [describeRefusal(requested.error)]),
     ...(pool === "" ? [] : [`pool ${pool}`]),
-    ...(sharing === "" ? [] : [`may share its address with Services of the key ${sharing}, on other ports`]),
+    ...(sharing === "" ? [] : [`may share its address with Services that have the sharing key ${sharing} and other ports`]),
     `ports ${ports.join(", ") || "none"}, externalTrafficPolicy ${externalTrafficPolicy || "Cluster"}`,
   ]
 }
@@ -155,7 +155,7 @@ function explainAllocation(
   const { pools } = allocation
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass) {
     const theirs = service.loadBalancerClass ?? "none"
-    const because = [`its load-balancer class is ${theirs}, ours is ${loadBalancerClass || "none"}: it is not ours`]
+    const because = [`its load-balancer class is ${theirs}, but the controller's is ${loadBalancerClass || "none"}`]
     return { state: "not-decided", because, pools: [] }
   }
   if (pools === undefined) return { state: "not-decided", because: ["no valid pools are known"], pools: [] }
@@ -169,7 +169,7 @@ function explainAllocation(
     pools: explainPools(service, pools, allocation.judge({ ...service, ingress: [] }).because),
     ...(changed &&
       ingress.join() !== service.ingress.map(({ ip }) => ip).join() && {
-        due: [`it should have ${ingress.join(", ") || "no address"}: the controller has not written that yet`],
+        due: [`it should have ${ingress.join(", ") || "no address"}, but the controller has not updated it yet`],
       }),
   })
 }
@@ -187,32 +187,23 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, b
     const refused = incompatibility(pool, service)
     const says = (): string => {
       if (given?.pool.split(",").includes(pool.name))
-        return `would give ${given.addresses.join(", ")} today (${howText[given.how]})`
+        return `would assign ${given.addresses.join(", ")} (${methodText[given.how]})`
       if (refusals.length > 0) return [...new Set(refusals.map(describe))].join("; ")
       if (refused !== undefined) return describeRefusal(refused)
-      if (requested.ok && requested.value.length > 0) return "not asked: the addresses that the Service names decide"
+      if (requested.ok && requested.value.length > 0) return "skipped: the Service requests specific addresses"
       if (asked !== "" && !requestedPools(service).includes(pool.name))
-        return `not asked: the Service wants pool ${asked}`
+        return `skipped: the Service requests pool ${asked}`
       const refusal = because.findLast((reason) => reason.kind === "not-assigned")
-      if (asked !== "") return refusal === undefined ? "not asked" : describe(refusal)
+      if (asked !== "") return refusal === undefined ? "skipped" : describe(refusal)
       if (!pool.autoAssign) return describe({ kind: "pool-passed-over", pool: pool.name, because: "auto-assign-off" })
-      if (!tried.includes(pool)) return "never chosen by itself: its serviceAllocation matches no namespace"
+      if (!tried.includes(pool)) return "skipped: its serviceAllocation matches no namespace"
       if (given?.how === "retained") return "skipped: the Service has a retained address"
-      if (given !== undefined) return `not asked: pool ${given.pool} comes first`
-      return refusal === undefined ? "not asked" : describe(refusal)
+      if (given !== undefined) return `skipped: pool ${given.pool} comes first`
+      return refusal === undefined ? "skipped" : describe(refusal)
     }
     return { pool: pool.name, says: says() }
   })
 }
-
-const howText = {
-  "requested-addresses": "the Service asks for it by address",
-  "requested-pool": "the Service asks for this pool",
-  retained: "retained for this Service",
-  pinned: "the pool's serviceAllocation names this Service",
-  automatic: "chosen among the pools for everybody",
-  "added-family": "a second family from the same pool",
-} as const
 
 function explainAnnouncements(
   service: ServiceFacts,
@@ -279,7 +270,7 @@ const downSessions = (
   )
 
 const downText = ({ peer, state, lastError }: SaidSession): string =>
-  `no BGP session with ${peer}, it is ${state}${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
+  `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
 type Considered = Extract<ServiceVerdict["decision"], { kind: "considered" }>
 const consideredIn = ({ decision }: ServiceVerdict): Considered | undefined =>
@@ -297,7 +288,7 @@ function layer2Because(verdict: ServiceVerdict, leads: boolean, leader: string |
   const { because } = considered.layer2
   const own = because.filter(({ rule }) => rule !== "election" && (leader === undefined || rule !== "node-dropped"))
   if (leads) return own.map(describeLayer2)
-  return own.length > 0 ? own.map(describeLayer2) : [`${leader ?? "nobody"} leads`]
+  return own.length > 0 ? own.map(describeLayer2) : [`${leader ?? "no node"} leads`]
 }
 
 function bgpBecause(verdict: ServiceVerdict, peers: number): readonly string[] {
@@ -306,6 +297,6 @@ function bgpBecause(verdict: ServiceVerdict, peers: number): readonly string[] {
   const { decision, because } = considered.bgp
   if (decision.kind === "withhold") return because.map(describeBgp)
   return [
-    peers === 0 ? "there is no BGPPeer for this node" : "no BGPPeer that the advertisement names is for this node",
+    peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node",
   ]
 }

@@ -109,13 +109,13 @@ export function plan(present: ObjectSet, manifests: readonly Manifest[], options
     unchanged: changes.length - moving.length,
     notes: [
       ...(standing.length > 0
-        ? ["the present pools are not valid: what the controller has in force is not known, no address is planned"]
+        ? ["the current pools are invalid and the active ones are unknown, so no address is predicted"]
         : []),
       ...(before.faults.length > 0
-        ? ["the present configuration is not valid: what the speakers announce now is not known here"]
+        ? ["the current configuration is invalid, so the current announcements are unknown"]
         : []),
-      ...then.unreadable.map(({ id, text }) => `${idText(id)} is left out, its schema refuses it: ${text}`),
-      ...(now.speakers === "off" ? ["no speaker Pod is known: every node is taken for one that can announce"] : []),
+      ...then.unreadable.map(({ id, text }) => `${idText(id)} is ignored because it does not match its schema: ${text}`),
+      ...(now.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
       ...applying.notes,
       ...atOnce(present, now, applying, allocation, options),
     ],
@@ -154,7 +154,7 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], home: stri
     objects.set(key, next)
     steps.push({ key, object: next })
     if (!certain && objectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
-      notes.push(`${idText(id)}: no Service shows a second IP family, so the cluster is taken for single-stack`)
+      notes.push(`${idText(id)}: no Service shows a second IP family, so the cluster is assumed to be single-stack`)
   }
   const configures = (object: JsonObject) =>
     isOurs(object) || object["kind"] === "Node" || object["kind"] === "Namespace"
@@ -229,7 +229,7 @@ function comparing(
       announcements: announcementChange(old, next),
       notes:
         assumed && addresses.length > 0
-          ? ["it has no endpoints yet: announced as planned once every node has one that can serve"]
+          ? ["it has no endpoints yet, so the plan assumes a ready endpoint on every node"]
           : [],
     })
   }
@@ -256,7 +256,7 @@ const isChange = ({ addresses: { before, after }, announcements }: ServiceChange
 
 const withDue = (change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceChange =>
   due.has(change.service)
-    ? { ...change, notes: [...change.notes, "it would change anyway: the controller has not got to it yet"] }
+    ? { ...change, notes: [...change.notes, "this change is already pending, regardless of these manifests"] }
     : change
 
 /** kubectl writes one object after the other; a controller that was away in between sees the end only. */

@@ -131,29 +131,29 @@ export function describeExplanation(whole: Whole): string {
     ...(problem === undefined ? [] : [problem, `(what to do: troupe diagnose service ${service})`, ""]),
     `Service ${service} ${has}${pool === undefined ? "" : ` from pool ${pool.replaceAll("\n", "\\n")}`}`,
     "",
-    "it asks for",
+    "Request",
   ]
   const item = (text: string) => lines.push(`  ${text.replaceAll("\n", "\n    ")}`)
   asks.forEach(item)
-  lines.push("", addresses.length === 0 ? "why it has no address" : "why it has this address")
+  lines.push("", "Allocation")
   allocation.because.forEach(item)
   if (allocation.rule !== undefined) item(allocation.rule)
   allocation.due?.forEach(item)
   if (sharesWith.length > 0) item(`shares it with ${sharesWith.join(", ")}`)
-  if (allocation.pools.length > 0) lines.push("", "what each pool says to it, as if it had nothing")
+  if (allocation.pools.length > 0) lines.push("", "Candidate pools")
   for (const { pool, says } of allocation.pools) item(`${pool}: ${says}`)
   const { layer2, election, nodes } = announcements
-  lines.push("", `who announces it by layer 2: ${layer2 ?? "nobody"}`)
+  lines.push("", `Layer 2 announcer: ${layer2 ?? "none"}`)
   election.forEach(item)
   for (const { node, layer2 } of nodes)
     item(`${node} ${layer2.announces ? "answers" : "does not"}: ${layer2.because.join("; ")}`)
   lines.push(
     "",
-    `who announces it by BGP: ${nodes.flatMap(({ node, bgp }) => (bgp.announces ? [node] : [])).join(", ") || "nobody"}`,
+    `BGP announcers: ${nodes.flatMap(({ node, bgp }) => (bgp.announces ? [node] : [])).join(", ") || "none"}`,
   )
   for (const { node, bgp } of nodes)
     item(`${node} ${bgp.announces ? "announces" : "does not"}: ${bgp.because.join("; ")}`)
-  if (live.length > 0) lines.push("", "what the speakers say themselves")
+  if (live.length > 0) lines.push("", "Reported by the speakers")
   for (const one of live) {
     if ("failure" in one) item(`${one.speaker}: ${one.failure}`)
     else {

@@ -103,16 +103,16 @@ export interface Present {
 function describePlan({ valid, objects, faults, services, unchanged, notes }: Plan): string {
   const sign = { create: "+", change: "~", none: " ", refused: "!" } as const
   const lines = objects.map(
-    ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (as it is)" : ""}`,
+    ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (unchanged)" : ""}`,
   )
   if (faults.length > 0) {
-    lines.push("", "NOT VALID: where a fault concerns them, the daemons keep what they have in force")
+    lines.push("", "Invalid. The last valid configuration stays active.")
     for (const { object, field, text } of faults)
       lines.push(`  ${object}${field === undefined ? "" : `, ${field}`}: ${text.replaceAll("\n", "\n    ")}`)
   }
   for (const service of services) lines.push("", ...describeChange(service))
   const others = `${unchanged} ${services.length > 0 ? "other " : ""}Service${unchanged === 1 ? "" : "s"}`
-  lines.push("", services.length > 0 ? `${others} not touched` : `no Service changes (${others} looked at)`)
+  lines.push("", services.length > 0 ? `${others} unchanged` : `no Service changes (${others} checked)`)
   for (const note of notes) lines.push(`note: ${note}`)
   return [...lines, ...(valid ? [] : ["the result is not valid"])].join("\n")
 }
@@ -141,7 +141,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Serv
 
 /** Of an address that moves it is said too when the node stays. */
 function layer2Line({ before, after }: ServiceChange["announcements"]["layer2"], moved: boolean): readonly string[] {
-  if (before !== after) return [`  layer 2  ${before ?? "nobody"} -> ${after ?? "nobody"}`]
+  if (before !== after) return [`  layer 2  ${before ?? "none"} -> ${after ?? "none"}`]
   return moved && after !== undefined ? [`  layer 2  ${after}, stays`] : []
 }
 

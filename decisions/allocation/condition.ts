@@ -5,7 +5,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import { type Family, parseIp } from "../../protocols/ip.ts"
 import { incompatibility, namesService } from "./compatibility.ts"
 import { otherFamily } from "./families.ts"
-import { type AllocationReason, describe, describeRefusal, familyName, type Refusal } from "./reasons.ts"
+import { type AllocationReason, describe, describeRefusal, familyName, type Refusal, methodText } from "./reasons.ts"
 import { couldGrow, requestedAddresses, requestedPools } from "./request.ts"
 
 /** Type of the condition on a Service that says by which rule it has its address, or why it has none. */
@@ -16,11 +16,11 @@ const messageLimit = 4096
 type Rule = "RequestedAddresses" | "RequestedPool" | "PinnedPool" | "AutomaticPool" | "KeptAddress"
 
 const ruleText: Readonly<Record<Rule, string>> = {
-  RequestedAddresses: "the Service asks for it by address",
-  RequestedPool: "the Service asks for this pool",
-  PinnedPool: "the pool's serviceAllocation names this Service",
-  AutomaticPool: "chosen among the pools for everybody",
-  KeptAddress: "kept from before, today this pool would not be chosen",
+  RequestedAddresses: methodText["requested-addresses"],
+  RequestedPool: methodText["requested-pool"],
+  PinnedPool: methodText.pinned,
+  AutomaticPool: methodText.automatic,
+  KeptAddress: "kept from an earlier assignment",
 }
 
 /**
@@ -167,7 +167,7 @@ function everyPool(
   for (const [name, families] of lacking) whyNot.set(name, [...families].sort().join(" and "))
   const together = new Map<string, string[]>()
   for (const name of pools.keys()) {
-    const text = whyNot.get(name) ?? "its serviceAllocation names nobody"
+    const text = whyNot.get(name) ?? "its serviceAllocation matches no namespace"
     together.set(text, [...(together.get(text) ?? []), name])
   }
   const lines = [...together].map(([text, names]) => `${names.join(", ")}: ${text}`)

@@ -81,8 +81,18 @@ export type AllocationReason =
   | { readonly kind: "not-assigned"; readonly refusal: Refusal }
 
 export type StackFamily = Family | "dual"
-/** In order of precedence; `pinned`: the pool's serviceAllocation names this Service. */
+/** In order of precedence; `pinned`: the pool's serviceAllocation selects this Service. */
 export type How = "requested-addresses" | "retained" | "requested-pool" | "pinned" | "automatic" | "added-family"
+
+/** Describes each assignment method, for conditions, `explain` and `plan`. */
+export const methodText: Readonly<Record<How, string>> = {
+  "requested-addresses": "requested by address",
+  retained: "retained for this Service",
+  "requested-pool": "the Service requests this pool",
+  pinned: "the pool's serviceAllocation selects this Service",
+  automatic: "assigned automatically",
+  "added-family": "added as the second IP family",
+}
 
 export const familyName: Readonly<Record<StackFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
@@ -129,7 +139,7 @@ export function describeRefusal(refusal: Refusal): string {
     case "addresses-count":
       return `IPFamilyForAddresses: invalid ips length ${refusal.addresses.length} ${quoteList(refusal.addresses)}`
     default:
-      return unreachable(refusal)
+      return refusal satisfies never
   }
 }
 
@@ -167,21 +177,21 @@ export function describe(reason: AllocationReason): string {
     case "request-invalid":
       return describeRefusal(reason.fault)
     case "family-changed":
-      return `${quoteList(reason.current)} no longer fit: the Service is ${familyName[reason.wanted]}`
+      return `cannot keep ${reason.current.join(", ")} because the Service's IP family is now ${familyName[reason.wanted]}`
     case "kept":
-      return `keeps ${quoteList(reason.addresses)} from pool ${reason.pool}`
+      return `keeps ${reason.addresses.join(", ")} (pool ${reason.pool})`
     case "not-kept":
-      return `cannot keep ${quoteList(reason.addresses)}: ${describeRefusal(reason.refusal)}`
+      return `cannot keep ${reason.addresses.join(", ")}: ${describeRefusal(reason.refusal)}`
     case "other-pool-requested":
-      return `asks for pool ${reason.pool}, holds an address from pool ${reason.current}`
+      return `requests pool ${reason.pool}, but has an address from pool ${reason.current}`
     case "other-addresses-requested":
-      return `asks for ${quoteList(reason.addresses)}, holds ${quoteList(reason.current)}`
+      return `requests ${reason.addresses.join(", ")}, but has ${reason.current.join(", ")}`
     case "pool-passed-over":
       return reason.because === "auto-assign-off"
         ? `pool ${reason.pool} has autoAssign false`
         : describeRefusal(reason.because)
     case "assigned":
-      return `Assigned IP ${quoteList(reason.addresses)} from pool ${reason.pool} (${reason.how})`
+      return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${methodText[reason.how]})`
     case "not-restored":
       return `cannot restore the previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
     case "address-in-use":
@@ -197,7 +207,7 @@ export function describe(reason: AllocationReason): string {
     case "not-assigned":
       return describeRefusal(reason.refusal)
     default:
-      return unreachable(reason)
+      return reason satisfies never
   }
 }
 
@@ -220,8 +230,4 @@ export function findPendingProbe(reasons: readonly AllocationReason[]): Ip | und
   for (const reason of reasons)
     if ("refusal" in reason && reason.refusal.kind === "probe-pending") return reason.refusal.address
   return undefined
-}
-
-function unreachable(value: never): never {
-  throw new Error(`not a case: ${JSON.stringify(value)}`)
 }

@@ -40,7 +40,7 @@ live(
     agrees(t, client, ip, await history(lab, ip))
     const { code, out } = await troupe(["history", ip, "--lab", lab.layout.name]).ended
     t.is(code, 0, out)
-    t.regex(out, new RegExp(` answers for ${ip} in place of ${leader}: .*its speaker has died`))
+    t.regex(out, new RegExp(` takes over ${ip} from ${leader}: .*its speaker has died`))
   },
 )
 

@@ -37,7 +37,7 @@ test("the archive of a lab: what its daemons say, their logs, and this host", as
     t.regex(metrics, /^controller_runtime_reconcile_total\{controller="bgppeer",result="success"\} [1-9]/m)
     t.true(files.get("daemons/controller/actors.json")?.includes("/controller/allocator/services/default/web"))
     t.regex(files.get("pods/node-1.log") ?? "", /"msg":"service has IP, announcing"/)
-    t.regex(files.get("explain/default/web.txt") ?? "", /^who announces it by layer 2: node-1$/m)
+    t.regex(files.get("explain/default/web.txt") ?? "", /^Layer 2 announcer: node-1$/m)
     t.true(files.has("objects/servicel2statuses.yaml"))
     t.regex(files.get("local/addresses.json") ?? "", /"ifname": ?"lo"/)
     t.regex(files.get("local/neighbours.json") ?? "", /^\[/)

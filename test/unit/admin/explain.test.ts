@@ -41,12 +41,12 @@ test("every pool says why it does or does not give", (t) => {
     service("web", { ip: "10.5.0.0", pool: "good" }),
   )
   t.like(explained, { addresses: ["10.5.0.0"], pool: "good", allocation: { state: "assigned" } })
-  t.deepEqual(explained.allocation.because, ['keeps ["10.5.0.0"] from pool good'])
+  t.deepEqual(explained.allocation.because, ['keeps 10.5.0.0 (pool good)'])
   t.regex(explained.allocation.rule ?? "", /good/)
   t.deepEqual(says(explained), {
     full: "no available IPs in pool full",
-    good: "would give 10.5.0.0 today (chosen among the pools for everybody)",
-    later: "not asked: pool good comes first",
+    good: "would assign 10.5.0.0 (assigned automatically)",
+    later: "skipped: pool good comes first",
     elsewhere: "pool elsewhere not compatible for ip assignment: it is for Services in namespace other",
     labelled: "pool labelled not compatible for ip assignment: it is for Services with the labels tier=db",
     manual: "pool manual has autoAssign false",
@@ -64,7 +64,7 @@ test("a Service that waits: why, and what it asks for", (t) => {
   t.true(explained.asks.includes("addresses 10.0.0.1"))
   t.true(explained.asks.includes("pool a"))
   t.regex(explained.allocation.because.join("\n"), /sharing key for "default\/web".*default\/holder/)
-  t.is(says(explained)["a"], "not asked: the addresses that the Service names decide")
+  t.is(says(explained)["a"], "skipped: the Service requests specific addresses")
 })
 
 test("the pool that the Service names is full", (t) => {
@@ -84,8 +84,8 @@ test("an address that it holds and would not get today", (t) => {
     pool("pinned", ["10.1.0.0/30"], { serviceAllocation: { priority: 1 } }),
     service("web", { ip: "10.0.0.2", pool: "a" }),
   )
-  t.is(says(explained)["pinned"], "would give 10.1.0.0 today (the pool's serviceAllocation names this Service)")
-  t.is(says(explained)["a"], "not asked: pool pinned comes first")
+  t.is(says(explained)["pinned"], "would assign 10.1.0.0 (the pool's serviceAllocation selects this Service)")
+  t.is(says(explained)["a"], "skipped: pool pinned comes first")
   t.deepEqual(explained.addresses, ["10.0.0.2"])
 })
 
@@ -143,7 +143,7 @@ test("BGP: local endpoints, peers, and a node without a speaker", (t) => {
   t.deepEqual(
     announcements.nodes.map(({ node, bgp }) => [node, bgp.because.join("; ")]),
     [
-      ["n1", "no BGPPeer that the advertisement names is for this node"],
+      ["n1", "none of the advertisement's BGPPeers selects this node"],
       ["n2", "externalTrafficPolicy is Local and no endpoint that can serve runs on this node"],
       ["n3", "externalTrafficPolicy is Local and no endpoint that can serve runs on this node"],
       ["n4", "no speaker Pod runs there"],
@@ -156,9 +156,9 @@ test("what ends it before any protocol is asked", (t) => {
   t.deepEqual(none.allocation.because, ["type is ClusterIP, not LoadBalancer"])
   t.deepEqual(none.announcements.nodes[0]?.layer2.because, ["its type is ClusterIP, not LoadBalancer"])
   const other = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web", { spec: { loadBalancerClass: "x/y" } }))
-  t.deepEqual(other.allocation.because, ["its load-balancer class is x/y, ours is none: it is not ours"])
+  t.deepEqual(other.allocation.because, ["its load-balancer class is x/y, but the controller's is none"])
   const broken = explain(...machines, pool("a", ["nonsense"]), web)
-  t.regex(broken.notes.join("\n"), /the pools are not valid.*nonsense/)
+  t.regex(broken.notes.join("\n"), /the pools are invalid.*nonsense/)
   t.regex(broken.notes.join("\n"), /the speakers keep the one before it.*without IPAddressPool a/)
 })
 
@@ -204,12 +204,12 @@ test("a route without a session is announced to nobody", (t) => {
   const [n1, n2] = announcements.nodes.map(({ bgp }) => bgp)
   t.deepEqual(n1, { announces: true, because: ["10.0.0.1/32 to tor"] })
   t.false(n2?.announces)
-  t.regex(n2?.because.join("; ") ?? "", /no BGP session with tor, it is Active: a wrong or missing password/)
+  t.regex(n2?.because.join("; ") ?? "", /BGP session to tor is down \(state Active\): a wrong or missing password/)
 })
 
 test("what the controller has not written yet", (t) => {
   const late = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web"))
-  t.deepEqual(late.allocation.due, ["it should have 10.0.0.0: the controller has not written that yet"])
+  t.deepEqual(late.allocation.due, ["it should have 10.0.0.0, but the controller has not updated it yet"])
 })
 
 test("many Services of one cluster: each explained as if alone, in whatever order", (t) => {

@@ -68,7 +68,7 @@ test("a pool that shrinks moves the address, and with it the leader", (t) => {
   const present = [...everything, resource("L2Advertisement", "l2")]
   const found = only(t, change(present, pool("a", ["10.0.0.8/30"])).services)
   t.deepEqual([found.addresses.before, found.addresses.after, found.pool], [["10.0.0.1"], ["10.0.0.8"], "a"])
-  t.regex(found.addresses.because[0] ?? "", /^cannot keep \["10\.0\.0\.1"\]: .* is not allowed in config$/)
+  t.regex(found.addresses.because[0] ?? "", /^cannot keep 10\.0\.0\.1: .* is not allowed in config$/)
   t.regex(found.addresses.because[1] ?? "", /^Assigned IP \["10\.0\.0\.8"\] from pool a/)
   t.is(found.announcements.layer2.before, leader("10.0.0.1"))
   t.is(found.announcements.layer2.after, leader("10.0.0.8"))
@@ -165,13 +165,13 @@ test("what cannot be known is said", (t) => {
   const broken = [...machines, wide, pool("b", ["10.0.0.0/30"]), web]
   t.regex(
     change(broken, peer("p")).notes.join("\n"),
-    /the present pools are not valid.*\n.*the present configuration is not valid/,
+    /the current pools are invalid.*\n.*the current configuration is invalid/,
   )
   t.deepEqual(change([node("n1"), wide, web], peer("p")).notes, [
-    "no speaker Pod is known: every node is taken for one that can announce",
+    "no speaker Pod was found, so every node is assumed to run one",
   ])
   t.deepEqual(change([node("n1"), speaker("n1"), wide, service("late")], peer("p")).services[0]?.notes, [
-    "it would change anyway: the controller has not got to it yet",
+    "this change is already pending, regardless of these manifests",
   ])
 })
 

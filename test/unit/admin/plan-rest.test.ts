@@ -95,7 +95,7 @@ test("a reason is given once, however often a Service that waits looks again", (
   const found = planned.services.find(({ service }) => service === "default/late")
   t.deepEqual(found?.addresses.because, [
     'can\'t change sharing key for "default/late", address also in use by default/web',
-    'Assigned IP ["10.0.0.1"] from pool a (requested-addresses)',
+    'gets 10.0.0.1 (pool a, requested by address)',
   ])
 })
 

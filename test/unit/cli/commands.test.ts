@@ -142,7 +142,7 @@ test("a cluster instead of files: the same answers", async (t) => {
   const explained = await troupe(["explain", "service", "default/web", ...at])
   t.is(explained.code, 0, explained.err)
   t.regex(explained.out, /^Service default\/web has 10\.0\.0\.1 from pool a\n/)
-  t.regex(explained.out, /who announces it by layer 2: n\d\n/)
+  t.regex(explained.out, /Layer 2 announcer: n\d\n/)
   t.is(server.revision(), revision, "nothing was written")
 })
 

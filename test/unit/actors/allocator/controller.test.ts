@@ -288,7 +288,7 @@ test("a condition says why, in the same write; who waits is told once what hinde
   t.deepEqual(condition("ns/web"), {
     status: "True",
     reason: "AutomaticPool",
-    message: "10.0.0.0 from pool p: chosen among the pools for everybody",
+    message: "10.0.0.0 from pool p: assigned automatically",
   })
   t.deepEqual(condition("ns/late"), {
     status: "False",

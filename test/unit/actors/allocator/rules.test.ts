@@ -82,7 +82,7 @@ test("sharing never makes anybody look for an occupied address: the first that m
 const red = [{ name: "ns", labels: { team: "red" } }]
 for (const [what, serviceAllocation, facts, asked, automatic] of [
   ["absent", undefined, {}, true, "open"],
-  ["empty: before all others, for everybody", {}, {}, true, "pinned"],
+  ["empty: preferred for every Service", {}, {}, true, "pinned"],
   ["a priority alone: the same", { priority: 5 }, {}, true, "pinned"],
   ["its namespace", { namespaces: ["ns"] }, {}, true, "pinned"],
   ["another namespace", { namespaces: ["other"] }, {}, false, "never"],
@@ -95,7 +95,7 @@ for (const [what, serviceAllocation, facts, asked, automatic] of [
     "pinned",
   ],
   [
-    "labels that no namespace has: never chosen, though whoever asks gets it",
+    "labels that no namespace has: never chosen automatically, but available on request",
     { namespaceSelectors: [{ matchLabels: { team: "blue" } }] },
     {},
     true,
@@ -221,7 +221,7 @@ for (const [what, pools, facts, want] of [
   ["the primary family is the first of ipFamilies", { a: v4, b: v6 }, sixFirst, "b fc00::"],
   ["both preferred, and only the other family is there", { a: v6 }, dualStack, "a fc00::"],
   ["two cluster IPs with SingleStack, which Kubernetes never makes", { a: [...v4, ...v6] }, single, "no available IPs"],
-  ["IPv4 first in a dual answer, whatever ipFamilies says", { a: [...v6, ...v4] }, sixFirst, "a 10.0.0.0 fc00::"],
+  ["IPv4 comes first regardless of ipFamilies", { a: [...v6, ...v4] }, sixFirst, "a 10.0.0.0 fc00::"],
   [
     "within a tier before priority, but never across: pinned pools come first",
     { a: { addresses: v4, serviceAllocation: { namespaces: ["ns"] } }, b: ["10.0.1.0/30", ...v6] },
@@ -323,7 +323,7 @@ for (const [what, facts, want] of [
   ["two addresses, one family", newIPs("10.0.0.1,fc00::1"), mismatch('"10.0.0.1" "fc00::1"')],
   ["the other family", { ...six, ...newIPs("10.0.0.1") }, mismatch('"10.0.0.1"')],
   [
-    "one that somebody has",
+    "an address in use",
     newIPs("10.0.0.3"),
     'can\'t change sharing key for "ns/web", address also in use by ns/first',
   ],
@@ -550,7 +550,7 @@ for (const [what, pools, facts, want] of [
     ['error invalid requested loadbalancer IPs event=loadbalancerIP error=invalid spec.loadBalancerIP "x"'],
   ],
   [
-    "nothing to be had, asked for by the deprecated annotation",
+    "an unavailable request in the deprecated annotation",
     { p: v4 },
     { annotations: { "metallb.universe.tf/address-pool": "nope" } },
     [

@@ -63,7 +63,7 @@ test("`troupe history replay` shows what would come out differently, and why", a
   write(lines.map((line) => (line.what === "fact" && line.about === `node ${host}` ? excluded(line) : line)))
   const other = await run(file)
   t.is(other.code, 2, other.out)
-  t.regex(other.out, new RegExp(`${host} +then  announces by BGP 192\\.0\\.2\\.`))
+  t.regex(other.out, new RegExp(`${host} +then  advertises 192\\.0\\.2\\.`))
   t.regex(other.out, / now +changes nothing: this node may not announce: it carries the label node\.kubernetes\.io/)
 
   t.deepEqual(await run("package.json"), {

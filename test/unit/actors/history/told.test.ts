@@ -55,12 +55,12 @@ test("a speaker's day, in words", async (t) => {
   })
   await it.change((cluster) => cluster.deleteService("default/web"))
   t.deepEqual(await said(), [
-    "announces by BGP 192.0.2.1 of default/web: 192.0.2.1/32 through bgp",
-    "has a BGP session with router (10.0.0.254)",
-    "has sent router (10.0.0.254) 1 route",
-    'refuses the newest configuration and keeps the one before: configuration error: CIDR "192.0.2.0/28" in pool "twice" overlaps with already defined CIDR "192.0.2.0/24"',
-    "has lost the BGP session with router (10.0.0.254): hold timer expired",
-    "withdraws from BGP 192.0.2.1 of default/web: the Service does not exist",
+    "advertises 192.0.2.1 for default/web over BGP: 192.0.2.1/32 through bgp",
+    "establishes a BGP session to router (10.0.0.254)",
+    "advertises 1 route to router (10.0.0.254)",
+    'rejects a new configuration and keeps the last valid one: configuration error: CIDR "192.0.2.0/28" in pool "twice" overlaps with already defined CIDR "192.0.2.0/24"',
+    "loses the BGP session to router (10.0.0.254): hold timer expired",
+    "withdraws 192.0.2.1 for default/web from BGP: the Service does not exist",
   ])
   await it.system.stop()
 })

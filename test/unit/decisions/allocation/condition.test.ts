@@ -22,28 +22,28 @@ interface Case {
 const asks = (name: string, value: string) => ({ annotations: { [`metallb.io/${name}`]: value } })
 
 const cases: Readonly<Record<string, Case>> = {
-  "from any pool": { told: "True AutomaticPool: 10.0.0.0 from pool p: chosen among the pools for everybody" },
-  "from the pool it asks for": {
+  "from any pool": { told: "True AutomaticPool: 10.0.0.0 from pool p: assigned automatically" },
+  "from the requested pool": {
     facts: asks("address-pool", "q"),
-    told: "True RequestedPool: 10.0.1.0 from pool q: the Service asks for this pool",
+    told: "True RequestedPool: 10.0.1.0 from pool q: the Service requests this pool",
   },
-  "the address it asks for": {
+  "a requested address": {
     facts: asks("loadBalancerIPs", "10.0.1.2"),
-    told: "True RequestedAddresses: 10.0.1.2 from pool q: the Service asks for it by address",
+    told: "True RequestedAddresses: 10.0.1.2 from pool q: requested by address",
   },
   "from the pool that names it": {
     pools: { ...both, r: { addresses: ["10.0.2.0/30"], serviceAllocation: { namespaces: ["ns"], priority: 10 } } },
-    told: "True PinnedPool: 10.0.2.0 from pool r: the pool's serviceAllocation names this Service",
+    told: "True PinnedPool: 10.0.2.0 from pool r: the pool's serviceAllocation selects this Service",
   },
   "kept from a pool that is not given out any more": {
     pools: { p: { addresses: ["10.0.0.0/30"], autoAssign: false } },
     facts: { ...holding("10.0.0.2"), annotations: { "metallb.io/ip-allocated-from-pool": "p" } },
-    told: "True KeptAddress: 10.0.0.2 from pool p: kept from before, today this pool would not be chosen",
+    told: "True KeptAddress: 10.0.0.2 from pool p: kept from an earlier assignment",
   },
   "the second family is not to be had": {
     pools: { p: ["10.0.0.0/30"] },
     facts: { ...dualStack, ...holding("10.0.0.0") },
-    told: "True AutomaticPool: 10.0.0.0 from pool p: chosen among the pools for everybody; no IPv6 range",
+    told: "True AutomaticPool: 10.0.0.0 from pool p: assigned automatically; no IPv6 range",
   },
   "no pools at all": { pools: {}, told: "False NoPools: there are no address pools" },
   "no pool has one": {
@@ -65,7 +65,7 @@ const cases: Readonly<Record<string, Case>> = {
     before: [service("ns/first"), service("ns/second")],
     told:
       "False NoAddressAvailable: no pool can serve it. full, full-too: no free IPv4 address; labelled: not for its labels; " +
-      "manual: autoAssign is false; nobody: its serviceAllocation names nobody; others: not for namespace ns; " +
+      "manual: autoAssign is false; nobody: its serviceAllocation matches no namespace; others: not for namespace ns; " +
       "six: no IPv4 range",
   },
   "both families or nothing": {
