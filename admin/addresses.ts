@@ -8,7 +8,7 @@ import {
 } from "../config/address-records.ts"
 import type { ConfigMapStore } from "../config/config-map-store.ts"
 import type { ServiceKey } from "../config/facts.ts"
-import { sameAddresses } from "../decisions/allocation/families.ts"
+import { hasSameAddresses } from "../decisions/allocation/families.ts"
 import { currentAddresses } from "../decisions/allocation/request.ts"
 import type { Cluster } from "../kubernetes/client/cluster.ts"
 import { services } from "../kubernetes/client/collections.ts"
@@ -72,7 +72,7 @@ function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKe
   for (const [key, { addresses }] of imported) {
     const current = assigned.get(key)
     const taken = addresses.find((ip) => holders.has(ip))
-    if (current !== undefined && !sameAddresses(current, addresses))
+    if (current !== undefined && !hasSameAddresses(current, addresses))
       conflicts.set(key, `Skipped ${key}: it already has ${current.join(", ")}, not ${addresses.join(", ")}.`)
     else if (current === undefined && taken !== undefined)
       conflicts.set(key, `Skipped ${key}: ${taken} is assigned to ${holders.get(taken)}.`)

@@ -1,11 +1,11 @@
-import type { Heard, Told } from "../actors/history/merge.ts"
+import type { FetchedHistory, SourcedEntry } from "../actors/history/merge.ts"
 import type { History } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
 import { history, type HistoryQuestion } from "./connect/debug-client.ts"
 import type { Daemon } from "./connect/daemons.ts"
 import { isAbout } from "../actors/history/entry.ts"
 
-export interface HeardHistory extends Heard {
+export interface HeardHistory extends FetchedHistory {
   readonly daemon: Daemon
   readonly history: History
 }
@@ -49,7 +49,7 @@ export async function askOne(daemon: Daemon, question: HistoryQuestion): Promise
 /**
  * What happened on the wire names addresses, not Services. So who asks about a Service also has to ask about its addresses.
  */
-export function addressesToo(name: string, told: readonly Told[]): readonly string[] {
+export function addressesToo(name: string, told: readonly SourcedEntry[]): readonly string[] {
   const ips = told.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
   )
@@ -57,7 +57,7 @@ export function addressesToo(name: string, told: readonly Told[]): readonly stri
 }
 
 /** Without what other Services do with the same address. */
-export const ofService = (name: string, told: readonly Told[]): readonly Told[] =>
+export const ofService = (name: string, told: readonly SourcedEntry[]): readonly SourcedEntry[] =>
   told.filter((entry) => !("service" in entry) || isService(entry.service, name))
 
 const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)

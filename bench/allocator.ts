@@ -9,10 +9,10 @@
 //
 // Medians of the rounds, in CPU time of the one thread that does it all: others on the machine disturb it less.
 import { AllocationTable } from "../decisions/allocation/allocation-table.ts"
-import { decide } from "../decisions/allocation/decide.ts"
+import { decideAllocation } from "../decisions/allocation/decide.ts"
 import { type SharingTerms, PoolAllocator } from "../decisions/allocation/pool-allocator.ts"
 import type { Pool } from "../config/snapshot.ts"
-import { run } from "../test/support/allocator/running.ts"
+import { startController } from "../test/support/allocator/running.ts"
 import { poolsOf } from "../test/support/pools.ts"
 import { holding, service } from "../test/support/service.ts"
 import { until } from "../test/support/supervision/help.ts"
@@ -82,14 +82,14 @@ function bookOf(pools: ReadonlyMap<string, Pool>, heldIn: (i: number) => number)
   const book = new AllocationTable(pools)
   for (let i = 0; i < poolCount; i++)
     for (let k = heldIn(i); k > 0; k--)
-      book.ask({ kind: "take", pool: poolName(i), terms: terms(`held/${i}-${k}`), families: ["ipv4"], keep: [] })
+      book.handle({ kind: "take", pool: poolName(i), terms: terms(`held/${i}-${k}`), families: ["ipv4"], keep: [] })
   return book
 }
 
 function oneDecision(book: AllocationTable, annotations: Readonly<Record<string, string>>): number {
   return perSecond((i) => {
     const facts = service(`new/${i}`, { annotations })
-    const { decision } = decide(facts, book)
+    const { decision } = decideAllocation(facts, book)
     if (decision.state !== "assigned") throw new Error(decision.condition?.message)
     book.release(facts.key)
   })
@@ -100,7 +100,7 @@ async function live(percent: number): Promise<number> {
   const full = (poolCount * percent) / 100
   const services = 200
   const pools = manyPools((i) => (i < full ? `10.${i >> 8}.${i & 255}.0/30` : `11.${i >> 4}.${(i & 15) * 16}.0/20`))
-  const { api, addresses, metrics, system } = run(pools, {
+  const { api, addresses, metrics, system } = startController(pools, {
     before: (cluster) => {
       for (let i = 0; i < full; i++)
         for (let k = 0; k < 4; k++) {

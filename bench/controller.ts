@@ -220,7 +220,7 @@ async function start(kubeconfig: string) {
     async until(holds: (metrics: AllocatorMetrics) => boolean) {
       for (;;) {
         const now = await metrics()
-        turns = now?.turns ?? turns
+        turns = now?.reconciles ?? turns
         if (now && holds(now)) return void (doneMs = performance.now())
         await setTimeout(50)
       }
@@ -228,12 +228,12 @@ async function start(kubeconfig: string) {
     async written(count: number) {
       while (calls().writes - before.writes < count) await setTimeout(20)
       doneMs = performance.now()
-      turns = (await metrics())?.turns ?? turns
+      turns = (await metrics())?.reconciles ?? turns
     },
     /** No call and no turn for two seconds. */
     async quiet() {
       for (let was = ""; ; ) {
-        turns = (await metrics())?.turns ?? turns
+        turns = (await metrics())?.reconciles ?? turns
         const now = JSON.stringify([calls(), turns])
         if (now === was) return
         was = now

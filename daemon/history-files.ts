@@ -31,7 +31,7 @@ export class EntryFiles implements HistoryFiles {
   }
 
   async read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }> {
-    await this.written()
+    await this.flush()
     await fs.mkdir(path.dirname(this.#file)).catch(() => undefined) // it is there, or writing will say what is wrong
     const before = await this.#end(this.#before)
     const present = await this.#end(this.#file)
@@ -44,11 +44,11 @@ export class EntryFiles implements HistoryFiles {
     this.#write(lines, false)
   }
 
-  beginWith(lines: readonly string[]): void {
+  rotate(lines: readonly string[]): void {
     this.#write(lines, true)
   }
 
-  async written(): Promise<void> {
+  async flush(): Promise<void> {
     await this.#writing
   }
 

@@ -1,7 +1,7 @@
 import os from "node:os"
-import { usualCharacters } from "../actors/history/entry-list.ts"
+import { charactersPerEntry } from "../actors/history/entry-list.ts"
 import { type HistoryConfig, historyActor, historyMailbox, historyRef } from "../actors/history/history.ts"
-import type { HistoryCommand, HistoryMetrics, Page, Question } from "../actors/history/messages.ts"
+import type { HistoryCommand, HistoryMetrics, HistoryPage, HistoryQuery } from "../actors/history/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import pkg from "../package.json" with { type: "json" }
@@ -46,9 +46,11 @@ export function startHistory(system: System, { flags, log }: Pick<Begun, "flags"
   }
   const directory = flags.text("history-dir")
   const files =
-    directory === "" ? undefined : new EntryFiles(`${directory}/${component}.jsonl`, mostEntries * usualCharacters, log)
+    directory === ""
+      ? undefined
+      : new EntryFiles(`${directory}/${component}.jsonl`, mostEntries * charactersPerEntry, log)
   const config = omitUndefined<HistoryConfig>({
-    mostEntries,
+    maxEntries: mostEntries,
     files,
   })
   system.spawn({ id: "history", actor: historyActor, config, mailbox: historyMailbox })
@@ -60,8 +62,13 @@ export function startHistory(system: System, { flags, log }: Pick<Begun, "flags"
     const asked = questionIn(query, name)
     if (typeof asked === "string") return text(asked, 400)
     const { waitMs, ...question } = asked
-    const make = (replyTo: ActorRef<Page>): HistoryCommand => ({ kind: "read", question, waitMs, replyTo })
-    const page = await system.ask<HistoryCommand, Page>(historyRef, make, waitMs + answerWithinMs)
+    const make = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({
+      kind: "read",
+      query: question,
+      waitMs,
+      replyTo,
+    })
+    const page = await system.ask<HistoryCommand, HistoryPage>(historyRef, make, waitMs + answerWithinMs)
     if (!page.ok) return text("the history did not answer in time", 503)
     const { lines, ...rest } = page.value
     const about = JSON.stringify({ component, name, nowMs: Date.now(), subnets: subnets(), ...rest })
@@ -104,7 +111,7 @@ function subnets(): readonly string[] {
 }
 
 /** A question about this node gets all its entries. A text: what is wrong with the question. */
-function questionIn(query: URLSearchParams, self: string): (Question & { readonly waitMs: number }) | string {
+function questionIn(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
   if (since !== undefined && !/^\d{1,15}$/.test(since)) return "since: give Unix milliseconds"
   if (after !== undefined && !/^\w+\.\d+\.\d+$/.test(after)) return "after: give the `next` of an answer before"

@@ -12,7 +12,11 @@ export const addressesOf = ({ service }: Pick<Known, "service">): readonly strin
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
 /** Returns false if the Service uses two pools, and this address is advertised only with the other protocol. */
-export function usesProtocol({ pool }: { readonly pool?: ServicePool }, address: string, protocol: "layer2" | "bgp"): boolean {
+export function usesProtocol(
+  { pool }: { readonly pool?: ServicePool },
+  address: string,
+  protocol: "layer2" | "bgp",
+): boolean {
   const { layer2Ips, l2Advertisements = [], bgpAdvertisements = [] } = pool ?? {}
   if (!bgpAdvertisements.some(({ family }) => family !== undefined)) return true
   const hasLayer2 = layer2Ips?.some((ip) => ip === address) ?? l2Advertisements.length > 0

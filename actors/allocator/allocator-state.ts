@@ -5,12 +5,12 @@ import type { Pool } from "../../config/snapshot.ts"
 import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
-import { ingressOf } from "../../decisions/allocation/intent.ts"
+import { ingressOf } from "../../decisions/allocation/pending-write.ts"
 import type {
   PoolDirectory,
   PoolMessage,
-  ServiceMessage,
-  TurnOver,
+  ReconcileRequest,
+  ReconcileResult,
   WriterMessage,
   AllocatorContext,
 } from "./messages.ts"
@@ -23,9 +23,9 @@ import type { RetentionSync } from "./retention-sync.ts"
 
 export interface AllocatorConfig {
   readonly writer: ActorRef<WriterMessage>
-  /** Absent: nobody writes down what happened. */
+  /** Absent: no history is recorded. */
   readonly history?: ActorRef<HistoryCommand>
-  /** Only Services of this class are ours; empty: those without a class. */
+  /** Only Services of this class are managed. Empty selects Services without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
   /** How long and where released addresses are retained. Absent: they are not. */
@@ -37,27 +37,27 @@ export interface AllocatorConfig {
 export interface PoolEntry {
   readonly pool: Pool
   readonly ref: ActorRef<PoolMessage>
-  /** Undefined until it has started once. */
+  /** The running instance of the pool actor. Undefined until its first start. */
   incarnation: ActorRef<PoolMessage> | undefined
   counters: PoolCounters | undefined
 }
 
 export interface ServiceEntry {
   facts: ServiceFacts
-  readonly ref: ActorRef<ServiceMessage>
-  last: TurnOver | undefined
-  /** The Service has had its first turn. */
-  begun: boolean
-  /** The Service has changed, and nothing has been decided on the change yet. */
-  told: boolean
-  /** The Service was deleted during its turn. Its actor stops when the turn is over. */
-  leaving: boolean
+  readonly ref: ActorRef<ReconcileRequest>
+  last: ReconcileResult | undefined
+  /** The Service has been reconciled at least once. */
+  hasStarted: boolean
+  /** The Service has changed since its last decision. */
+  isDirty: boolean
+  /** The Service was deleted during its reconcile. Its actor stops afterwards. */
+  isDeleted: boolean
 }
 
-interface Turn {
+interface RunningReconcile {
   readonly key: ServiceKey
-  readonly what: ServiceMessage["what"]
-  /** During this turn another Service released something. */
+  readonly mode: ReconcileRequest["mode"]
+  /** An address or port was released during this reconcile. */
   mayHaveChanged: boolean
 }
 
@@ -65,25 +65,25 @@ export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolEntry>
   directory: PoolDirectory
-  /** Every pool has started once. */
-  poolsUp: boolean
-  /** Their counters are to be written into their status. */
+  /** Every pool actor has started at least once. */
+  arePoolsUp: boolean
+  /** Names of pools whose status must be updated. */
   readonly poolStatusesDue: Set<string>
   readonly services: Map<ServiceKey, ServiceEntry>
-  /** Retry these when an address, port or sharing key is released. */
+  /** Services to requeue when an address, port or sharing key is released. */
   readonly waitingForRelease: Set<ServiceKey>
-  /** The cluster has told everything there is. */
-  synced: boolean
-  /** The pools in force; undefined until a configuration was valid. */
+  /** The initial list of all watched resources is complete. */
+  isSynced: boolean
+  /** The active pools. Undefined until a configuration is valid. */
   snapshot: ReadonlyMap<string, Pool> | undefined
-  /** Errors of the latest configuration. If there are any, an older configuration is in force. */
-  faults: readonly ConfigurationFault[]
+  /** Errors in the latest configuration. If there are any, the last valid configuration stays active. */
+  errors: readonly ConfigurationFault[]
   reported: ConfigurationCondition | undefined
-  /** adopting: Services claim what they hold. serving: they are decided on, one after the other. */
+  /** `adopting`: existing assignments are registered with the pools. `serving`: new addresses can be assigned. */
   phase: "adopting" | "serving"
-  /** Still to claim, in this order. */
+  /** Services whose existing addresses must still be registered, in order. */
   adopting: Set<ServiceKey>
-  /** Still to be decided on, in this order. */
+  /** Services that wait for a decision. */
   readonly converging: ReconcileQueue
   readonly reservations: Reservations
   /** Undefined until the initial list is complete, and without a store. */
@@ -91,30 +91,24 @@ export interface AllocatorState {
   readonly probes: ProbeCoordinator | undefined
   /** Services that wait for the pool of their retained address. Defined only shortly after a pool was created. */
   waitingForPool: Set<ServiceKey> | undefined
-  /**
-   * The actor of the Service died during its turn. The value says what the turn was for; the Service gets it again when
-   * the actor is back.
-   */
-  readonly absent: Map<ServiceKey, ServiceMessage["what"]>
-  /** A pool did not answer the Service, because it was restarting. The Service tries again a little later. */
+  /** Services whose actor crashed during a reconcile, with the mode to repeat after its restart. */
+  readonly crashed: Map<ServiceKey, ReconcileRequest["mode"]>
+  /** Services to retry shortly because a pool actor was restarting. */
   readonly stalled: Set<ServiceKey>
-  turn: Turn | undefined
-  turns: number
-  /** Decisions: how long Services wait for them, and how long they take. */
+  running: RunningReconcile | undefined
+  reconciles: number
+  /** Queue and processing times of decisions. */
   readonly deciding: WorkMeter
-  /** Compiling the configuration. */
+  /** Processing times of configuration changes. */
   readonly configuring: WorkMeter
-  /**
-   * How often the cluster told of a Service or of the configuration, and how many of the decisions left a Service
-   * without an address.
-   */
+  /** Number of Service and configuration updates, and of those that left a Service without an address. */
   updates: number
   updateErrors: number
-  /** The first pass over all Services is over. */
-  ready: boolean
+  /** Every Service from the initial list has been reconciled. */
+  isReady: boolean
 }
 
-export function beginning(config: AllocatorConfig, context: AllocatorContext): AllocatorState {
+export function createAllocatorState(config: AllocatorConfig, context: AllocatorContext): AllocatorState {
   const { clock } = context.environment
   const reservations = new Reservations(config.retention?.durationMs ?? 0)
   return {
@@ -125,47 +119,46 @@ export function beginning(config: AllocatorConfig, context: AllocatorContext): A
     waitingForPool: undefined,
     pools: new Map(),
     directory: { definitions: new Map(), refs: new Map(), exhausted: new Set() },
-    poolsUp: true,
+    arePoolsUp: true,
     poolStatusesDue: new Set(),
     services: new Map(),
     waitingForRelease: new Set(),
-    synced: false,
+    isSynced: false,
     snapshot: undefined,
-    faults: [],
+    errors: [],
     reported: undefined,
     phase: "adopting",
     adopting: new Set(),
     converging: new ReconcileQueue(reservations.retention),
-    absent: new Map(),
+    crashed: new Map(),
     stalled: new Set(),
-    turn: undefined,
-    turns: 0,
+    running: undefined,
+    reconciles: 0,
     deciding: workMeter(() => clock.monotonicMs()),
     configuring: workMeter(() => clock.monotonicMs()),
     updates: 0,
     updateErrors: 0,
-    ready: false,
+    isReady: false,
   }
 }
 
-/**
- * Services with more addresses come first, then by name. So if two Services claim one address, always the same one gets
- * it.
- */
-export const inOrder = (
-  services: Iterable<readonly [ServiceKey, Pick<ServiceEntry, "facts"> & { readonly last: Held | undefined }]>,
+/** Sorts Services by descending number of addresses, then by key. If two have the same address, the first keeps it. */
+export const sortForAdoption = (
+  services: Iterable<
+    readonly [ServiceKey, Pick<ServiceEntry, "facts"> & { readonly last: LastAssignment | undefined }]
+  >,
 ): ServiceKey[] =>
   Array.from(services, ([key, { facts, last }]) => ({
     key,
-    count: last?.holding?.addresses.length ?? ingressOf(facts).length,
+    count: last?.assignment?.addresses.length ?? ingressOf(facts).length,
   }))
     .sort((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1))
     .map(({ key }) => key)
 
-type Held = Pick<TurnOver, "holding">
+type LastAssignment = Pick<ReconcileResult, "assignment">
 
-/** The Service has to be decided on. */
-export function becomesDue(state: AllocatorState, key: ServiceKey): void {
+/** Queues a Service for a decision. Ignores unknown keys. */
+export function enqueueService(state: AllocatorState, key: ServiceKey): void {
   const entry = state.services.get(key)
   if (entry === undefined) return
   state.converging.add(entry.facts)

@@ -1,39 +1,43 @@
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
-import { type AllocatorConfig, type AllocatorState, becomesDue, beginning } from "./allocator-state.ts"
+import type { Actor } from "../../supervision/actor.ts"
+import { type AllocatorConfig, type AllocatorState, enqueueService, createAllocatorState } from "./allocator-state.ts"
 import { addressAssigned } from "../../decisions/allocation/condition.ts"
-import type { AllocatorInternal, AllocatorMessage } from "./messages.ts"
-import { inUse, metricsOf, statusOf } from "./metrics.ts"
-import { allUp, configure } from "./pool-set.ts"
+import type { AllocatorInternal, AllocatorMessage, AllocatorContext } from "./messages.ts"
+import { countInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
+import { areAllPoolsUp, applyPoolConfiguration } from "./pool-set.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
-import { serviceActor } from "./service.ts"
-import { beginPass, cameFree, goOn, nextTurn, turnOver, exemptFromProbe } from "./turns.ts"
+import { serviceAllocationActor } from "./service.ts"
+import {
+  startResync,
+  onAddressReleased,
+  onServiceActorStarted,
+  reconcileNext,
+  onReconciled,
+  exemptFromProbe,
+} from "./reconcile.ts"
 import { RetentionSync } from "./retention-sync.ts"
 import { findServiceUses } from "../../decisions/allocation/known-uses.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
 type Message = AllocatorMessage | AllocatorInternal
 
-/** A pool's status follows its counters this much later: a burst of assignments is one write. */
+/** Delay before a pool's status is written, so that a burst of assignments causes one write. */
 const statusEveryMs = 1_000
-type Self = Context<Message>
 
-/**
- * Hears the facts of the cluster, keeps an actor for each pool and each Service, and gives the Services their turns.
- */
+/** Supervises one actor per pool and per Service, and reconciles the Services one at a time. */
 export const allocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
   kind: "allocator",
   supervision: {
     strategy: "one_for_one",
-    // One supervisor for thousands of Services: a few of them in trouble must not take the others down.
+    // The limit is high so that a few crashing Service actors do not restart thousands of others.
     intensity: { restarts: 1_000, withinMs: 60_000 },
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },
-  start: beginning,
+  start: createAllocatorState,
   receive(state, message, context) {
-    hear(state, message, context)
-    nextTurn(state, context)
-    state.retentionSync?.schedule(state.ready)
+    handleMessage(state, message, context)
+    reconcileNext(state, context)
+    state.retentionSync?.schedule(state.isReady)
     state.probes?.advance()
     return state
   },
@@ -42,22 +46,22 @@ export const allocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
   },
 }
 
-function hear(state: AllocatorState, message: Message, context: Self): void {
+function handleMessage(state: AllocatorState, message: Message, context: AllocatorContext): void {
   switch (message.kind) {
     case "service":
       state.updates++
-      return serviceIs(state, message.key, message.service, context)
+      return onServiceUpdated(state, message.key, message.service, context)
     case "configuration":
       state.updates++
       state.configuring.begin(message.kind)
-      configure(state, message.facts, context)
+      applyPoolConfiguration(state, message.facts, context)
       return state.configuring.end(message.kind, "success")
     case "synced":
       return onSynced(state, message.services, context)
     case "retention-due":
       return state.retentionSync?.sync()
     case "pool-wait-over":
-      for (const key of state.waitingForPool ?? []) becomesDue(state, key)
+      for (const key of state.waitingForPool ?? []) enqueueService(state, key)
       state.waitingForPool = undefined
       return
     case "probe-results":
@@ -65,7 +69,7 @@ function hear(state: AllocatorState, message: Message, context: Self): void {
     case "probe-timeout":
       return onProbeResults(state, "timeout", context)
     case "probe-expiry":
-      return state.turn === undefined && state.probes?.expire() ? cameFree(state) : undefined
+      return state.running === undefined && state.probes?.expire() ? onAddressReleased(state) : undefined
     case "wake":
       return
     case "connection": {
@@ -79,15 +83,16 @@ function hear(state: AllocatorState, message: Message, context: Self): void {
       if (pool === undefined) return
       const again = pool.incarnation !== undefined
       pool.incarnation = message.incarnation
-      state.poolsUp = allUp(state)
-      // A pool that starts for the first time needs no new pass: the one that its configuration has begun waits for it.
-      return again ? beginPass(state, new Set([message.pool])) : undefined
+      state.arePoolsUp = areAllPoolsUp(state)
+      // A first start needs no resync, because the configuration change has already started one.
+      return again ? startResync(state, new Set([message.pool])) : undefined
     }
     case "pool-counters": {
       const pool = state.pools.get(message.pool)
       if (pool === undefined) return
-      // Whatever the reason: another Service may wait for an address that became free.
-      if (pool.counters && inUse(message.counters) < inUse(pool.counters)) cameFree(state, message.pool)
+      // Another Service may be waiting for the released address.
+      if (pool.counters && countInUse(message.counters) < countInUse(pool.counters))
+        onAddressReleased(state, message.pool)
       pool.counters = message.counters
       if (state.poolStatusesDue.size === 0)
         context.timers.set("pool-statuses", statusEveryMs, { kind: "pool-statuses-due" })
@@ -95,49 +100,49 @@ function hear(state: AllocatorState, message: Message, context: Self): void {
       return
     }
     case "service-up":
-      return goOn(state, message.key)
-    case "turn-over":
-      turnOver(state, message, context)
-      return afterTurn(state, message.key, context)
+      return onServiceActorStarted(state, message.key)
+    case "reconciled":
+      onReconciled(state, message, context)
+      return removeIfFinished(state, message.key, context)
     case "retry":
-      for (const key of state.stalled) becomesDue(state, key)
+      for (const key of state.stalled) enqueueService(state, key)
       return state.stalled.clear()
     case "pool-statuses-due":
       return writePoolStatuses(state, context)
     case "metrics":
-      return context.send(message.replyTo, metricsOf(state))
+      return context.send(message.replyTo, collectAllocatorMetrics(state))
     case "explain": {
       const entry = state.services.get(message.key)
       const last = entry?.last
-      const { holding, verdict } = last ?? { holding: undefined, verdict: undefined }
-      return context.send(message.replyTo, entry && { service: entry.facts, holding, verdict })
+      const { assignment, verdict } = last ?? { assignment: undefined, verdict: undefined }
+      return context.send(message.replyTo, entry && { service: entry.facts, assignment, verdict })
     }
     case "endpoints":
     case "node":
     case "speaker-pods":
     case "service-reports":
     case "silent-nodes":
-      return // not watched here
+      return // The allocator does not watch these.
     default:
       return message satisfies never
   }
 }
 
-function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, context: Self): void {
+function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, context: AllocatorContext): void {
   const { services, reservations, config } = state
-  for (const key of services.keys()) if (!existing.has(key)) leave(state, key, context)
+  for (const key of services.keys()) if (!existing.has(key)) onServiceDeleted(state, key, context)
   reservations.pruneKnownUses(existing)
-  if (state.synced) return
-  state.synced = true
+  if (state.isSynced) return
+  state.isSynced = true
   const hasRunBefore = services.values().some(({ facts }) => facts.conditions?.[addressAssigned] !== undefined)
   state.retentionSync =
     config.retention && new RetentionSync(reservations.retention, config.retention.store, hasRunBefore, context)
-  beginPass(state, "everything")
+  startResync(state, "everything")
 }
 
-function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", context: Self): void {
+function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", context: AllocatorContext): void {
   const { address, mac, services = [] } = state.probes?.evaluate(data) ?? {}
-  for (const key of services) becomesDue(state, key)
+  for (const key of services) enqueueService(state, key)
   // The Event goes to the Service that would have been assigned the address.
   const { key, uid } = state.services.get(services[0] ?? "")?.facts ?? {}
   if (mac === undefined || key === undefined || uid === undefined) return
@@ -154,84 +159,96 @@ function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", 
   context.send(state.config.writer, { kind: "event", event })
 }
 
-/** Not while Services still claim what they hold: the counters would be too low. */
-function writePoolStatuses(state: AllocatorState, context: Self): void {
-  if (state.phase === "adopting" || !state.poolsUp) {
+/** Writes the status of changed pools. Waits during adoption, when the counters are too low. */
+function writePoolStatuses(state: AllocatorState, context: AllocatorContext): void {
+  if (state.phase === "adopting" || !state.arePoolsUp) {
     context.timers.set("pool-statuses", statusEveryMs, { kind: "pool-statuses-due" })
     return
   }
   for (const name of state.poolStatusesDue) {
     const counters = state.pools.get(name)?.counters
-    if (counters) context.send(state.config.writer, { kind: "pool-status", status: statusOf(name, counters) })
+    if (counters) context.send(state.config.writer, { kind: "pool-status", status: toPoolStatus(name, counters) })
   }
   state.poolStatusesDue.clear()
 }
 
-function serviceIs(state: AllocatorState, key: ServiceKey, service: ServiceFacts | undefined, context: Self): void {
+function onServiceUpdated(
+  state: AllocatorState,
+  key: ServiceKey,
+  service: ServiceFacts | undefined,
+  context: AllocatorContext,
+): void {
   const entry = state.services.get(key)
   state.reservations.setKnownUses(key, service && findServiceUses(service, state.config.loadBalancerClass))
   const ours = service !== undefined && (service.loadBalancerClass ?? "") === state.config.loadBalancerClass
-  if (!ours) return entry && leave(state, key, context)
+  if (!ours) return entry && onServiceDeleted(state, key, context)
   if (entry !== undefined) {
     entry.facts = service
-    entry.leaving = false
-    entry.told = true
+    entry.isDeleted = false
+    entry.isDirty = true
   } else {
-    if (!concernsUs(service)) return
+    if (!needsReconcile(service)) return
     const { writer, history } = state.config
     const config = { key, allocator: context.self, writer, ...(history && { history }) }
-    const ref = context.spawn({ id: `services/${key}`, actor: serviceActor, config })
-    state.services.set(key, { facts: service, ref, last: undefined, begun: false, told: true, leaving: false })
+    const ref = context.spawn({ id: `services/${key}`, actor: serviceAllocationActor, config })
+    state.services.set(key, {
+      facts: service,
+      ref,
+      last: undefined,
+      hasStarted: false,
+      isDirty: true,
+      isDeleted: false,
+    })
   }
-  becomesDue(state, key)
+  enqueueService(state, key)
 }
 
-/** A LoadBalancer Service, or one that was a LoadBalancer and still has an address in its status. */
-export const concernsUs = ({ type, ingress, annotations, conditions }: ServiceFacts): boolean =>
+/** Returns true for a LoadBalancer Service, and for a former one whose status or annotation must be cleared. */
+export const needsReconcile = ({ type, ingress, annotations, conditions }: ServiceFacts): boolean =>
   type === "LoadBalancer" ||
   ingress.length > 0 ||
   annotations[poolAnnotation] !== undefined ||
   conditions?.[addressAssigned] !== undefined
 
 /**
- * The Service was deleted, or has another class now. During its turn it may still get an address, so then it leaves
- * after the turn.
+ * Handles a deleted Service or a change of class. A running reconcile may still assign an address, so it finishes
+ * first.
  */
-function leave(state: AllocatorState, key: ServiceKey, context: Self): void {
+function onServiceDeleted(state: AllocatorState, key: ServiceKey, context: AllocatorContext): void {
   const entry = state.services.get(key)
   if (entry === undefined) return
-  if (state.turn?.key === key) entry.leaving = true
+  if (state.running?.key === key) entry.isDeleted = true
   else remove(state, key, context)
 }
 
-function afterTurn(state: AllocatorState, key: ServiceKey, context: Self): void {
+function removeIfFinished(state: AllocatorState, key: ServiceKey, context: AllocatorContext): void {
   const entry = state.services.get(key)
   const decision = entry?.last?.verdict?.decision
-  const idle = decision?.state === "not-wanted" && !decision.changed && !state.converging.has(key)
-  if (entry?.leaving || (entry && idle && !concernsUs(entry.facts))) remove(state, key, context)
+  const idle = decision?.state === "not-wanted" && !decision.hasChanged && !state.converging.has(key)
+  if (entry?.isDeleted || (entry && idle && !needsReconcile(entry.facts))) remove(state, key, context)
 }
 
-function remove(state: AllocatorState, key: ServiceKey, context: Self): void {
+function remove(state: AllocatorState, key: ServiceKey, context: AllocatorContext): void {
   const entry = state.services.get(key)
   if (entry === undefined) return
   context.stop(entry.ref)
   state.services.delete(key)
-  const { adopting, converging, absent, stalled, waitingForRelease } = state
-  for (const keys of [adopting, converging, absent, stalled, waitingForRelease]) keys.delete(key)
+  const { adopting, converging, crashed, stalled, waitingForRelease } = state
+  for (const keys of [adopting, converging, crashed, stalled, waitingForRelease]) keys.delete(key)
   state.deciding.drop(key)
   state.reservations.retention.release(key, context.environment.clock.wallMs())
   state.probes?.setWaiting(key, undefined)
   state.probes?.takeTimeout(key)
   exemptFromProbe(state, entry)
-  const { holding, certain = !entry.begun } = entry.last ?? {}
+  const { assignment, isCertain = !entry.hasStarted } = entry.last ?? {}
   for (const [name, { ref }] of state.pools)
-    if (!certain || holding?.byPool.has(name)) context.send(ref, { kind: "release", key })
+    if (!isCertain || assignment?.byPool.has(name)) context.send(ref, { kind: "release", key })
   context.send(state.config.writer, { kind: "settled", key })
   context.log.info("service deleted", { event: "serviceDeleted", service: key })
-  if (holding !== undefined && state.config.history !== undefined) {
+  if (assignment !== undefined && state.config.history !== undefined) {
     const atMs = context.environment.clock.wallMs()
-    context.send(state.config.history, { kind: "service-gone", atMs, service: key, ips: holding.addresses })
+    context.send(state.config.history, { kind: "service-gone", atMs, service: key, ips: assignment.addresses })
   }
-  if (certain) for (const pool of holding?.byPool.keys() ?? []) cameFree(state, pool)
-  else cameFree(state)
+  if (isCertain) for (const pool of assignment?.byPool.keys() ?? []) onAddressReleased(state, pool)
+  else onAddressReleased(state)
 }

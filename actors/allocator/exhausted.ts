@@ -1,19 +1,13 @@
 import type { AllocatorState } from "./allocator-state.ts"
-import type { PoolAnswer, PoolRequest } from "../../decisions/allocation/allocation-table.ts"
+import type { PoolResponse, PoolRequest } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 
-/*
- * Remembers which pools are full. Until an address becomes free in such a pool, a Service that shares with nobody need
- * not ask it. So if most of a thousand pools are full, a decision asks only the few others.
- */
+/* A cache of exhausted pools. It saves a request to each full pool for every Service that has no sharing key. */
 
-type State = Pick<AllocatorState, "directory" | "turn">
+type State = Pick<AllocatorState, "directory" | "running">
 
-/**
- * Remembers the pools that were full in this turn. Not if something became free during the turn: that may have been
- * after the answer.
- */
-export function learnExhausted(state: State, because: readonly AllocationReason[], mayHaveChanged: boolean): void {
+/** Caches the pools that a decision found exhausted, unless an address was released during the decision. */
+export function cacheExhaustedPools(state: State, because: readonly AllocationReason[], mayHaveChanged: boolean): void {
   if (mayHaveChanged) return
   const { exhausted } = state.directory
   const found = because.flatMap((reason) => {
@@ -24,17 +18,17 @@ export function learnExhausted(state: State, because: readonly AllocationReason[
   if (found.length > 0) state.directory = { ...state.directory, exhausted: new Set([...exhausted, ...found]) }
 }
 
-/** An address became free in this pool. Undefined: it is not known in which. */
-export function forgetExhausted(state: State, pool?: string): void {
-  if (state.turn !== undefined) state.turn.mayHaveChanged = true
+/** Removes a pool from the cache after a release. Omit `pool` to clear the whole cache. */
+export function invalidateExhaustedPools(state: State, pool?: string): void {
+  if (state.running !== undefined) state.running.mayHaveChanged = true
   const { exhausted } = state.directory
   if (exhausted.size === 0 || (pool !== undefined && !exhausted.has(pool))) return
   const left = pool === undefined ? [] : [...exhausted].filter((name) => name !== pool)
   state.directory = { ...state.directory, exhausted: new Set(left) }
 }
 
-/** The answer that the pool would give. Undefined: the pool has to be asked. */
-export function answerOf(exhausted: ReadonlySet<string>, request: PoolRequest): PoolAnswer | undefined {
+/** Returns the refusal of a pool that is known to be exhausted, or undefined if the request must be sent. */
+export function findCachedRefusal(exhausted: ReadonlySet<string>, request: PoolRequest): PoolResponse | undefined {
   if (request.kind !== "take" || request.terms.sharing !== "" || !exhausted.has(request.pool)) return undefined
   return { ok: false, error: { kind: "pool-exhausted", pool: request.pool, wanted: request.families, free: [] } }
 }

@@ -1,5 +1,5 @@
 import type { Severity } from "../../supervision/actor.ts"
-import { type AllocationReason, describeRefusal, describe } from "../../decisions/allocation/reasons.ts"
+import { type AllocationReason, describeRefusal, describeAllocationReason } from "../../decisions/allocation/reasons.ts"
 import type { EventDraft } from "../../decisions/allocation/outcome.ts"
 
 export interface LogLine {
@@ -8,7 +8,7 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>
 }
 
-/** What MetalLB's controller logs of each step, with its keys and words: people search for them. */
+/** Returns the log lines for a decision. Messages and keys match MetalLB's controller where it has them. */
 export function logLinesOf(because: readonly AllocationReason[], events: readonly EventDraft[]): readonly LogLine[] {
   return [...because.flatMap(linesOf), ...events.flatMap(deprecation)]
 }
@@ -56,12 +56,12 @@ function linesOf(reason: AllocationReason): readonly LogLine[] {
       return [clearing("info", message, { reason: "differentIPRequested", ip: reason.addresses })]
     }
     case "request-invalid": {
-      const fields = { event: "loadbalancerIP", error: describeRefusal(reason.fault) }
+      const fields = { event: "loadbalancerIP", error: describeRefusal(reason.error) }
       return [{ level: "error", message: "invalid requested loadbalancer IPs", fields }]
     }
     case "assigned": {
       const { addresses, pool } = reason
-      if (reason.how !== "added-family")
+      if (reason.method !== "added-family")
         return [allocated("IP address assigned by controller", { ip: addresses, pool })]
       return [growing, allocated("Additional IP address assigned by controller", { ip: addresses.at(-1), pool })]
     }
@@ -74,10 +74,18 @@ function linesOf(reason: AllocationReason): readonly LogLine[] {
     }
     case "not-restored":
     case "retention-overridden":
-      return [{ level: "info", message: describe(reason), fields: { op: "addressRetention", ip: reason.address } }]
+      return [
+        {
+          level: "info",
+          message: describeAllocationReason(reason),
+          fields: { op: "addressRetention", ip: reason.address },
+        },
+      ]
     case "address-in-use":
     case "not-probed":
-      return [{ level: "warn", message: describe(reason), fields: { op: "allocateIPs", ip: reason.address } }]
+      return [
+        { level: "warn", message: describeAllocationReason(reason), fields: { op: "allocateIPs", ip: reason.address } },
+      ]
     case "family-changed":
     case "kept":
     case "pool-passed-over":
@@ -93,7 +101,7 @@ const allocated = (message: string, fields: LogLine["fields"]): LogLine => ({
   fields: { event: "ipAllocated", ...fields },
 })
 
-/** The warning goes with the Event of that reason. */
+/** Returns the log line for a `deprecatedAnnotation` Event. */
 function deprecation({ reason, message }: EventDraft): readonly LogLine[] {
   if (reason !== "deprecatedAnnotation") return []
   const fields = { event: reason, annotation: message.split(" ").at(-1) }

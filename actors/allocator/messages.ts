@@ -6,31 +6,31 @@ import type { WorkCounts } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
-import type { PoolAnswer, PoolRequest, ServiceAssignment } from "../../decisions/allocation/allocation-table.ts"
-import type { Intent, Want } from "../../decisions/allocation/intent.ts"
+import type { PoolResponse, PoolRequest, ServiceAssignment } from "../../decisions/allocation/allocation-table.ts"
+import type { PendingWrite, DesiredStatus } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict, ServiceOutcome } from "../../decisions/allocation/outcome.ts"
-import type { Holding, PoolCounters, SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
+import type { Assignment, PoolCounters, SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
 import type { AllocationHints, PoolReservations } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { Context } from "../../supervision/actor.ts"
 
 /*
- *   api ──service, configuration──► allocator ──serve, release──► pools/<name>
- *                                       │ ▲                                 ▲
- *                                    turn │ turn-over               request, adopt, release
- *                                       ▼ │                                 │
+ *   api ──service, configuration──► allocator ──serve, reserve, release──► pools/<name>
+ *                                       │                                   ▲
+ *                                   reconcile                     request, adopt, release
+ *                                       ▼                                   │
  *                                  services/<ns>/<name> ────────────────────┘
  *                                       │
  *                                  desire, settled, event ──► writer ──► cluster API
  */
 
-/** To a pool. Only the pool itself gives out its addresses. */
+/** Messages to a pool actor, the only place where the pool's addresses are assigned. */
 export type PoolMessage =
-  /** All Services have claimed what they hold. From now on the pool may give out addresses that nobody holds. */
+  /** Adoption is complete. The pool may now assign free addresses. */
   | { readonly kind: "serve" }
   /** Replaces the reservations of these addresses. */
   | { readonly kind: "reserve"; readonly reservations: PoolReservations }
-  /** A Service claims addresses that it already has. The pool accepts this at any time. */
+  /** Registers addresses that a Service already has. Accepted in every phase. */
   | {
       readonly kind: "adopt"
       readonly terms: SharingTerms
@@ -41,75 +41,75 @@ export type PoolMessage =
   | { readonly kind: "release"; readonly key: ServiceKey }
 
 export type PoolReply =
-  | { readonly kind: "answer"; readonly answer: PoolAnswer }
-  /** The pool was restarted and does not know yet which addresses are free. */
+  | { readonly kind: "response"; readonly response: PoolResponse }
+  /** The pool actor has restarted and does not yet know which addresses are free. */
   | { readonly kind: "not-serving" }
 
-/** To a Service: it has the turn. Only one Service has the turn at a time. */
-export interface ServiceMessage {
-  readonly kind: "turn"
-  /** adopt: claim the addresses that it has, and nothing else. converge: decide anew, and act on the decision. */
-  readonly what: "adopt" | "converge"
+/** Starts the reconcile of a Service. Only one runs at a time. */
+export interface ReconcileRequest {
+  readonly kind: "reconcile"
+  /** `adopt`: only register the existing addresses. `converge`: make a decision and apply it. */
+  readonly mode: "adopt" | "converge"
   readonly service: ServiceFacts
   readonly pools: PoolDirectory
   readonly hints: AllocationHints
-  /** This is the Service's first turn, so no pool can hold an address for it. */
-  readonly first: boolean
-  readonly replyTo: ActorRef<TurnOver>
+  /** This is the Service's first reconcile, so no pool holds an address for it. */
+  readonly isFirst: boolean
+  readonly replyTo: ActorRef<ReconcileResult>
 }
 
-/** The pools in force. Made when they change or fill up, not for every turn. */
+/** The active pools. Replaced when they change or become exhausted. */
 export interface PoolDirectory {
   readonly definitions: ReadonlyMap<string, Pool>
   readonly refs: ReadonlyMap<string, ActorRef<PoolMessage>>
-  /** Pools that were full when they were last asked, and where nothing has become free since. */
+  /** Pools that were full at the last request and have released no address since. */
   readonly exhausted: ReadonlySet<string>
 }
 
-export interface TurnOver {
-  /** retry: a pool did not serve; nothing was decided. */
+export interface ReconcileResult {
+  /** `retry`: a pool was unavailable, and no decision was made. */
   readonly kind: "done" | "retry"
-  readonly holding: ServiceAssignment | undefined
-  /** No pool holds an address for this Service, except those in `holding`. */
-  readonly certain: boolean
-  /** The Service released something that others may wait for: an address, a port on an address, or its sharing key. */
-  readonly freed: boolean
+  readonly assignment: ServiceAssignment | undefined
+  /** No pool holds an address for this Service beyond `assignment`. */
+  readonly isCertain: boolean
+  /** The Service released an address, a port or a sharing key that other Services may wait for. */
+  readonly hasReleasedAddress: boolean
   readonly verdict: AllocationVerdict | undefined
 }
 
-/** To the writer. */
+/** Messages to the writer actor. */
 export type WriterMessage =
-  /** What status and annotation should be, against these facts. Replaces what was wanted before. */
-  | { readonly kind: "desire"; readonly service: ServiceFacts; readonly want: Want }
-  /** The watch shows what was written, or something else altogether. No write is outstanding. */
+  /** Sets the desired status of a Service, replacing any earlier one. */
+  | { readonly kind: "desire"; readonly service: ServiceFacts; readonly desired: DesiredStatus }
+  /** Drops the pending write because the watch shows it, or a later change. */
   | { readonly kind: "settled"; readonly key: ServiceKey }
-  | { readonly kind: "intent"; readonly key: ServiceKey; readonly replyTo: ActorRef<Intent | undefined> }
+  | { readonly kind: "pending-write"; readonly key: ServiceKey; readonly replyTo: ActorRef<PendingWrite | undefined> }
   | { readonly kind: "event"; readonly event: ServiceEvent }
   | { readonly kind: "pool-status"; readonly status: PoolStatus }
   | { readonly kind: "configuration-report"; readonly condition: ConfigurationCondition }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<WriterMetrics> }
 
 export interface WriterMetrics {
-  /** Of statuses of Services. A conflict is an error too: the decision is made again. */
+  /** Writes of Service statuses. A conflict counts as an error. */
   readonly writing: WorkCounts
   readonly workers: number
 }
 
-/** To the allocator, beside the cluster's facts. */
+/** Public messages to the allocator: watch events and queries. */
 export type AllocatorMessage =
   | ApiMessage
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<AllocatorMetrics> }
-  | { readonly kind: "explain"; readonly key: ServiceKey; readonly replyTo: ActorRef<Explanation | undefined> }
+  | { readonly kind: "explain"; readonly key: ServiceKey; readonly replyTo: ActorRef<LatestAllocation | undefined> }
 
-/** From pools, Services and the allocator itself. */
+/** Messages from the allocator's children and timers. */
 export type AllocatorInternal =
   | { readonly kind: "pool-up"; readonly pool: string; readonly incarnation: ActorRef<PoolMessage> }
   | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolCounters }
   | { readonly kind: "service-up"; readonly key: ServiceKey }
   | {
-      readonly kind: "turn-over"
+      readonly kind: "reconciled"
       readonly key: ServiceKey
-      readonly outcome: TurnOver | undefined
+      readonly outcome: ReconcileResult | undefined
       readonly timedOut: boolean
     }
   | { readonly kind: "retry" }
@@ -122,44 +122,44 @@ export type AllocatorInternal =
 export type AllocatorContext = Context<AllocatorMessage | AllocatorInternal>
 
 export interface AllocatorMetrics {
-  /** In name order. `metallb_allocator_addresses_total` is `total`, `…_in_use_total` is `inUse`. */
+  /** Sorted by name. */
   readonly pools: readonly {
     readonly pool: string
     readonly total: bigint
     readonly inUse: bigint
     readonly counters: PoolCounters
-    /** How many Services have addresses of it. */
+    /** Number of Services with an address from this pool. */
     readonly services: number
   }[]
   readonly services: Readonly<Record<ServiceOutcome["state"] | "undecided", number>>
-  /** The addresses that Services have now, each with its Service. */
+  /** All current assignments. */
   readonly addresses: readonly { readonly service: ServiceKey; readonly ip: string }[]
-  /** How often a Service was looked at, since the allocator started. */
-  readonly turns: number
+  /** Number of reconciles since the allocator started. */
+  readonly reconciles: number
   /** `addresses` counts released addresses that are still retained. */
   readonly retention: { readonly addresses: number; readonly evictions: number; readonly errors: number }
   /** Completed address probes by result. */
   readonly probes: Readonly<Record<string, number>>
   readonly deciding: WorkCounts
   readonly configuring: WorkCounts
-  /** What the cluster told: of a Service, or of the configuration as a whole. */
+  /** Number of Service and configuration updates received. */
   readonly updates: number
-  /** Of these, after how many a Service was without the addresses that it should have. */
+  /** Number of updates that left a Service without its addresses. */
   readonly updateErrors: number
   readonly configuration: {
-    /** One was valid once. */
+    /** A valid configuration has been loaded at least once. */
     readonly loaded: boolean
-    /** The latest configuration is invalid, and an older one is in force. */
+    /** The latest configuration is invalid. */
     readonly stale: boolean
-    readonly faults: readonly ConfigurationFault[]
+    readonly errors: readonly ConfigurationFault[]
   }
-  /** Every Service has been looked at once, or the configuration is invalid and none can be. */
+  /** The initial sync is complete, or cannot start because the configuration is invalid. */
   readonly ready: boolean
 }
 
-/** The latest decision about one Service, without what every pool said, and the facts it was made on. */
-export interface Explanation {
+/** The latest verdict for a Service, without the reasons for skipped pools. */
+export interface LatestAllocation {
   readonly service: ServiceFacts
-  readonly holding: Holding | undefined
+  readonly assignment: Assignment | undefined
   readonly verdict: AllocationVerdict | undefined
 }

@@ -5,9 +5,9 @@ import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
 const none: PoolCounters = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
 
-export const inUse = ({ assigned }: PoolCounters): bigint => assigned.ipv4 + assigned.ipv6
+export const countInUse = ({ assigned }: PoolCounters): bigint => assigned.ipv4 + assigned.ipv6
 
-export const statusOf = (name: string, { assigned, available }: PoolCounters): PoolStatus => ({
+export const toPoolStatus = (name: string, { assigned, available }: PoolCounters): PoolStatus => ({
   name,
   assignedIPv4: assigned.ipv4,
   assignedIPv6: assigned.ipv6,
@@ -16,39 +16,39 @@ export const statusOf = (name: string, { assigned, available }: PoolCounters): P
 })
 
 /**
- * The lists are in, and no configuration was valid so far. No Service can be looked at then. To wait for that would close
- * the webhook, by which the API server takes the edit that repairs the configuration.
+ * Returns true if no configuration has been valid since the start. The controller must then report ready anyway,
+ * because its webhook has to admit the edit that repairs the configuration.
  */
-const isWithoutConfiguration = ({ synced, snapshot, faults }: AllocatorState): boolean =>
-  synced && snapshot === undefined && faults.length > 0
+const isWithoutConfiguration = ({ isSynced, snapshot, errors }: AllocatorState): boolean =>
+  isSynced && snapshot === undefined && errors.length > 0
 
-export function metricsOf(state: AllocatorState): AllocatorMetrics {
+export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics {
   const services = { assigned: 0, waiting: 0, "not-wanted": 0, undecided: 0 }
   const holders = new Map<string, number>()
   const addresses: AllocatorMetrics["addresses"][number][] = []
   for (const [service, { last }] of state.services) {
     services[last?.verdict?.decision.state ?? "undecided"]++
     for (const ip of last?.verdict?.decision.ingress ?? []) addresses.push({ service, ip })
-    for (const pool of last?.holding?.byPool.keys() ?? []) holders.set(pool, (holders.get(pool) ?? 0) + 1)
+    for (const pool of last?.assignment?.byPool.keys() ?? []) holders.set(pool, (holders.get(pool) ?? 0) + 1)
   }
   const { byAddress, evictions } = state.reservations.retention
   const pools = [...state.pools].sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     pools: pools.map(([pool, { counters = none }]) => {
       const { ipv4, ipv6 } = counters.available
-      const total = inUse(counters) + ipv4 + ipv6
-      return { pool, inUse: inUse(counters), total, counters, services: holders.get(pool) ?? 0 }
+      const total = countInUse(counters) + ipv4 + ipv6
+      return { pool, inUse: countInUse(counters), total, counters, services: holders.get(pool) ?? 0 }
     }),
     services,
     addresses,
-    turns: state.turns,
+    reconciles: state.reconciles,
     retention: { addresses: byAddress.size, evictions, errors: state.retentionSync?.errors ?? 0 },
     probes: { ...state.probes?.counts },
     deciding: state.deciding.read(),
     configuring: state.configuring.read(),
     updates: state.updates,
     updateErrors: state.updateErrors,
-    configuration: { loaded: state.snapshot !== undefined, stale: state.faults.length > 0, faults: state.faults },
-    ready: state.ready || isWithoutConfiguration(state),
+    configuration: { loaded: state.snapshot !== undefined, stale: state.errors.length > 0, errors: state.errors },
+    ready: state.isReady || isWithoutConfiguration(state),
   }
 }

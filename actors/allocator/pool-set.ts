@@ -3,15 +3,12 @@ import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compile, poolsAlone } from "../../config/compile.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { Context } from "../../supervision/actor.ts"
 import type { AllocatorState } from "./allocator-state.ts"
-import type { AllocatorInternal, AllocatorMessage } from "./messages.ts"
+import type { AllocatorContext } from "./messages.ts"
 import { poolActor } from "./pool.ts"
-import { beginPass } from "./turns.ts"
+import { startResync } from "./reconcile.ts"
 import { findConfigurationUses } from "../../decisions/allocation/known-uses.ts"
 import { hasProbeAnnotation } from "../../config/pools.ts"
-
-type Self = Context<AllocatorMessage | AllocatorInternal>
 
 /**
  * After a pool is created, Services wait this long for the pool of their retained address. A restore creates pools one
@@ -19,22 +16,26 @@ type Self = Context<AllocatorMessage | AllocatorInternal>
  */
 const poolWaitMs = 5_000
 
-/** A valid configuration replaces the one in force; an invalid one is reported and changes nothing. */
-export function configure(state: AllocatorState, facts: ConfigurationFacts, context: Self): void {
+/** Activates the pools of a valid configuration. An invalid one is reported, and the previous pools stay active. */
+export function applyPoolConfiguration(
+  state: AllocatorState,
+  facts: ConfigurationFacts,
+  context: AllocatorContext,
+): void {
   state.reservations.setKnownUses("configuration", findConfigurationUses(facts))
   if (facts.pools.some(hasProbeAnnotation)) state.probes?.configure(facts)
-  // Faults in advertisements and peers are the speakers' concern: they do not keep anyone from getting an address.
+  // Errors in advertisements and peers affect only the speakers. They must not block allocation.
   const compiled = compile(poolsAlone(facts), { namespace: state.config.namespace })
   if (!compiled.ok) {
-    const { error: faults } = compiled
-    state.faults = faults
-    const texts = faults.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
-    const message = `configuration error: ${faults.map(({ text }) => text).join("\n")}`
+    const { error: errors } = compiled
+    state.errors = errors
+    const texts = errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
+    const message = `configuration error: ${errors.map(({ text }) => text).join("\n")}`
     report(state, { status: "False", reason: "ConfigurationError", message }, "refused", context)
-    context.log.error("failed to parse the configuration", { op: "setConfig", error: faults[0]?.text, faults: texts })
+    context.log.error("failed to parse the configuration", { op: "setConfig", error: errors[0]?.text, faults: texts })
     return
   }
-  state.faults = []
+  state.errors = []
   const { pools } = compiled.value
   const isSame = state.snapshot !== undefined && isDeepStrictEqual(state.snapshot, pools)
   report(state, { status: "True", reason: "Reconciled", message: "" }, isSame ? "unchanged" : "adopted", context)
@@ -48,30 +49,34 @@ export function configure(state: AllocatorState, facts: ConfigurationFacts, cont
   }
   state.snapshot = pools
   context.log.info("config reloaded", { event: "config reloaded", op: "setConfig", pools: [...pools.keys()] })
-  beginPass(state, change(state, pools, context))
+  startResync(state, updatePoolActors(state, pools, context))
 }
 
-/** Once for as long as it is so; what is adopted goes into the history each time. */
+/** Reports the condition if it has changed. The history also records every activated configuration. */
 function report(
   state: AllocatorState,
   condition: ConfigurationCondition,
-  became: "adopted" | "unchanged" | "refused",
-  context: Self,
+  result: "adopted" | "unchanged" | "refused",
+  context: AllocatorContext,
 ): void {
-  const isNews = !isDeepStrictEqual(state.reported, condition)
+  const hasChanged = !isDeepStrictEqual(state.reported, condition)
   const { history } = state.config
-  if (history !== undefined && (isNews || became === "adopted"))
+  if (history !== undefined && (hasChanged || result === "adopted"))
     context.send(history, { kind: "configuration-judged", atMs: context.environment.clock.wallMs(), condition })
-  if (!isNews) return
+  if (!hasChanged) return
   state.reported = condition
   context.send(state.config.writer, { kind: "configuration-report", condition })
 }
 
 /**
- * A pool whose definition changed starts anew, as after a crash: what is held comes back by claims. The others go on:
- * blocks never overlap, so nobody can come with a claim that they do not know. Gives the names of those that changed, came or went.
+ * Starts, stops and restarts pool actors to match `wanted`, and returns the names of the affected pools. Other pools
+ * keep running: pools never overlap, so their assignments cannot change.
  */
-function change(state: AllocatorState, wanted: ReadonlyMap<string, Pool>, context: Self): ReadonlySet<string> {
+function updatePoolActors(
+  state: AllocatorState,
+  wanted: ReadonlyMap<string, Pool>,
+  context: AllocatorContext,
+): ReadonlySet<string> {
   const changed = new Set<string>()
   for (const [name, { pool, ref }] of state.pools) {
     if (isDeepStrictEqual(wanted.get(name), pool)) continue
@@ -89,11 +94,11 @@ function change(state: AllocatorState, wanted: ReadonlyMap<string, Pool>, contex
   }
   const refs = new Map([...state.pools].map(([name, { ref }]) => [name, ref]))
   state.directory = { definitions: wanted, refs, exhausted: new Set() }
-  state.poolsUp = allUp(state)
+  state.arePoolsUp = areAllPoolsUp(state)
   return changed
 }
 
-export const allUp = ({ pools }: AllocatorState): boolean =>
+export const areAllPoolsUp = ({ pools }: AllocatorState): boolean =>
   pools.values().every(({ incarnation }) => incarnation !== undefined)
 
 const mailbox = { capacity: 100_000, overflow: "drop-newest" } as const

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { answerFrom } from "../../decisions/allocation/allocation-table.ts"
+import { handlePoolRequest } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocatorInternal, PoolMessage, PoolReply } from "./messages.ts"
 import { PoolAllocator, type PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
@@ -13,61 +13,66 @@ export interface PoolConfig {
 
 interface PoolState {
   readonly allocator: ActorRef<AllocatorInternal>
-  readonly book: PoolAllocator
-  /** False until everybody has claimed what they hold: until then an address that looks free may not be. */
-  readonly serving: boolean
-  /** What the allocator was told last. */
-  readonly told: PoolCounters
+  readonly addresses: PoolAllocator
+  /** False until adoption is complete. Before that, an address that looks free may be in use. */
+  readonly isServing: boolean
+  /** The counters last sent to the allocator. */
+  readonly lastSent: PoolCounters
 }
 
-/** One IPAddressPool: owns its addresses. */
+/** Owns the addresses of one IPAddressPool. */
 export const poolActor: Actor<PoolConfig, PoolState, PoolMessage> = {
   kind: "pool",
   start({ pool, allocator }, context) {
-    const book = new PoolAllocator(pool)
-    const state: PoolState = { allocator, book, serving: false, told: book.counters() }
-    // Its own incarnation: a `serve` for an earlier one must not reach this one.
+    const addresses = new PoolAllocator(pool)
+    const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.counters() }
+    // The reference names this instance, so that it never receives a `serve` meant for its predecessor.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
-    return tell(state, context)
+    return sendCounters(state, context)
   },
   receive(state, message, context) {
     switch (message.kind) {
       case "serve":
-        return { ...state, serving: true }
+        return { ...state, isServing: true }
       case "reserve":
-        state.book.reserve(message.reservations)
+        state.addresses.reserve(message.reservations)
         return state
       case "adopt": {
-        const answer = state.book.assign(message.terms, message.addresses)
-        reply(message.replyTo, { kind: "answer", answer }, context)
-        return report(state, context)
+        const response = state.addresses.assign(message.terms, message.addresses)
+        reply(message.replyTo, { kind: "response", response }, context)
+        return sendCountersIfChanged(state, context)
       }
       case "request": {
-        if (!state.serving) {
+        if (!state.isServing) {
           reply(message.replyTo, { kind: "not-serving" }, context)
           return state
         }
-        reply(message.replyTo, { kind: "answer", answer: answerFrom(state.book, message.request) }, context)
-        return report(state, context)
+        reply(
+          message.replyTo,
+          { kind: "response", response: handlePoolRequest(state.addresses, message.request) },
+          context,
+        )
+        return sendCountersIfChanged(state, context)
       }
       case "release":
-        return state.book.release(message.key) ? report(state, context) : state
+        return state.addresses.release(message.key) ? sendCountersIfChanged(state, context) : state
       default:
         return message satisfies never
     }
   },
 }
 
-const reply = (to: ActorRef<PoolReply>, answer: PoolReply, context: Context<PoolMessage>) => context.send(to, answer)
+const reply = (to: ActorRef<PoolReply>, response: PoolReply, context: Context<PoolMessage>) =>
+  context.send(to, response)
 
-function report(state: PoolState, context: Context<PoolMessage>): PoolState {
-  const counters = state.book.counters()
-  const same = isDeepStrictEqual(counters, state.told)
-  return same ? state : tell({ ...state, told: counters }, context)
+function sendCountersIfChanged(state: PoolState, context: Context<PoolMessage>): PoolState {
+  const counters = state.addresses.counters()
+  const same = isDeepStrictEqual(counters, state.lastSent)
+  return same ? state : sendCounters({ ...state, lastSent: counters }, context)
 }
 
-function tell(state: PoolState, context: Context<PoolMessage>): PoolState {
-  const pool = state.book.pool.name
-  context.send(state.allocator, { kind: "pool-counters", pool, counters: state.told })
+function sendCounters(state: PoolState, context: Context<PoolMessage>): PoolState {
+  const pool = state.addresses.pool.name
+  context.send(state.allocator, { kind: "pool-counters", pool, counters: state.lastSent })
   return state
 }

@@ -7,7 +7,7 @@ import {
 import { compile, poolsAlone } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
-import { poolOf } from "../../decisions/allocation/pool-index.ts"
+import { findPool } from "../../decisions/allocation/pool-index.ts"
 import type { ProbeStatus, Reservations } from "../../decisions/allocation/reservations.ts"
 import { familyOf, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import type { AllocatorContext } from "./messages.ts"
@@ -160,7 +160,7 @@ export class ProbeCoordinator {
     const facts = this.#configuration
     if (facts === undefined) return []
     const compiled = compile({ ...poolsAlone(facts), l2Advertisements: facts.l2Advertisements })
-    const pool = compiled.ok ? poolOf(compiled.value.pools, [address]) : undefined
+    const pool = compiled.ok ? findPool(compiled.value.pools, [address]) : undefined
     const covered = facts.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
     const lastFailureMs = ({ name }: NodeFacts) => this.#inconclusiveAtMs.get(name) ?? -1
     return (covered.length > 0 ? covered : facts.nodes)

@@ -3,120 +3,138 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocatedOn, Asked, HistoryCommand } from "../history/messages.ts"
+import type { AllocationInputs, PoolExchange, HistoryCommand } from "../history/messages.ts"
 import {
-  type BookRequest,
-  type PoolAnswer,
+  type AllocationRequest,
+  type PoolResponse,
   applyGrant,
   type ServiceAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
-import { converge, wakesOthers } from "../../decisions/allocation/decide.ts"
-import { answerOf } from "./exhausted.ts"
+import { converge, hasReleased } from "../../decisions/allocation/decide.ts"
+import { findCachedRefusal } from "./exhausted.ts"
 import { stackFamilyOf } from "../../decisions/allocation/families.ts"
 import { logLinesOf } from "./log-lines.ts"
 import {
-  type Intent,
+  type PendingWrite,
   ingressOf,
-  isOutstanding,
-  isStale,
-  wantFrom,
-  withIntent,
-} from "../../decisions/allocation/intent.ts"
+  isWritePending,
+  predatesWrite,
+  buildDesiredStatus,
+  applyPendingWrite,
+} from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternal,
   PoolDirectory,
   PoolMessage,
   PoolReply,
-  ServiceMessage,
-  TurnOver,
+  ReconcileRequest,
+  ReconcileResult,
   WriterMessage,
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
-import type { Holding } from "../../decisions/allocation/pool-allocator.ts"
+import type { Assignment } from "../../decisions/allocation/pool-allocator.ts"
 import { sharingTermsOf } from "../../decisions/allocation/request.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
 
-/** Pools answer from memory; this long means that something is broken. */
-const askMs = 10_000
+/** Pools and the writer reply from memory, so a timeout indicates a failure. */
+const requestTimeoutMs = 10_000
 
-export interface ServiceConfig {
+export interface ServiceAllocationConfig {
   readonly key: ServiceKey
   readonly allocator: ActorRef<AllocatorInternal>
   readonly writer: ActorRef<WriterMessage>
-  /** Absent: nobody writes down what happened. */
+  /** Absent: no history is recorded. */
   readonly history?: ActorRef<HistoryCommand>
 }
 
-interface ServiceState extends ServiceConfig {
-  /** What its pool has granted. */
-  readonly holding: ServiceAssignment | undefined
-  /** False after a start or an unanswered request: some pool may hold something for us that we do not know of. */
-  readonly certain: boolean
-  /** The writer may have something of ours. */
-  readonly outstanding: boolean
+interface ServiceState extends ServiceAllocationConfig {
+  /** The addresses that the pools have granted. */
+  readonly assignment: ServiceAssignment | undefined
+  /** False after a restart or an unanswered request, when any pool may hold an address for this Service. */
+  readonly isCertain: boolean
+  /** The writer may have a pending write for this Service. */
+  readonly hasPendingWrite: boolean
 }
 
-type Self = Context<ServiceMessage>
+type Self = Context<ReconcileRequest>
 
-/** One Service of type LoadBalancer: asks the pools for its addresses and says what its status should be. */
-export const serviceActor: Actor<ServiceConfig, ServiceState, ServiceMessage> = {
+/** Reconciles one LoadBalancer Service: requests addresses from the pools and sends the status to the writer. */
+export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState, ReconcileRequest> = {
   kind: "service",
   start(config, context) {
     context.send(config.allocator, { kind: "service-up", key: config.key })
-    return { ...config, holding: undefined, certain: false, outstanding: true }
+    return { ...config, assignment: undefined, isCertain: false, hasPendingWrite: true }
   },
-  async receive(before, turn, context) {
-    const state = turn.first ? { ...before, certain: true } : before
-    const intent = state.outstanding ? await outstandingIntent(state, turn.service, context) : undefined
-    const seen = { facts: turn.service, intent, effective: intent ? withIntent(turn.service, intent) : turn.service }
-    const now = turn.what === "adopt" ? adopt : decideAnew
-    const [next, over] = await now(state, seen, turn, context)
-    context.send(turn.replyTo, over)
+  async receive(before, request, context) {
+    const state = request.isFirst ? { ...before, isCertain: true } : before
+    const pendingWrite = state.hasPendingWrite ? await fetchPendingWrite(state, request.service, context) : undefined
+    const observed = {
+      facts: request.service,
+      pendingWrite,
+      effective: pendingWrite ? applyPendingWrite(request.service, pendingWrite) : request.service,
+    }
+    const run = request.mode === "adopt" ? adopt : decideAndApply
+    const [next, result] = await run(state, observed, request, context)
+    context.send(request.replyTo, result)
     return next
   },
 }
 
-/** What is written or about to be, when the facts do not show it yet. */
-async function outstandingIntent(state: ServiceState, facts: ServiceFacts, context: Self): Promise<Intent | undefined> {
+/** Returns the status write that `facts` do not show yet, if any. */
+async function fetchPendingWrite(
+  state: ServiceState,
+  facts: ServiceFacts,
+  context: Self,
+): Promise<PendingWrite | undefined> {
   const { key, writer } = state
-  const asked = await context.ask<WriterMessage, Intent | undefined>(
+  const reply = await context.ask<WriterMessage, PendingWrite | undefined>(
     writer,
-    (replyTo) => ({ kind: "intent", key, replyTo }),
-    askMs,
+    (replyTo) => ({ kind: "pending-write", key, replyTo }),
+    requestTimeoutMs,
   )
-  // Without the writer nobody knows what the status will be. Start again: by then it is back, or all of us are gone.
-  if (!asked.ok) throw new Error("the writer does not answer")
-  const intent = asked.value
-  if (intent === undefined || isOutstanding(intent, facts)) return intent
+  // The future status is unknown without the writer. Crash, and retry after the restart.
+  if (!reply.ok) throw new Error("the writer does not answer")
+  const pendingWrite = reply.value
+  if (pendingWrite === undefined || isWritePending(pendingWrite, facts)) return pendingWrite
   context.send(writer, { kind: "settled", key })
   return undefined
 }
 
-interface Seen {
+interface ObservedService {
   readonly facts: ServiceFacts
-  readonly intent: Intent | undefined
-  /** The facts as they will be when the intent is visible. */
+  readonly pendingWrite: PendingWrite | undefined
+  /** The Service as it will be after the pending write. */
   readonly effective: ServiceFacts
 }
-type Turned = readonly [ServiceState, TurnOver]
+type Reconciled = readonly [ServiceState, ReconcileResult]
 
-const over = (kind: TurnOver["kind"], state: ServiceState, verdict?: AllocationVerdict, freed = false): TurnOver => ({
+const toResult = (
+  kind: ReconcileResult["kind"],
+  state: ServiceState,
+  verdict?: AllocationVerdict,
+  hasReleasedAddress = false,
+): ReconcileResult => ({
   kind,
-  holding: state.holding,
-  certain: state.certain,
-  freed,
+  assignment: state.assignment,
+  isCertain: state.isCertain,
+  hasReleasedAddress,
   verdict,
 })
 
-/** Claims what we hold, on the terms we hold it; after a start, what the status says. */
-async function adopt(state: ServiceState, seen: Seen, { pools }: ServiceMessage, context: Self): Promise<Turned> {
-  const wanted = state.holding ?? heldBy(seen.effective)
-  const byPool = wanted && findPools(seen.effective, pools.definitions, wanted.addresses)
+/** Registers the Service's assignment with the pools. After a restart, the assignment comes from its status. */
+async function adopt(
+  state: ServiceState,
+  observed: ObservedService,
+  { pools }: ReconcileRequest,
+  context: Self,
+): Promise<Reconciled> {
+  const wanted = state.assignment ?? readAssignment(observed.effective)
+  const byPool = wanted && findPools(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // Nothing that could be kept: what becomes of it is decided when all others have claimed theirs.
-    const certain = state.certain && state.holding === undefined
-    const next = { ...state, holding: undefined, certain }
-    return [next, over("done", next)]
+    // The Service cannot keep its addresses. It gets new ones after adoption.
+    const isCertain = state.isCertain && state.assignment === undefined
+    const next = { ...state, assignment: undefined, isCertain }
+    return [next, toResult("done", next)]
   }
   const { terms } = wanted
   const adopted = new Map<string, readonly Ip[]>()
@@ -124,132 +142,141 @@ async function adopt(state: ServiceState, seen: Seen, { pools }: ServiceMessage,
     const reply = await context.ask<PoolMessage, PoolReply>(
       refOf(pools, name),
       (replyTo) => ({ kind: "adopt", terms, addresses, replyTo }),
-      askMs,
+      requestTimeoutMs,
     )
-    if (!reply.ok || reply.value.kind !== "answer" || !reply.value.answer.ok) {
-      const next = { ...state, holding: undefined, certain: false }
-      return [next, over(reply.ok ? "done" : "retry", next)]
+    if (!reply.ok || reply.value.kind !== "response" || !reply.value.response.ok) {
+      const next = { ...state, assignment: undefined, isCertain: false }
+      return [next, toResult(reply.ok ? "done" : "retry", next)]
     }
     adopted.set(name, addresses)
   }
-  const next = { ...state, holding: { ...wanted, byPool: adopted } }
-  return [next, over("done", next)]
+  const next = { ...state, assignment: { ...wanted, byPool: adopted } }
+  return [next, toResult("done", next)]
 }
 
-/** What the status says it holds, as far as it can be read. */
-export function heldBy(service: ServiceFacts): Holding | undefined {
+/** Reads the assignment from a Service's status. Returns undefined if there is no valid one. */
+export function readAssignment(service: ServiceFacts): Assignment | undefined {
   const ingress = ingressOf(service)
   if (service.type !== "LoadBalancer" || !stackFamilyOf(ingress).ok) return undefined
   return { terms: sharingTermsOf(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
 }
 
-/** Runs the decision, asking the pools as it goes, and acts on what it says. */
-async function decideAnew(
+/** Runs the allocation decision against the pool actors and applies the verdict. */
+async function decideAndApply(
   state: ServiceState,
-  seen: Seen,
-  { pools, hints }: ServiceMessage,
+  observed: ObservedService,
+  { pools, hints }: ReconcileRequest,
   context: Self,
-): Promise<Turned> {
-  const deciding = converge(seen.effective, pools.definitions, hints)
-  const asked: Asked[] = []
+): Promise<Reconciled> {
+  const steps = converge(observed.effective, pools.definitions, hints)
+  const exchanges: PoolExchange[] = []
   let now = state
-  let step = deciding.next()
+  let step = steps.next()
   while (step.done !== true) {
-    const known = knownAnswer(state, step.value, pools)
-    const answered = known ? { state: now, answer: known } : await answer(now, step.value, pools, context)
-    if (answered === undefined) {
-      now = { ...now, certain: false }
-      return [now, over("retry", now, undefined, mayHaveFreed(state, now))]
+    const cached = cachedResponse(state, step.value, pools)
+    const handled = cached ? { state: now, response: cached } : await sendRequest(now, step.value, pools, context)
+    if (handled === undefined) {
+      now = { ...now, isCertain: false }
+      return [now, toResult("retry", now, undefined, mayHaveReleased(state, now))]
     }
-    now = answered.state
-    asked.push({ request: step.value, answer: answered.answer })
-    step = deciding.next(answered.answer)
+    now = handled.state
+    exchanges.push({ request: step.value, response: handled.response })
+    step = steps.next(handled.response)
   }
-  const outstanding = act(
+  const hasPendingWrite = applyVerdict(
     now,
-    seen,
+    observed,
     step.value,
-    { pools: pools.definitions, hints, asked },
-    overwriterOf(state, seen),
+    { pools: pools.definitions, hints, exchanges },
+    overwriterOf(state, observed),
     context,
   )
-  return [{ ...now, outstanding }, over("done", now, step.value, mayHaveFreed(state, now))]
+  return [{ ...now, hasPendingWrite }, toResult("done", now, step.value, mayHaveReleased(state, now))]
 }
 
-/** What it held when its turn began may be free by now: of that pool the others' experience tells nothing. */
-const knownAnswer = ({ certain, holding }: ServiceState, request: BookRequest, { exhausted }: PoolDirectory) =>
-  request.kind !== "release" && certain && !holding?.byPool.has(request.pool) ? answerOf(exhausted, request) : undefined
+/** Consults the cache of exhausted pools, except for a pool in which this Service may just have released an address. */
+const cachedResponse = (
+  { isCertain, assignment }: ServiceState,
+  request: AllocationRequest,
+  { exhausted }: PoolDirectory,
+) =>
+  request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
+    ? findCachedRefusal(exhausted, request)
+    : undefined
 
-/** Who did not know what it held may have let go of anything. */
-const mayHaveFreed = (before: ServiceState, now: ServiceState): boolean =>
-  !before.certain || wakesOthers(before.holding, now.holding)
+/** An actor that did not know its assignment may have released any address. */
+const mayHaveReleased = (before: ServiceState, now: ServiceState): boolean =>
+  !before.isCertain || hasReleased(before.assignment, now.assignment)
 
-/** Undefined: the pool is not there, or does not serve yet. */
-async function answer(
+/** Sends a request to a pool. Returns undefined if the pool is unavailable. */
+async function sendRequest(
   state: ServiceState,
-  request: BookRequest,
+  request: AllocationRequest,
   pools: PoolDirectory,
   context: Self,
-): Promise<{ readonly state: ServiceState; readonly answer: PoolAnswer } | undefined> {
+): Promise<{ readonly state: ServiceState; readonly response: PoolResponse } | undefined> {
   if (request.kind === "release")
-    return { state: letGo(state, undefined, pools, context), answer: { ok: true, value: [] } }
-  const asked = await context.ask<PoolMessage, PoolReply>(
+    return { state: replaceAssignment(state, undefined, pools, context), response: { ok: true, value: [] } }
+  const reply = await context.ask<PoolMessage, PoolReply>(
     refOf(pools, request.pool),
     (replyTo) => ({ kind: "request", request, replyTo }),
-    askMs,
+    requestTimeoutMs,
   )
-  if (!asked.ok || asked.value.kind === "not-serving") return undefined
-  const { answer } = asked.value
-  if (!answer.ok || request.dryRun) return { state, answer }
-  return { state: letGo(state, applyGrant(state.holding, request, answer.value), pools, context), answer }
+  if (!reply.ok || reply.value.kind === "not-serving") return undefined
+  const { response } = reply.value
+  if (!response.ok || request.dryRun) return { state, response }
+  return {
+    state: replaceAssignment(state, applyGrant(state.assignment, request, response.value), pools, context),
+    response,
+  }
 }
 
 /** Replaces the Service's assignment, and releases its addresses in all other pools. */
-function letGo(
+function replaceAssignment(
   state: ServiceState,
   next: ServiceAssignment | undefined,
   pools: PoolDirectory,
   context: Self,
 ): ServiceState {
-  const { key, holding, certain } = state
-  for (const name of (certain ? holding?.byPool : pools.refs)?.keys() ?? []) {
+  const { key, assignment, isCertain } = state
+  for (const name of (isCertain ? assignment?.byPool : pools.refs)?.keys() ?? []) {
     const pool = pools.refs.get(name)
     if (pool !== undefined && !next?.byPool.has(name)) context.send(pool, { kind: "release", key })
   }
-  return { ...state, holding: next, certain: true }
+  return { ...state, assignment: next, isCertain: true }
 }
 
 /** Returns the field manager that replaced the assigned addresses in the status, or "" if a program removed them. */
-function overwriterOf({ holding }: ServiceState, { facts, intent }: Seen): string | undefined {
-  if (holding === undefined || intent !== undefined || facts.type !== "LoadBalancer") return undefined
+function overwriterOf({ assignment }: ServiceState, { facts, pendingWrite }: ObservedService): string | undefined {
+  if (assignment === undefined || pendingWrite !== undefined || facts.type !== "LoadBalancer") return undefined
   if (facts.ingress.length === 0) return ""
-  return ingressOf(facts).join() === holding.addresses.join() ? undefined : facts.foreignStatusWriter
+  return ingressOf(facts).join() === assignment.addresses.join() ? undefined : facts.foreignStatusWriter
 }
 
-/** True when a write is outstanding. */
-function act(
+/** Sends the logs, Events, history entry and status for a verdict. Returns true if a write is pending. */
+function applyVerdict(
   state: ServiceState,
-  seen: Seen,
+  observed: ObservedService,
   { decision, because }: AllocationVerdict,
-  on: Omit<AllocatedOn, "service">,
+  on: Omit<AllocationInputs, "service">,
   overwrittenBy: string | undefined,
   context: Self,
 ): boolean {
   const { key, writer, history } = state
-  const { facts, intent, effective } = seen
-  // Who looks again and finds nothing new says nothing.
-  for (const { level, message, fields } of decision.changed ? logLinesOf(because, decision.events) : [])
+  const { facts, pendingWrite, effective } = observed
+  // A reconcile that changes nothing is not logged.
+  for (const { level, message, fields } of decision.hasChanged ? logLinesOf(because, decision.events) : [])
     context.log[level](message, { service: key, ...fields })
-  if (decision.changed && decision.ingress.length === 0 && ingressOf(effective).length > 0) {
+  if (decision.hasChanged && decision.ingress.length === 0 && ingressOf(effective).length > 0) {
     const message = "removed loadbalancer from service, services will be reprocessed"
     context.log.info(message, { event: "serviceUpdated", service: key })
   }
   const events = overwrittenBy ? [...decision.events, statusOverwritten(overwrittenBy)] : decision.events
-  for (const event of decision.changed ? events : []) {
+  for (const event of decision.hasChanged ? events : []) {
     const whole = { key, uid: facts.uid, component: "metallb-controller", ...event }
     context.send(writer, { kind: "event", event: whole })
   }
-  if (decision.changed && history !== undefined) {
+  if (decision.hasChanged && history !== undefined) {
     const atMs = context.environment.clock.wallMs()
     const decided = {
       atMs,
@@ -262,10 +289,10 @@ function act(
     }
     context.send(history, { kind: "addresses-decided", ...decided })
   }
-  const want = wantFrom(facts, effective, decision, isStale(intent, facts))
-  if (want !== undefined) context.send(writer, { kind: "desire", service: facts, want })
-  else if (intent !== undefined) context.send(writer, { kind: "settled", key })
-  return want !== undefined
+  const desired = buildDesiredStatus(facts, effective, decision, predatesWrite(pendingWrite, facts))
+  if (desired !== undefined) context.send(writer, { kind: "desire", service: facts, desired })
+  else if (pendingWrite !== undefined) context.send(writer, { kind: "settled", key })
+  return desired !== undefined
 }
 
 const statusOverwritten = (manager: string) =>
@@ -277,6 +304,6 @@ const statusOverwritten = (manager: string) =>
 
 function refOf({ refs }: PoolDirectory, name: string) {
   const found = refs.get(name)
-  if (found === undefined) throw new Error(`a decision asked for pool ${name}, which is not there`)
+  if (found === undefined) throw new Error(`a decision requested the unknown pool ${name}`)
   return found
 }

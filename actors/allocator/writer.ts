@@ -2,14 +2,14 @@ import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { ingressOf, type Intent, type Want } from "../../decisions/allocation/intent.ts"
+import { ingressOf, type PendingWrite, type DesiredStatus } from "../../decisions/allocation/pending-write.ts"
 import type { WriterMessage } from "./messages.ts"
 
-/** Writes on their way at once, over all Services. */
+/** Maximum number of concurrent status writes. */
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
-/** Of one Service: statuses that the facts may still show. */
-const rememberedIngresses = 4
+/** Maximum number of earlier statuses remembered per Service. */
+const maxBaseIngresses = 4
 
 export interface WriterConfig {
   readonly api: ClusterApi
@@ -20,16 +20,16 @@ type Message =
   | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: WriteOutcome }
   | { readonly kind: "retry"; readonly key: ServiceKey }
 
-/** One Service's status on its way. */
-interface Entry extends Intent {
+/** The state of one Service's status write. */
+interface Entry extends PendingWrite {
   readonly service: ServiceFacts
-  /** What to write against: the facts' version, or that of our own write since. */
+  /** The precondition for the write: the watched version, or that of our own later write. */
   readonly resourceVersion: string
-  /** delayed: it did not get through. It is tried again after a while, or at once on younger facts. */
+  /** `delayed`: the write failed. It is retried after a backoff, or at once when the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
-  /** Decided while a write was in flight; the newest only. */
-  readonly next?: { readonly service: ServiceFacts; readonly want: Want }
-  /** Nothing is wanted any more once the write in flight has come back. */
+  /** The latest decision made while a write was in flight. */
+  readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredStatus }
+  /** The entry is dropped when the write in flight completes. */
   readonly settled: boolean
   readonly failures: number
 }
@@ -44,8 +44,8 @@ interface WriterState {
 }
 
 /**
- * Brings decided status to the API server without holding anyone up: per Service one write at a time, the newest
- * decision wins. It remembers what is decided and not visible yet, for Services that start anew meanwhile.
+ * Writes Service statuses asynchronously. Each Service has at most one write in flight, and the latest decision wins.
+ * Remembers writes until the watch shows them, so that a restarted Service actor can take them into account.
  */
 export const writerActor: Actor<WriterConfig, WriterState, Message> = {
   kind: "writer",
@@ -60,7 +60,7 @@ export const writerActor: Actor<WriterConfig, WriterState, Message> = {
     const { entries } = state
     switch (message.kind) {
       case "desire":
-        desire(state, message.service, message.want)
+        setDesired(state, message.service, message.desired)
         break
       case "settled": {
         const entry = entries.get(message.key)
@@ -68,8 +68,8 @@ export const writerActor: Actor<WriterConfig, WriterState, Message> = {
         else forget(state, message.key, context)
         break
       }
-      case "intent":
-        context.send(message.replyTo, newestIntent(entries.get(message.key)))
+      case "pending-write":
+        context.send(message.replyTo, latestPendingWrite(entries.get(message.key)))
         break
       case "event":
         state.api.recordEvent(message.event)
@@ -85,8 +85,8 @@ export const writerActor: Actor<WriterConfig, WriterState, Message> = {
         break
       case "outcome":
         state.inFlight.delete(message.key)
-        state.writing.end(message.key, didWell(message.outcome) ? "success" : "error")
-        cameBack(state, message.key, message.outcome, context)
+        state.writing.end(message.key, isSuccess(message.outcome) ? "success" : "error")
+        onWriteCompleted(state, message.key, message.outcome, context)
         break
       case "retry": {
         const entry = entries.get(message.key)
@@ -96,36 +96,36 @@ export const writerActor: Actor<WriterConfig, WriterState, Message> = {
       default:
         return message satisfies never
     }
-    writeMore(state, context)
+    startWrites(state, context)
     return state
   },
-  /** Whoever comes after must find the cluster as these writes leave it. */
+  /** Waits for writes in flight, so that the next leader sees their results. */
   async stop({ inFlight }) {
     await Promise.allSettled(inFlight.values())
   },
 }
 
-function desire(state: WriterState, service: ServiceFacts, want: Want): void {
+function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredStatus): void {
   const { entries } = state
   const entry = entries.get(service.key)
   if (entry === undefined || entry.uid !== service.uid) {
-    if (entry?.phase === "in-flight") entries.set(service.key, { ...entry, next: { service, want } })
-    else makeReady(state, service.key, fresh(service, want))
+    if (entry?.phase === "in-flight") entries.set(service.key, { ...entry, next: { service, desired } })
+    else makeReady(state, service.key, createEntry(service, desired))
     return
   }
   const current = { ...entry, settled: false }
   const stale = entry.basedOn.includes(service.resourceVersion)
-  if (stale && sameWant(entry.next?.want ?? entry.want, want)) entries.set(service.key, current)
-  else if (entry.phase === "in-flight") entries.set(service.key, { ...current, next: { service, want } })
-  // Against the same facts it would fare no better.
-  else if (stale && entry.phase === "delayed") entries.set(service.key, { ...current, service, want })
-  else makeReady(state, service.key, replaced(current, service, want))
+  if (stale && isSameStatus(entry.next?.desired ?? entry.desired, desired)) entries.set(service.key, current)
+  else if (entry.phase === "in-flight") entries.set(service.key, { ...current, next: { service, desired } })
+  // Keep the backoff: a write against the same version would fail again.
+  else if (stale && entry.phase === "delayed") entries.set(service.key, { ...current, service, desired })
+  else makeReady(state, service.key, updateEntry(current, service, desired))
 }
 
-const fresh = (service: ServiceFacts, want: Want): Entry => ({
+const createEntry = (service: ServiceFacts, desired: DesiredStatus): Entry => ({
   uid: service.uid,
   service,
-  want,
+  desired,
   resourceVersion: service.resourceVersion,
   basedOn: [service.resourceVersion],
   baseIngresses: [ingressOf(service)],
@@ -135,28 +135,29 @@ const fresh = (service: ServiceFacts, want: Want): Entry => ({
   failures: 0,
 })
 
-/** Facts no younger than our own last write: then write against that one, the facts are on their way. */
-function replaced(entry: Entry, service: ServiceFacts, want: Want): Entry {
-  if (!entry.basedOn.includes(service.resourceVersion)) return fresh(service, want)
+/** Replaces the desired status. If the watch lags behind our last write, keeps that write's resource version. */
+function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredStatus): Entry {
+  if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
   const { next: _next, ...rest } = entry
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = withAttempted(entry)
-  return { ...rest, service, want, basedOn, baseIngresses, written: false, phase: "ready", settled: false }
+  return { ...rest, service, desired, basedOn, baseIngresses, written: false, phase: "ready", settled: false }
 }
 
-/** What waits behind a write in flight is what the Service will have, not what is being written. */
-function newestIntent(entry: Entry | undefined): Intent | undefined {
+/** Returns the latest desired status, which may be queued behind a write in flight. */
+function latestPendingWrite(entry: Entry | undefined): PendingWrite | undefined {
   if (entry?.next === undefined) return entry
-  const { service, want } = entry.next
-  if (service.uid !== entry.uid) return fresh(service, want)
+  const { service, desired } = entry.next
+  if (service.uid !== entry.uid) return createEntry(service, desired)
   const basedOn = [...new Set([...entry.basedOn, service.resourceVersion])]
-  return { uid: entry.uid, want, written: false, basedOn, baseIngresses: withAttempted(entry) }
+  return { uid: entry.uid, desired, written: false, basedOn, baseIngresses: withAttempted(entry) }
 }
 
-/** A write may have got through, whatever we heard of it. */
-const withAttempted = ({ baseIngresses, want }: Entry) => [...baseIngresses, want.ingress].slice(-rememberedIngresses)
+/** Adds the attempted status, because a write that reported a failure may still have been applied. */
+const withAttempted = ({ baseIngresses, desired }: Entry) =>
+  [...baseIngresses, desired.ingress].slice(-maxBaseIngresses)
 
-const sameWant = (a: Want, b: Want) =>
+const isSameStatus = (a: DesiredStatus, b: DesiredStatus) =>
   a.ingress.join() === b.ingress.join() &&
   [a.annotations, a.conditions].every((part, i) => {
     const other = [b.annotations, b.conditions][i] ?? {}
@@ -176,7 +177,7 @@ function forget(state: WriterState, key: ServiceKey, context: Context<Message>):
   context.timers.cancel(`retry ${key}`)
 }
 
-function writeMore(state: WriterState, context: Context<Message>): void {
+function startWrites(state: WriterState, context: Context<Message>): void {
   for (const key of state.ready) {
     if (state.inFlight.size >= maxInFlight) return
     state.ready.delete(key)
@@ -189,18 +190,18 @@ function writeMore(state: WriterState, context: Context<Message>): void {
 }
 
 async function write(api: ClusterApi, key: ServiceKey, entry: Entry, context: Context<Message>): Promise<void> {
-  const { uid, resourceVersion, want } = entry
+  const { uid, resourceVersion, desired } = entry
   const outcome = await api
-    .writeServiceStatus({ key, uid, resourceVersion, ...want })
+    .writeServiceStatus({ key, uid, resourceVersion, ...desired })
     .catch((error: unknown): WriteOutcome => ({ kind: "failed", message: String(error) }))
   context.send(context.self, { kind: "outcome", key, outcome })
 }
 
-function cameBack(state: WriterState, key: ServiceKey, outcome: WriteOutcome, context: Context<Message>): void {
+function onWriteCompleted(state: WriterState, key: ServiceKey, outcome: WriteOutcome, context: Context<Message>): void {
   const entry = state.entries.get(key)
   if (entry === undefined) return
   const { next } = entry
-  const log = { service: key, ingress: entry.want.ingress }
+  const log = { service: key, ingress: entry.desired.ingress }
   if (outcome.kind === "written") context.log.info("updated service object", { event: "serviceUpdated", ...log })
   else if (outcome.kind === "failed")
     context.log.error("failed to update service", { op: "updateServiceStatus", ...log, error: outcome.message })
@@ -215,21 +216,23 @@ function cameBack(state: WriterState, key: ServiceKey, outcome: WriteOutcome, co
   if (next === undefined) state.entries.set(key, after)
   else {
     const sameObject = next.service.uid === entry.uid
-    const follows = sameObject ? replaced(after, next.service, next.want) : fresh(next.service, next.want)
+    const follows = sameObject
+      ? updateEntry(after, next.service, next.desired)
+      : createEntry(next.service, next.desired)
     if (outcome.kind === "written" || !follows.basedOn.includes(entry.resourceVersion))
       return makeReady(state, key, follows)
     state.entries.set(key, { ...follows, phase: "delayed" })
   }
   if (outcome.kind === "written") return
   const delayMs = jittered(Math.min(backoffMs.max, backoffMs.min * 2 ** entry.failures), context)
-  const leastMs = outcome.kind === "failed" ? (outcome.retryAfterMs ?? 0) : 0
-  context.timers.set(`retry ${key}`, Math.max(leastMs, delayMs), { kind: "retry", key })
+  const minDelayMs = outcome.kind === "failed" ? (outcome.retryAfterMs ?? 0) : 0
+  context.timers.set(`retry ${key}`, Math.max(minDelayMs, delayMs), { kind: "retry", key })
 }
 
-/** A Service that is gone needs no status. */
-const didWell = ({ kind }: WriteOutcome) => kind === "written" || kind === "gone"
+/** A deleted Service counts as a success. */
+const isSuccess = ({ kind }: WriteOutcome) => kind === "written" || kind === "gone"
 
-/** Plus or minus a fifth. */
+/** Adds a jitter of ±20%. */
 const jittered = (ms: number, context: Context<Message>) =>
   ms * (0.8 + (0.4 * context.environment.random.u32()) / 2 ** 32)
 

@@ -1,8 +1,8 @@
-import type { Entry } from "./entry.ts"
+import type { HistoryEntry } from "./entry.ts"
 import type { AddressesDecided, HistoryCommand } from "./messages.ts"
 import { describeReservations } from "../../decisions/allocation/reasons.ts"
 
-/** The entry for a decision about the addresses of a Service. Its reason is that of the condition which the Service gets. */
+/** Returns the entry for an allocation decision, or undefined if the Service neither had nor needs an address. */
 export function addressEntry({
   atMs,
   service,
@@ -10,7 +10,7 @@ export function addressEntry({
   decision,
   because,
   overwrittenBy,
-}: Omit<AddressesDecided, "kind" | "on">): Entry | undefined {
+}: Omit<AddressesDecided, "kind" | "on">): HistoryEntry | undefined {
   const { state, ingress, condition } = decision
   const about = {
     atMs,
@@ -30,7 +30,7 @@ export const serviceGoneEntry = ({
   atMs,
   service,
   ips,
-}: Extract<HistoryCommand, { readonly kind: "service-gone" }>): Entry => ({
+}: Extract<HistoryCommand, { readonly kind: "service-gone" }>): HistoryEntry => ({
   atMs,
   what: "address-freed",
   service,

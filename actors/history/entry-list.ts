@@ -1,91 +1,93 @@
 import { isDeepStrictEqual } from "node:util"
-import { type Entry, entryFrom, isAbout } from "./entry.ts"
-import { allKnown, type Fact, isFact, isFactLine } from "./facts.ts"
-import type { HistoryMetrics, Page, Question } from "./messages.ts"
+import { type HistoryEntry, parseHistoryEntry, isAbout } from "./entry.ts"
+import { completenessMarker, type RecordedFact, isFact, isFactLine } from "./facts.ts"
+import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
-/** Most entries are shorter. */
-export const usualCharacters = 400
+/** Memory budget per entry, in characters. */
+export const charactersPerEntry = 400
 
 /**
- * The newest entries and facts, each as the line of JSON that people and files get. When the list is full, the oldest lines go.
- * Old lines that still hold are kept aside, so that the history always says which node announces what.
+ * A bounded list of entries and facts as JSON lines. When it is full, the oldest lines are dropped. Lines that describe
+ * current state, such as an ongoing announcement, stay available as active entries.
  */
 export class EntryList {
-  readonly #most: number
-  /** Of this list, so that nobody takes a position in another one for one in this. */
-  readonly #life: string
+  readonly #maxEntries: number
+  /** Identifies this list in cursors, so that a position from before a restart is not reused. */
+  readonly #instanceId: string
   #lines: string[] = []
   #atMs: number[] = []
-  /** How many entries came before the first line. */
-  #forgotten = 0
+  /** Number of lines dropped so far. */
+  #dropped = 0
   #characters = 0
-  /** How many of the lines are facts. */
+  /** Number of lines that are facts. */
   #facts = 0
-  /** Entries since the list began. */
+  /** Number of entries added so far. */
   #written = 0
-  /** For each subject, the newest entry that still holds. */
-  readonly #holding = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
+  /** The active entry of each subject. */
+  readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 
-  /** `lines`: from an earlier life. */
-  constructor(most: number, life: string, lines: readonly string[] = []) {
-    this.#most = most
-    this.#life = life
-    // A new file begins with the entries that still hold. So these lines are in both files.
-    const entries = [...new Set(lines)].flatMap((line) => readable(line) ?? [])
+  /** `lines` come from the files of a previous process. */
+  constructor(maxEntries: number, instanceId: string, lines: readonly string[] = []) {
+    this.#maxEntries = maxEntries
+    this.#instanceId = instanceId
+    // A new file starts with the active entries, so these appear in both files.
+    const entries = [...new Set(lines)].flatMap((line) => parseLine(line) ?? [])
     for (const entry of entries.toSorted((a, b) => a.atMs - b.atMs)) this.add(entry)
   }
 
-  /** Gives the line of the entry. Undefined: the entry says nothing new. */
-  add(entry: Entry | Fact): string | undefined {
+  /** Adds an entry and returns its JSON line. Returns undefined if it repeats the active entry of its subject. */
+  add(entry: HistoryEntry | RecordedFact): string | undefined {
     const line = JSON.stringify(entry)
-    const position = this.#forgotten + this.#lines.length
+    const position = this.#dropped + this.#lines.length
     const subject = subjectOf(entry)
     // A Service keeps its address when the controller restarts. An announcement ends with the speaker's process.
-    if (entry.what === "started") this.#forget(/^(?!address |fact )/)
-    if (entry.what === "fact" && entry.about === "everything" && entry.is === undefined) this.#forget(/^fact /)
+    if (entry.what === "started") this.#deactivate(/^(?!address |fact )/)
+    if (entry.what === "fact" && entry.about === "everything" && entry.is === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
-      const known = this.#holding.get(subject)
-      if (isBeginning(entry)) {
-        if (known !== undefined && saysTheSame(JSON.parse(known.line) as Entry | Fact, entry)) return undefined
-        this.#holding.set(subject, { line, atMs: entry.atMs, position })
-      } else this.#holding.delete(subject)
+      const known = this.#active.get(subject)
+      if (isActive(entry)) {
+        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry | RecordedFact, entry))
+          return undefined
+        this.#active.set(subject, { line, atMs: entry.atMs, position })
+      } else this.#active.delete(subject)
     }
     this.#lines.push(line)
     this.#atMs.push(entry.atMs)
     this.#characters += line.length
     if (entry.what === "fact") this.#facts++
     else this.#written++
-    while (this.counts.entries > this.#most || this.#characters > this.#most * usualCharacters)
+    while (this.counts.entries > this.#maxEntries || this.#characters > this.#maxEntries * charactersPerEntry)
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
   }
 
-  read({ about, facts = false, sinceMs = 0, after }: Question): Page {
-    const total = this.#forgotten + this.#lines.length
-    const [life, position, atMs] = (after ?? "").split(".")
-    // After a restart the positions count anew. Then the time in `after` says what the asker has seen already.
-    const from = life === this.#life ? Number(position) : 0
-    const laterThanMs = life === this.#life || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
+  read({ about, facts = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
+    const total = this.#dropped + this.#lines.length
+    const [instanceId, position, atMs] = (after ?? "").split(".")
+    // Positions restart with the process. A cursor from before a restart is applied by its timestamp.
+    const from = instanceId === this.#instanceId ? Number(position) : 0
+    const laterThanMs =
+      instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const wanted = (line: string, at: number): boolean =>
       at > laterThanMs && (isFactLine(line) ? facts : about.length === 0 || isLineAbout(line, about))
-    const aside = [...this.#holding.values()]
-      .filter(({ position: at }) => at < this.#forgotten && at >= from)
+    const olderActive = [...this.#active.values()]
+      .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
       .flatMap((one) => (wanted(one.line, one.atMs) ? [one.line] : []))
-    const first = Math.max(0, from - this.#forgotten)
+    const first = Math.max(0, from - this.#dropped)
     const lines = this.#lines.slice(first).filter((line, i) => wanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
-    const between = facts && aside.length > 0 ? [JSON.stringify(allKnown(oldestMs ?? 0))] : []
+    const between = facts && olderActive.length > 0 ? [JSON.stringify(completenessMarker(oldestMs ?? 0))] : []
     return {
-      lines: [...aside, ...between, ...lines],
-      next: `${this.#life}.${total}.${this.#atMs.at(-1) ?? 0}`,
-      ...(this.#forgotten > 0 && oldestMs !== undefined && { completeSinceMs: oldestMs }),
+      lines: [...olderActive, ...between, ...lines],
+      next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
+      ...(this.#dropped > 0 && oldestMs !== undefined && { completeSinceMs: oldestMs }),
     }
   }
 
-  /** The entries that still hold, such as announcements that have not ended. The oldest comes first. There is no fact among them. */
-  holding(): readonly string[] {
-    const lines = [...this.#holding.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
+  /** Returns the active entries without facts, oldest first. */
+  activeLines(): readonly string[] {
+    const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
     return lines.filter((line) => !isFactLine(line))
   }
 
@@ -103,48 +105,47 @@ export class EntryList {
       if (isFactLine(line)) this.#facts--
     }
     this.#atMs.splice(0, count)
-    this.#forgotten += count
-    this.#forgetIdleServices()
+    this.#dropped += count
+    this.#dropIdleServices()
   }
 
   /**
-   * Forgets the facts of Services without an address and an announcement. Such a Service may be deleted, and then no decision says
-   * so. If it is still there, its next decision writes down the facts again.
+   * Drops the facts of Services with neither an address nor an announcement, because their deletion causes no entry.
+   * The next decision for such a Service records its facts again.
    */
-  #forgetIdleServices(): void {
+  #dropIdleServices(): void {
     const subjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
-    for (const subject of this.#holding.keys()) {
+    for (const subject of this.#active.keys()) {
       const [, service] = /^fact service (.+)/.exec(subject) ?? []
-      if (service !== undefined && !subjects(service).some((one) => this.#holding.has(one)))
-        this.#holding.delete(subject)
+      if (service !== undefined && !subjects(service).some((one) => this.#active.has(one))) this.#active.delete(subject)
     }
   }
 
-  /** The entries about these subjects do not hold any more. */
-  #forget(which: RegExp): void {
-    for (const subject of this.#holding.keys()) if (which.test(subject)) this.#holding.delete(subject)
+  /** Drops the active entries of matching subjects. */
+  #deactivate(which: RegExp): void {
+    for (const subject of this.#active.keys()) if (which.test(subject)) this.#active.delete(subject)
   }
 }
 
-/** A process that was killed may have left half a line. */
-function readable(line: string): Entry | Fact | undefined {
+/** Returns undefined for an invalid line, such as the partial last line of a killed process. */
+function parseLine(line: string): HistoryEntry | RecordedFact | undefined {
   try {
     const value: unknown = JSON.parse(line)
-    return isFact(value) ? value : entryFrom(value)
+    return isFact(value) ? value : parseHistoryEntry(value)
   } catch {
     return undefined
   }
 }
 
-/** Most lines need not be parsed. */
+/** The substring test avoids parsing most lines. */
 const isLineAbout = (line: string, about: readonly string[]): boolean =>
-  about.some((name) => line.includes(name)) && isAbout(JSON.parse(line) as Entry, about)
+  about.some((name) => line.includes(name)) && isAbout(JSON.parse(line) as HistoryEntry, about)
 
 /**
- * Names what lasts, such as an announcement: the next entry about the same subject replaces this one. Undefined: the entry is
- * about a moment.
+ * Returns the key of the state that an entry describes. A later entry with the same key replaces it. Undefined for
+ * one-off events.
  */
-function subjectOf(entry: Entry | Fact): string | undefined {
+function subjectOf(entry: HistoryEntry | RecordedFact): string | undefined {
   switch (entry.what) {
     case "fact":
       return entry.about === "everything" ? undefined : `fact ${entry.about}`
@@ -178,7 +179,7 @@ function subjectOf(entry: Entry | Fact): string | undefined {
   }
 }
 
-const endings: ReadonlySet<string> = new Set<Entry["what"]>([
+const endings: ReadonlySet<string> = new Set<HistoryEntry["what"]>([
   "address-freed",
   "address-refused",
   "announcement-ended",
@@ -186,9 +187,9 @@ const endings: ReadonlySet<string> = new Set<Entry["what"]>([
   "path-down",
   "configuration-adopted",
 ])
-const isBeginning = (entry: Entry | Fact): boolean =>
+const isActive = (entry: HistoryEntry | RecordedFact): boolean =>
   entry.what === "fact" ? entry.is !== undefined : !endings.has(entry.what)
 
-/** An actor that was restarted tells everything again. */
-const saysTheSame = (a: Entry | Fact, b: Entry | Fact): boolean =>
+/** Compares entries without their times. A restarted actor sends its state again. */
+const isDuplicate = (a: HistoryEntry | RecordedFact, b: HistoryEntry | RecordedFact): boolean =>
   isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

@@ -1,27 +1,27 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Protocol } from "../../decisions/announcement/transition.ts"
 
-/** Something that a controller or a speaker has done or seen. */
-export type Entry = {
-  /** Unix milliseconds, by the clock of that host. */
+/** One event in the history of a controller or speaker. */
+export type HistoryEntry = {
+  /** Unix milliseconds on the recording host's clock. */
   readonly atMs: number
-  /** In words. Absent: there is no more to say. */
+  /** The reason, as text. */
   readonly because?: string
 } & (
   | AddressEntry
   | AnnouncementEntry
-  | WireEntry
+  | Layer2HistoryEntry
   | SessionEntry
   | ConfigurationEntry
-  /** Its supervisor starts it again. */
+  /** An actor crashed and will be restarted. */
   | { readonly what: "actor-crashed"; readonly actor: string }
-  /** The process began. What an earlier life of it had announced is over. */
+  /** The process started. This ends all announcements of the previous process. */
   | { readonly what: "started"; readonly version: string }
-  /** The process ends on purpose, and has handed over what it announced. */
+  /** The process shut down gracefully. */
   | { readonly what: "stopped" }
 )
 
-/** From the controller: which addresses a Service has. */
+/** A controller's allocation decision. */
 type AddressEntry =
   | {
       readonly what: "address-given" | "address-kept" | "address-freed"
@@ -32,7 +32,7 @@ type AddressEntry =
     }
   | { readonly what: "address-refused"; readonly service: ServiceKey }
 
-/** From a speaker: what its node announces. With layer 2 that means: it leads, and answers for the addresses. */
+/** A speaker started or stopped announcing a Service. */
 type AnnouncementEntry =
   | {
       readonly what: "announcement-begun"
@@ -45,24 +45,24 @@ type AnnouncementEntry =
       readonly service: ServiceKey
       readonly ips: readonly string[]
       readonly protocol: Protocol
-      /** The node that leads now. This one goes on answering until it hears that one. Absent: none does. */
+      /** The new leader, if any. This node keeps answering until the new leader announces the address. */
       readonly to?: string
     }
 
-/** From a speaker: what happened among those who answer by ARP and NDP. */
-type WireEntry =
-  /** This node answers in place of the leader `from`, which is silent. */
+/** A layer 2 fail-over or conflict that a speaker observed. */
+type Layer2HistoryEntry =
+  /** This node took over from the unresponsive leader `from`. */
   | { readonly what: "taken-over"; readonly ips: readonly string[]; readonly from: string }
-  /** This node does not answer any more: it has heard `to`, which comes before it. */
+  /** This node yielded to the higher-ranked node `to`. */
   | { readonly what: "given-back"; readonly ips: readonly string[]; readonly to: string }
-  /** This node has stopped answering, since another one leads. Without `to` nobody was heard to take the address. */
+  /** This node stopped answering after a change of leader. `to` is absent if no takeover was observed. */
   | { readonly what: "handed-over"; readonly ips: readonly string[]; readonly to?: string }
-  /** Somebody who is no speaker claims an address of this node. */
+  /** A host that is not a speaker claims an address that this node announces. */
   | { readonly what: "conflict"; readonly ips: readonly string[]; readonly mac: string }
-  /** `node` answers for the address as well, and gossip calls that node dead. */
+  /** `node` also answers for the address, although gossip reports it dead. */
   | { readonly what: "split-brain"; readonly ips: readonly string[]; readonly node: string }
 
-/** From a speaker: its BGP sessions, and the paths that BFD watches. */
+/** A change in a speaker's BGP or BFD sessions. */
 type SessionEntry =
   | {
       readonly what: "session-up" | "session-down"
@@ -70,17 +70,17 @@ type SessionEntry =
       readonly peer: string
       readonly address: string
     }
-  /** The peer has so many routes of this node now. */
+  /** `routes` is the number of prefixes now advertised to the peer. */
   | { readonly what: "routes-sent"; readonly peer: string; readonly address: string; readonly routes: number }
   | { readonly what: "path-up" | "path-down"; readonly address: string }
 
-/** Which resources are in force. Those that are refused change nothing. */
+/** A configuration was activated or rejected. */
 interface ConfigurationEntry {
   readonly what: "configuration-adopted" | "configuration-refused"
 }
 
-/** By what happened, the fields that every such entry has. */
-const fields: Readonly<Record<Entry["what"], readonly string[]>> = {
+/** The required fields of each kind of entry. */
+const fields: Readonly<Record<HistoryEntry["what"], readonly string[]>> = {
   started: ["version"],
   stopped: [],
   "address-given": ["service", "ips"],
@@ -104,27 +104,27 @@ const fields: Readonly<Record<Entry["what"], readonly string[]>> = {
   "actor-crashed": ["actor"],
 }
 
-/** A line of a file, or what a daemon of another version has sent. Undefined: this program cannot read it. */
-export function entryFrom(value: unknown): Entry | undefined {
+/** Validates parsed JSON from a file or another daemon. Returns undefined if it is not a known kind of entry. */
+export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
   if (typeof value !== "object" || value === null) return undefined
   const { atMs, what, ips, ...others } = value as Readonly<Record<string, unknown>>
   if (typeof what !== "string" || !Object.hasOwn(fields, what) || !Number.isFinite(atMs)) return undefined
-  const isRight =
-    fields[what as Entry["what"]].every((field) => Object.hasOwn(value, field)) &&
+  const isValid =
+    fields[what as HistoryEntry["what"]].every((field) => Object.hasOwn(value, field)) &&
     Object.values(others).every((one) => typeof one === "string" || typeof one === "number") &&
     (ips === undefined || (Array.isArray(ips) && ips.every((ip) => typeof ip === "string")))
-  return isRight ? (value as Entry) : undefined
+  return isValid ? (value as HistoryEntry) : undefined
 }
 
-const naming = new Set(["service", "peer", "address", "from", "to", "node", "mac"])
+const nameFields = new Set(["service", "peer", "address", "from", "to", "node", "mac"])
 
-/** The addresses, Services, nodes and peers that the entry names. */
-export const namesIn = (entry: Entry): readonly string[] => [
+/** Returns the addresses, Services, nodes and peers that an entry mentions. */
+export const namesIn = (entry: HistoryEntry): readonly string[] => [
   ...("ips" in entry ? entry.ips : []),
-  ...Object.entries(entry).flatMap(([field, value]) => (naming.has(field) ? String(value) : [])),
+  ...Object.entries(entry).flatMap(([field, value]) => (nameFields.has(field) ? String(value) : [])),
 ]
 
-/** A Service goes by its name alone, too. */
-export const isAbout = (entry: Entry, about: readonly string[]): boolean =>
+/** Returns true if the entry mentions one of these names. A Service also matches without its namespace. */
+export const isAbout = (entry: HistoryEntry, about: readonly string[]): boolean =>
   namesIn(entry).some((name) => about.includes(name)) ||
   ("service" in entry && about.includes(entry.service.slice(entry.service.indexOf("/") + 1)))

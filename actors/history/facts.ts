@@ -9,39 +9,43 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { canServe, isReady } from "../../decisions/announcement/endpoints.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { noSpread } from "../../decisions/announcement/spread.ts"
-import type { DecidedOn } from "../announcer/service.ts"
+import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { toJson } from "./json-value.ts"
-import type { AllocatedOn, Asked } from "./messages.ts"
+import type { AllocationInputs, PoolExchange } from "./messages.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
- * Something that decisions are made from, such as a node or a pool. A fact holds until the next fact about the same subject.
- * Facts stand among the entries, so that `replay.ts` can make the same decisions again. A fact contains only what a decision
- * reads, and no secret.
+ * A recorded input of decisions, such as a node or a pool, for `replay.ts`. It is valid until the next fact about the
+ * same subject. Facts contain only the fields that decisions read, and no secrets.
  */
-export interface Fact {
+export interface RecordedFact {
   readonly atMs: number
   readonly what: "fact"
   /** `speaker`, `node alpha`, `pool default`, `service default/web`, or `everything`. */
   readonly about: string
-  /** Absent: there is no such thing any more. */
+  /** Absent if the subject was deleted. */
   readonly is?: unknown
 }
 
-/** No fact before this one holds any more: the history actor has started, or has begun a new file, and writes down everything anew. */
-const nothingKnown = (atMs: number): Fact => gone(atMs, "everything")
+/** Invalidates all earlier facts. Written when the history actor starts or rotates its file. */
+const resetMarker = (atMs: number): RecordedFact => deletionFact(atMs, "everything")
 
 /**
- * Stands after the old lines that were kept because they still hold. All other old lines were dropped. From here on the facts
- * are complete. The decisions before this line cannot be made again, because their facts were dropped.
+ * Marks the point from which facts are complete. Earlier decisions cannot be replayed, because their facts were
+ * dropped.
  */
-export const allKnown = (atMs: number): Fact => ({ atMs, what: "fact", about: "everything", is: "above" })
+export const completenessMarker = (atMs: number): RecordedFact => ({
+  atMs,
+  what: "fact",
+  about: "everything",
+  is: "above",
+})
 
-/** Whether the line holds a fact. Inside a text the quotes would be escaped. */
+/** Returns true if a JSON line is a fact. A string value cannot match, because its quotes would be escaped. */
 export const isFactLine = (line: string): boolean => line.includes('"what":"fact"')
 
-/** Checks a value from a file, or from a daemon of another version. */
-export const isFact = (value: unknown): value is Fact =>
+/** Validates parsed JSON from a file or another daemon. */
+export const isFact = (value: unknown): value is RecordedFact =>
   typeof value === "object" &&
   value !== null &&
   "what" in value &&
@@ -59,24 +63,25 @@ export interface ServiceFact {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
   readonly shared?: SharedAddress
-  /** Both are about its first address: nodes that have claimed it (policy `sticky`), and the order of nodes (policy `spread`). */
+  /** The `sticky` claims and the `spread` order for the Service's first address. */
   readonly claims?: ReadonlyMap<string, number>
   readonly order?: readonly string[]
-  /** Only from a controller: its questions to the pools, and their answers. Absent: there were too many. */
-  readonly asked?: readonly Asked[]
+  /** The controller's requests to the pools, with responses. Absent for a speaker, and beyond `maxExchanges`. */
+  readonly exchanges?: readonly PoolExchange[]
   readonly hints?: AllocationHints
 }
 
-/** If a thousand pools are full, the controller asks each of them for an address. So many questions are not written down. */
-const mostAsked = 50
+/** Limits the size of a fact when a decision tries many full pools. */
+const maxExchanges = 50
 
+/** Yields the inputs of an announcement decision that differ from the view `before`. */
 export function* announcementFacts(
   atMs: number,
   key: ServiceKey,
-  { service, endpoints, view, shared }: DecidedOn,
+  { service, endpoints, view, shared }: ElectionInput,
   before: ClusterView | undefined,
-): Iterable<Fact> {
-  if (before === undefined) yield nothingKnown(atMs)
+): Iterable<RecordedFact> {
+  if (before === undefined) yield resetMarker(atMs)
   if (view !== before) {
     const { nodes, snapshot, standings: _, election, ...others } = view
     const speaker = omitUndefined<SpeakerFact>({ ...others, election: election && withoutAddresses(election) })
@@ -84,7 +89,7 @@ export function* announcementFacts(
     yield* changes(atMs, "node", nodes, before?.nodes, nodeFact)
     yield* changes(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
   }
-  if (service === undefined) return yield gone(atMs, `service ${key}`)
+  if (service === undefined) return yield deletionFact(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<ServiceFact>({
@@ -97,24 +102,25 @@ export function* announcementFacts(
   yield fact(atMs, `service ${key}`, known)
 }
 
+/** Yields the inputs of an allocation decision. Omits pools that are unchanged since `before`. */
 export function* allocationFacts(
   atMs: number,
   key: ServiceKey,
-  { service, pools, hints, asked }: AllocatedOn,
+  { service, pools, hints, exchanges }: AllocationInputs,
   before: ReadonlyMap<string, Pool> | undefined,
-): Iterable<Fact> {
-  if (before === undefined) yield nothingKnown(atMs)
+): Iterable<RecordedFact> {
+  if (before === undefined) yield resetMarker(atMs)
   if (pools !== before) yield* changes(atMs, "pool", pools, before, (pool) => pool)
-  const answers = asked.length > mostAsked ? undefined : asked
+  const recorded = exchanges.length > maxExchanges ? undefined : exchanges
   yield fact(
     atMs,
     `service ${key}`,
-    omitUndefined<ServiceFact>({ service: serviceFact(service), hints, asked: answers }),
+    omitUndefined<ServiceFact>({ service: serviceFact(service), hints, exchanges: recorded }),
   )
 }
 
-export const gone = (atMs: number, about: string): Fact => ({ atMs, what: "fact", about })
-const fact = (atMs: number, about: string, is: unknown): Fact => ({ atMs, what: "fact", about, is: toJson(is) })
+export const deletionFact = (atMs: number, about: string): RecordedFact => ({ atMs, what: "fact", about })
+const fact = (atMs: number, about: string, is: unknown): RecordedFact => ({ atMs, what: "fact", about, is: toJson(is) })
 
 function* changes<T>(
   atMs: number,
@@ -122,22 +128,22 @@ function* changes<T>(
   now: ReadonlyMap<string, T>,
   before: ReadonlyMap<string, T> | undefined,
   read: (one: T) => T,
-): Iterable<Fact> {
+): Iterable<RecordedFact> {
   for (const [name, one] of now) if (before?.get(name) !== one) yield fact(atMs, `${kind} ${name}`, read(one))
-  for (const name of before?.keys() ?? []) if (!now.has(name)) yield gone(atMs, `${kind} ${name}`)
+  for (const name of before?.keys() ?? []) if (!now.has(name)) yield deletionFact(atMs, `${kind} ${name}`)
 }
 
-/** Leaves out what is about single addresses: the facts of their Services contain it. */
+/** Omits per-address data, which is recorded with each Service. */
 const withoutAddresses = (election: ElectionFacts): ElectionFacts =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: noSpread }
 
-/** Only selectors read other labels, and pools already name the nodes that their selectors choose. */
+/** Omits labels that only selectors read. The recorded pools already list the selected nodes. */
 const nodeFact = ({ labels, ...node }: NodeFacts): NodeFacts => ({
   ...node,
   labels: only(labels, (name) => name.startsWith("node.kubernetes.io/")),
 })
 
-/** Annotations of other programs may be long, or contain secrets. */
+/** Omits other programs' annotations, which may be long or contain secrets. */
 function serviceFact(whole: ServiceFacts): ServiceFacts {
   const { conditions: _, annotations, ...service } = whole
   const isOurs = (name: string) =>

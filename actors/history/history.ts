@@ -8,43 +8,40 @@ import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { SessionReport } from "../session/messages.ts"
 import { addressEntry, serviceGoneEntry } from "./addresses.ts"
 import { announcementEntries } from "./announcements.ts"
-import type { Entry } from "./entry.ts"
-import { EntryList, usualCharacters } from "./entry-list.ts"
-import { allocationFacts, announcementFacts, type Fact, gone } from "./facts.ts"
-import type { HistoryCommand, Page, Read } from "./messages.ts"
-import { pathEntries, sessionEntries } from "./sessions.ts"
-import { wireEntry } from "./wire.ts"
+import type { HistoryEntry } from "./entry.ts"
+import { EntryList, charactersPerEntry } from "./entry-list.ts"
+import { allocationFacts, announcementFacts, type RecordedFact, deletionFact } from "./facts.ts"
+import type { HistoryCommand, HistoryPage, ReadHistory } from "./messages.ts"
+import { bfdEntries, sessionEntries } from "./sessions.ts"
+import { layer2Entry } from "./layer2.ts"
 
 export interface HistoryConfig {
-  readonly mostEntries: number
-  /** Absent: everything ends with the process. */
+  readonly maxEntries: number
+  /** Absent: the history is kept in memory only. */
   readonly files?: HistoryFiles
 }
 
-/** Where entries outlive the process. Nobody waits for it: what it cannot write is lost, and counted. */
+/** Persistent storage for the history. Writes never block; lines that cannot be written are counted in `lost`. */
 export interface HistoryFiles {
-  /** What was written last, line by line. `characters`: how long the present file is. */
+  /** Returns the stored lines, and the length of the current file. */
   read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }>
   append(lines: readonly string[]): void
-  /** A new file with these lines. The file before the last one goes. */
-  beginWith(lines: readonly string[]): void
-  /** Everything so far. */
-  written(): Promise<void>
+  /** Starts a new file with these lines. Only the previous file is kept. */
+  rotate(lines: readonly string[]): void
+  /** Resolves when all earlier writes have completed. */
+  flush(): Promise<void>
   readonly lost: number
 }
 
-/** A node that starts may announce thousands of Services at once. */
+/** Large enough for a starting speaker that announces thousands of Services at once. */
 export const historyMailbox = { capacity: 20_000, overflow: "drop-oldest" } as const
 
-/** To whom others tell what happened. */
+/** The address of the history actor in every daemon. */
 export const historyRef: ActorRef<HistoryCommand> = refTo("/history")
 
 /**
- *     /history
- *      └ entries   what happened, with reasons, bounded
- *
- * Nobody depends on it. The lower one may crash as often as it will, and the process goes on: this supervisor never gives up,
- * and does nothing besides but pass on what it is told.
+ * Supervises `/history/entries` and forwards messages to it. Restarts are unlimited, so a failure in the history never
+ * stops the process.
  */
 export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, HistoryCommand> = {
   kind: "history",
@@ -68,35 +65,38 @@ export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, Histor
   },
 }
 
-type Message = HistoryCommand | { readonly kind: "waited"; readonly id: number }
+type Message = HistoryCommand | { readonly kind: "wait-expired"; readonly id: number }
 
 interface EntriesState {
   readonly config: HistoryConfig
   readonly entries: EntryList
   readonly sessions: readonly SessionReport[]
   readonly paths: readonly BfdSessionReport[]
-  /** The state that the newest facts describe. The next facts contain only what has changed since. */
+  /** The last recorded view and pools. Later facts record only the differences. */
   readonly view?: ClusterView
   readonly pools?: ReadonlyMap<string, Pool>
-  /** In the file that is written now. */
+  /** Length of the current file. */
   readonly fileCharacters: number
-  /** When the file is longer than this, the actor begins another one. */
-  readonly fullAtCharacters: number
-  /** Questions that wait for a new entry. */
-  readonly waiting: ReadonlyMap<number, Read>
-  readonly asked: number
+  /** The file is rotated when it exceeds this length. */
+  readonly rotateAtCharacters: number
+  /** Long-polling queries that wait for a new entry. */
+  readonly waiting: ReadonlyMap<number, ReadHistory>
+  readonly lastQueryId: number
 }
 
-const mostWaiting = 64
-const longestReason = 300
+const maxWaiting = 64
+const maxReasonLength = 300
 
 const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
   kind: "history-entries",
   async start(config, { environment }) {
     const { lines, characters } = (await config.files?.read()) ?? { lines: [], characters: 0 }
-    const entries = new EntryList(config.mostEntries, environment.random.u32().toString(36), lines)
-    const file = { fileCharacters: characters, fullAtCharacters: fullAt(config, lengthOf(entries.holding())) }
-    return { config, entries, sessions: [], paths: [], ...file, waiting: new Map(), asked: 0 }
+    const entries = new EntryList(config.maxEntries, environment.random.u32().toString(36), lines)
+    const file = {
+      fileCharacters: characters,
+      rotateAtCharacters: rotationThreshold(config, lengthOf(entries.activeLines())),
+    }
+    return { config, entries, sessions: [], paths: [], ...file, waiting: new Map(), lastQueryId: 0 }
   },
   receive(state, message, context) {
     switch (message.kind) {
@@ -108,7 +108,11 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         return write({ ...state, pools: on.pools }, [...facts, addressEntry(message)], context)
       }
       case "service-gone":
-        return write(state, [gone(message.atMs, `service ${message.service}`), serviceGoneEntry(message)], context)
+        return write(
+          state,
+          [deletionFact(message.atMs, `service ${message.service}`), serviceGoneEntry(message)],
+          context,
+        )
       case "configuration-judged":
         return write(state, [configurationEntry(message)], context)
       case "announcement-changed": {
@@ -117,25 +121,25 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         return write({ ...state, view: on.view }, [...facts, ...announcementEntries(message)], context)
       }
       case "layer2-happened":
-        return write(state, [wireEntry(message)], context)
+        return write(state, [layer2Entry(message)], context)
       case "bgp-report": {
         const entries = sessionEntries(state.sessions, message.sessions, context.environment.clock.wallMs())
         return write({ ...state, sessions: message.sessions }, entries, context)
       }
       case "bfd-report": {
-        const entries = pathEntries(state.paths, message.sessions)
+        const entries = bfdEntries(state.paths, message.sessions)
         return write({ ...state, paths: message.sessions }, entries, context)
       }
       case "read":
         return read(state, message, context)
       case "stopping": {
         const next = write(state, [{ atMs: message.atMs, what: "stopped" }], context)
-        const written = state.config.files?.written() ?? Promise.resolve()
+        const written = state.config.files?.flush() ?? Promise.resolve()
         void written.then(() => context.send(message.replyTo, "written"))
         return next
       }
-      case "waited":
-        return answerWaiting(state, [message.id], context)
+      case "wait-expired":
+        return replyToWaiting(state, [message.id], context)
       case "metrics":
         context.send(message.replyTo, { ...state.entries.counts, lost: state.config.files?.lost ?? 0 })
         return state
@@ -145,73 +149,76 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
   },
 }
 
-function configurationEntry({ atMs, condition }: HistoryCommand & { readonly kind: "configuration-judged" }): Entry {
+function configurationEntry({
+  atMs,
+  condition,
+}: HistoryCommand & { readonly kind: "configuration-judged" }): HistoryEntry {
   const { status, message: because } = condition
   return { atMs, what: status === "True" ? "configuration-adopted" : "configuration-refused", because }
 }
 
 function write(
   state: EntriesState,
-  entries: readonly (Entry | Fact | undefined)[],
+  entries: readonly (HistoryEntry | RecordedFact | undefined)[],
   context: Context<Message>,
 ): EntriesState {
-  const lines = entries.flatMap((entry) => (entry && state.entries.add(bounded(entry))) ?? [])
+  const lines = entries.flatMap((entry) => (entry && state.entries.add(truncateReason(entry))) ?? [])
   if (lines.length === 0) return state
-  const next = keep(state, lines)
-  return state.waiting.size > 0 ? answerWaiting(next, [...state.waiting.keys()], context, "if-news") : next
+  const next = persist(state, lines)
+  return state.waiting.size > 0 ? replyToWaiting(next, [...state.waiting.keys()], context, "if-not-empty") : next
 }
 
-const bounded = (entry: Entry | Fact): Entry | Fact =>
+const truncateReason = (entry: HistoryEntry | RecordedFact): HistoryEntry | RecordedFact =>
   entry.what === "fact" || entry.because === undefined
     ? entry
-    : { ...entry, because: shortened(entry.because, longestReason) }
+    : { ...entry, because: shortened(entry.because, maxReasonLength) }
 
-/** When a file is full, a new one begins with the entries that still hold, because the older file is deleted one day. */
-function keep(state: EntriesState, lines: readonly string[]): EntriesState {
+/** Appends lines to the file. After a rotation the new file starts with the active entries. */
+function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   const { files } = state.config
   if (files === undefined) return state
-  const isFull = state.fileCharacters > state.fullAtCharacters
-  const written = isFull ? [...new Set([...state.entries.holding(), ...lines])] : lines
-  if (isFull) files.beginWith(written)
+  const isFull = state.fileCharacters > state.rotateAtCharacters
+  const written = isFull ? [...new Set([...state.entries.activeLines(), ...lines])] : lines
+  if (isFull) files.rotate(written)
   else files.append(written)
   const characters = lengthOf(written)
   if (!isFull) return { ...state, fileCharacters: state.fileCharacters + characters }
   // The new file has no facts. Without `view` and `pools` the next decision writes all of them again.
   const { view: _, pools: __, ...others } = state
-  return { ...others, fileCharacters: characters, fullAtCharacters: fullAt(state.config, characters) }
+  return { ...others, fileCharacters: characters, rotateAtCharacters: rotationThreshold(state.config, characters) }
 }
 
-/** The entries that still hold may be longer than a usual file. The file that begins with them also needs room for new lines. */
-const fullAt = ({ mostEntries }: HistoryConfig, holdingCharacters: number): number =>
-  Math.max(mostEntries * usualCharacters, 2 * holdingCharacters)
+/** Returns the rotation threshold. It leaves space for new lines even if there are many active entries. */
+const rotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
+  Math.max(maxEntries * charactersPerEntry, 2 * activeCharacters)
 
 const lengthOf = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 
-function read(state: EntriesState, question: Read, context: Context<Message>): EntriesState {
-  const page = state.entries.read(question.question)
-  if (page.lines.length > 0 || question.waitMs === 0 || state.waiting.size >= mostWaiting) {
-    context.send(question.replyTo, page)
+function read(state: EntriesState, request: ReadHistory, context: Context<Message>): EntriesState {
+  const page = state.entries.read(request.query)
+  if (page.lines.length > 0 || request.waitMs === 0 || state.waiting.size >= maxWaiting) {
+    context.send(request.replyTo, page)
     return state
   }
-  const id = state.asked + 1
-  context.timers.set(`waited ${id}`, question.waitMs, { kind: "waited", id })
-  // What was looked through need not be looked through again.
-  const waiting: Read = { ...question, question: { ...question.question, after: page.next } }
-  return { ...state, asked: id, waiting: new Map([...state.waiting, [id, waiting]]) }
+  const id = state.lastQueryId + 1
+  context.timers.set(`waited ${id}`, request.waitMs, { kind: "wait-expired", id })
+  // Advance the cursor so that these lines are not searched again.
+  const waiting: ReadHistory = { ...request, query: { ...request.query, after: page.next } }
+  return { ...state, lastQueryId: id, waiting: new Map([...state.waiting, [id, waiting]]) }
 }
 
-function answerWaiting(
+function replyToWaiting(
   state: EntriesState,
   ids: readonly number[],
   context: Context<Message>,
-  when: "always" | "if-news" = "always",
+  when: "always" | "if-not-empty" = "always",
 ): EntriesState {
   const waiting = new Map(state.waiting)
   for (const id of ids) {
     const read = waiting.get(id)
     if (read === undefined) continue
-    const page: Page = state.entries.read(read.question)
-    if (when === "if-news" && page.lines.length === 0) continue
+    const page: HistoryPage = state.entries.read(read.query)
+    if (when === "if-not-empty" && page.lines.length === 0) continue
     context.send(read.replyTo, page)
     context.timers.cancel(`waited ${id}`)
     waiting.delete(id)

@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-/** JSON has no maps and no sets, so they become objects here. `fromJson` makes maps and sets of them again. */
+/** Converts Maps and Sets to tagged JSON objects, recursively. `fromJson` reverses this. */
 export function toJson(value: unknown): unknown {
   if (value instanceof Map) return { $map: [...value].map(([key, one]) => [key, toJson(one)]) }
-  // All sets are sets of names. Their order has no meaning.
+  // All recorded Sets contain names, and their order is irrelevant.
   if (value instanceof Set) return { $set: [...value].map(String).sort() }
   if (Array.isArray(value)) return value.map(toJson)
   if (typeof value !== "object" || value === null) return value

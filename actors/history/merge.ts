@@ -1,46 +1,50 @@
-import type { Entry } from "./entry.ts"
+import type { HistoryEntry } from "./entry.ts"
 import type { History } from "./messages.ts"
 
-/** An entry, and who wrote it down. */
-export type Told = Entry & Pick<History, "component"> & { readonly by: string }
+/** A history entry with its source. `by` is the speaker's node or the controller's Pod. */
+export type SourcedEntry = HistoryEntry & Pick<History, "component"> & { readonly by: string }
 
-export interface Heard {
+export interface FetchedHistory {
   readonly history: Pick<History, "component" | "name" | "nowMs" | "entries">
-  /** The clock of whoever has asked: when he asked, and when the answer came. */
-  readonly askedMs: number
-  readonly answeredMs: number
+  /** When the request was sent and the response received, in Unix milliseconds on the client's clock. */
+  readonly requestedAtMs: number
+  readonly receivedAtMs: number
 }
 
 /**
- * What all processes have written down, in order. Times are those of whoever asks: a clock that is certainly wrong is set
- * right. Entries of one process keep their order. What follows from another node's doing comes after it, although their
- * clocks differ by some milliseconds.
+ * Merges the histories of several processes, oldest first. Corrects clock offsets to the client's clock, and sorts each
+ * takeover before the hand-over that it caused.
  */
-export function merge(all: readonly Heard[]): readonly Told[] {
-  const told = all.flatMap(({ history, ...asked }) => {
-    const aheadMs = clockAheadMs(history.nowMs, asked)
+export function mergeHistories(all: readonly FetchedHistory[]): readonly SourcedEntry[] {
+  const entries = all.flatMap(({ history, ...timing }) => {
+    const aheadMs = clockAheadMs(history.nowMs, timing)
     const { component, name: by } = history
-    return history.entries.map((entry): Told => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }))
+    return history.entries.map((entry): SourcedEntry => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }))
   })
-  return causesFirst(told.toSorted((a, b) => a.atMs - b.atMs))
+  return sortCausesFirst(entries.toSorted((a, b) => a.atMs - b.atMs))
 }
 
-/** How far that clock is ahead of ours. 0: it may be right. */
-export function clockAheadMs(nowMs: number, { askedMs, answeredMs }: Pick<Heard, "askedMs" | "answeredMs">): number {
+/**
+ * Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time.
+ */
+export function clockAheadMs(
+  nowMs: number,
+  { requestedAtMs: askedMs, receivedAtMs: answeredMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
+): number {
   if (nowMs >= askedMs && nowMs <= answeredMs) return 0
   return Math.round(nowMs - (askedMs + answeredMs) / 2)
 }
 
-/** Clocks that are kept right by NTP differ by less. */
-const clocksDifferMs = 100
+/** Upper bound of the skew between clocks synchronized by NTP. */
+const maxSkewMs = 100
 
-/** A node that gives an address to another one has heard that one claim it: so that claim came first. */
-function causesFirst(told: readonly Told[]): readonly Told[] {
-  const ordered = [...told]
+/** Moves a node's claim before the hand-over to that node, if clock skew has reversed them. */
+function sortCausesFirst(entries: readonly SourcedEntry[]): readonly SourcedEntry[] {
+  const ordered = [...entries]
   for (let i = 0; i < ordered.length; i++) {
     const effect = ordered[i]
     if (effect === undefined || (effect.what !== "given-back" && effect.what !== "handed-over")) continue
-    const untilMs = effect.atMs + clocksDifferMs
+    const untilMs = effect.atMs + maxSkewMs
     let cause = i + 1
     while (cause < ordered.length && (ordered[cause]?.atMs ?? 0) <= untilMs && !isClaim(ordered[cause], effect)) cause++
     const claim = ordered[cause]
@@ -52,8 +56,8 @@ function causesFirst(told: readonly Told[]): readonly Told[] {
 }
 
 const isClaim = (
-  entry: Told | undefined,
-  { to, ips }: Extract<Told, { readonly what: "given-back" | "handed-over" }>,
+  entry: SourcedEntry | undefined,
+  { to, ips }: Extract<SourcedEntry, { readonly what: "given-back" | "handed-over" }>,
 ) =>
   entry !== undefined &&
   entry.by === to &&

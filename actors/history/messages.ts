@@ -2,25 +2,25 @@ import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { BookRequest, PoolAnswer } from "../../decisions/allocation/allocation-table.ts"
+import type { AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { ServiceOutcome } from "../../decisions/allocation/outcome.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { Announcement } from "../../decisions/announcement/transition.ts"
-import type { DecidedOn } from "../announcer/service.ts"
+import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdReport } from "../bfd/messages.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
 import type { BgpReport } from "../session/messages.ts"
-import type { Entry } from "./entry.ts"
+import type { HistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
- * What the history hears. Others tell it facts as they have them, after they have acted on them, and never wait for it. To
- * put the facts into words is its own work, so that a fault there harms nobody else.
+ * Messages to the history actor. Senders pass raw data and do not wait. The history formats it, so a formatting bug
+ * cannot affect them.
  */
 export type HistoryCommand =
   | AddressesDecided
-  /** The Service was deleted, or another load balancer serves it now. Its addresses are free. */
+  /** A Service released its addresses because it was deleted or changed its class. */
   | {
       readonly kind: "service-gone"
       readonly atMs: number
@@ -31,44 +31,44 @@ export type HistoryCommand =
   | Layer2Happened
   | BgpReport
   | BfdReport
-  /** A configuration has come into force, or was refused. */
+  /** A configuration was activated or rejected. */
   | { readonly kind: "configuration-judged"; readonly atMs: number; readonly condition: ConfigurationCondition }
-  | { readonly kind: "entry"; readonly entry: Entry }
-  | Read
-  /** The process is about to end: this is the last entry. Answered when the file has everything. */
+  | { readonly kind: "entry"; readonly entry: HistoryEntry }
+  | ReadHistory
+  /** Records the shutdown. The reply is sent when the file is complete. */
   | { readonly kind: "stopping"; readonly atMs: number; readonly replyTo: ActorRef<"written"> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<HistoryMetrics> }
 
-/** The controller has decided something new about the addresses of a Service. */
+/** An allocation decision that changed a Service. */
 export interface AddressesDecided {
   readonly kind: "addresses-decided"
   /** See the entry `address-given`. */
   readonly overwrittenBy?: string
   readonly atMs: number
   readonly service: ServiceKey
-  /** What it had before. */
+  /** The Service's addresses before the decision. */
   readonly before: readonly string[]
   readonly decision: Pick<ServiceOutcome, "state" | "ingress" | "condition">
   readonly because: readonly AllocationReason[]
-  readonly on: AllocatedOn
+  readonly on: AllocationInputs
 }
 
-/** The facts that a decision about addresses was made from. */
-export interface AllocatedOn {
+/** The inputs of an allocation decision. */
+export interface AllocationInputs {
   readonly service: ServiceFacts
   readonly pools: ReadonlyMap<string, Pool>
   readonly hints: AllocationHints
-  /** In the order in which the controller asked. */
-  readonly asked: readonly Asked[]
+  /** In request order. */
+  readonly exchanges: readonly PoolExchange[]
 }
 
-/** A question to a pool, and what the pool has answered. */
-export interface Asked {
-  readonly request: BookRequest
-  readonly answer: PoolAnswer
+/** A request to a pool, with its response. */
+export interface PoolExchange {
+  readonly request: AllocationRequest
+  readonly response: PoolResponse
 }
 
-/** This node announces something else for a Service than before. */
+/** A change in this node's announcement of a Service. */
 export interface AnnouncementChanged {
   readonly kind: "announcement-changed"
   readonly atMs: number
@@ -76,55 +76,55 @@ export interface AnnouncementChanged {
   readonly before: Announcement | undefined
   readonly after: Announcement | undefined
   readonly verdict: ServiceVerdict
-  readonly on: DecidedOn
+  readonly on: ElectionInput
 }
 
-export interface Read {
+export interface ReadHistory {
   readonly kind: "read"
-  readonly question: Question
-  /** If there is nothing to say: how long to wait for it. */
+  readonly query: HistoryQuery
+  /** How long to wait for a new entry if none matches. */
   readonly waitMs: number
-  readonly replyTo: ActorRef<Page>
+  readonly replyTo: ActorRef<HistoryPage>
 }
 
-export interface Question {
-  /** Only entries with one of these names: addresses, Services, nodes, peers. Empty: all. */
+export interface HistoryQuery {
+  /** Selects entries that mention one of these addresses, Services, nodes or peers. Empty selects all. */
   readonly about: readonly string[]
-  /** Also the facts that decisions were made from. `troupe history replay` needs them. */
+  /** Includes the inputs of decisions, for `troupe history replay`. */
   readonly facts?: boolean
-  /** Only what happened later, in Unix milliseconds. */
+  /** Selects entries after this time, in Unix milliseconds. */
   readonly sinceMs?: number
-  /** The `next` of the page before: only what came after it. */
+  /** Selects entries after this cursor, the `next` of a previous page. */
   readonly after?: string
 }
 
-export interface Page {
-  /** The oldest first. Each is the JSON of an `Entry`, or of a `Fact` if the question asks for facts. */
+export interface HistoryPage {
+  /** JSON lines, oldest first. Each is a `HistoryEntry` or a `RecordedFact`. */
   readonly lines: readonly string[]
-  /** For the question after this one. */
+  /** The cursor for the next query. */
   readonly next: string
-  /** Of the time before, only what still held then is known. Absent: nothing was forgotten. */
+  /** Before this Unix time, only active entries remain. Absent if no entry was dropped. */
   readonly completeSinceMs?: number
 }
 
-/** What `/debug/history` of one process answers. */
-export interface History extends Omit<Page, "lines"> {
+/** The response of `/debug/history`. */
+export interface History extends Omit<HistoryPage, "lines"> {
   readonly component: "controller" | "speaker"
-  /** Of the speaker's node, or of the controller's Pod. */
+  /** The name of the speaker's node or the controller's Pod. */
   readonly name: string
-  /** The clock of its host, in Unix milliseconds. */
+  /** The daemon's current time, in Unix milliseconds. */
   readonly nowMs: number
-  /** Subnets of the interfaces of its host: `192.0.2.0/24`. Absent: an older version does not say. */
+  /** The host's subnets as CIDRs. Older versions omit them. */
   readonly subnets?: readonly string[]
-  /** The oldest first. */
-  readonly entries: readonly Entry[]
+  /** Oldest first. */
+  readonly entries: readonly HistoryEntry[]
 }
 
 export interface HistoryMetrics {
   readonly entries: number
   readonly characters: number
-  /** Since the process began. */
+  /** Number of entries recorded since the start. */
   readonly written: number
-  /** Those that are missing from the file. */
+  /** Number of entries that could not be written to the file. */
   readonly lost: number
 }

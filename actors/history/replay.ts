@@ -4,83 +4,85 @@ import type { NodeFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { BookRequest } from "../../decisions/allocation/allocation-table.ts"
+import type { AllocationRequest } from "../../decisions/allocation/allocation-table.ts"
 import { converge } from "../../decisions/allocation/decide.ts"
-import { ingressOf } from "../../decisions/allocation/intent.ts"
+import { ingressOf } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { decideService } from "../../decisions/announcement/service.ts"
-import type { DecidedOn } from "../announcer/service.ts"
+import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { type Protocol, announcedAddresses, move } from "../../decisions/announcement/transition.ts"
 import { addressEntry } from "./addresses.ts"
-import { announcementEntry, reasonsOf } from "./announcements.ts"
-import type { Entry } from "./entry.ts"
-import type { Fact, ServiceFact, SpeakerFact } from "./facts.ts"
+import { announcementEntry, describeAnnouncementReasons } from "./announcements.ts"
+import type { HistoryEntry } from "./entry.ts"
+import type { RecordedFact, ServiceFact, SpeakerFact } from "./facts.ts"
 import { fromJson, toJson } from "./json-value.ts"
-import type { Asked } from "./messages.ts"
+import type { PoolExchange } from "./messages.ts"
 
-/** The result when this program makes the decisions of a process again, from the facts that the process had. */
-export interface Replay {
-  /** The node of the speaker. Absent: this is a controller, or nothing was decided. */
+/** The result of repeating a process's decisions with this version, from the recorded inputs. */
+export interface ReplayResult {
+  /** The speaker's node. Absent for a controller, or if there are no decisions. */
   readonly nodeName?: string
-  /** How many decisions come out as they did then. */
+  /** Number of decisions with the same result. */
   readonly same: number
-  readonly differences: readonly Difference[]
-  /** How many decisions cannot be made again, because the history does not have their facts. */
+  readonly differences: readonly ReplayDifference[]
+  /** Number of decisions whose inputs are missing. */
   readonly unknown: number
 }
 
 /**
- * `now` is a question to a pool if this program asks something that the controller did not ask then. The history does not have
- * the answer, so the decision ends there.
+ * A decision with a different result. `now` is a pool request if this version makes one that has no recorded response.
  */
-export interface Difference {
+export interface ReplayDifference {
   readonly was: Decision
-  readonly now: Entry | Unchanged | BookRequest
+  readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
 
-/** This program would change nothing. */
+/** This version would make no change. */
 interface Unchanged {
   readonly what: "unchanged"
   readonly because?: string
 }
 
-/** Entries about decisions. All other entries are about what a process saw or did. */
-type Decision = Extract<Entry, { readonly what: `address-${string}` | `announcement-${string}` }>
+/** The entries that can be replayed. */
+type Decision = Extract<HistoryEntry, { readonly what: `address-${string}` | `announcement-${string}` }>
 
-const isDecision = (entry: Entry | Fact): entry is Decision =>
+const isDecision = (entry: HistoryEntry | RecordedFact): entry is Decision =>
   entry.what.startsWith("address-") || entry.what.startsWith("announcement-")
 
-/** `recorded`: what one process has written down, the oldest first. Throws if a fact is not what this program writes. */
-export function replay(recorded: readonly (Entry | Fact)[]): Replay {
-  const known = new Known()
-  const differences: Difference[] = []
+/**
+ * Repeats the decisions in one process's history, which must be sorted oldest first.
+ * @throws {TypeError} if a recorded fact is malformed.
+ */
+export function replay(recorded: readonly (HistoryEntry | RecordedFact)[]): ReplayResult {
+  const facts = new FactStore()
+  const differences: ReplayDifference[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
-    if (entry.what === "fact") known.learn(entry)
+    if (entry.what === "fact") facts.add(entry)
     else if (isDecision(entry)) {
-      const now = "protocol" in entry ? announcementNow(entry, known) : addressesNow(entry, known)
+      const now = "protocol" in entry ? replayAnnouncement(entry, facts) : replayAllocation(entry, facts)
       if (now === undefined) unknown++
       else if (isSame(entry, now)) same++
       else differences.push({ was: entry, now })
     }
   }
-  return omitUndefined({ nodeName: known.nodeName, same, differences, unknown })
+  return omitUndefined({ nodeName: facts.nodeName, same, differences, unknown })
 }
 
-/** Two versions may give the same reason in different words. */
-const isSame = (was: Decision, now: Difference["now"]): boolean =>
+/** Ignores the reason text, whose wording may differ between versions. */
+const isSame = (was: Decision, now: ReplayDifference["now"]): boolean =>
   "what" in now &&
   isDeepStrictEqual({ ...was, because: "", overwrittenBy: "" }, { ...now, because: "", overwrittenBy: "" })
 
-function announcementNow(
+function replayAnnouncement(
   entry: Extract<Decision, { readonly protocol: Protocol }>,
-  known: Known,
-): Entry | Unchanged | undefined {
+  facts: FactStore,
+): HistoryEntry | Unchanged | undefined {
   const { atMs, service: key, protocol, ips } = entry
   const before = entry.what === "announcement-ended" ? ips : undefined
-  const on = known.announcementOf(key)
+  const on = facts.announcementOf(key)
   if (on === undefined) return undefined
   const verdict = decideService(on.service, on.endpoints, on.view, on)
   const { decision } = verdict
@@ -90,23 +92,23 @@ function announcementNow(
   return (
     announcementEntry(change, { atMs, service: key, verdict, on }) ?? {
       what: "unchanged",
-      because: reasonsOf(verdict, protocol),
+      because: describeAnnouncementReasons(verdict, protocol),
     }
   )
 }
 
-function addressesNow(
+function replayAllocation(
   entry: Extract<Decision, { readonly what: `address-${string}` }>,
-  known: Known,
-): Difference["now"] | undefined {
+  facts: FactStore,
+): ReplayDifference["now"] | undefined {
   const { atMs, service: key } = entry
-  const on = known.service(key)
+  const on = facts.service(key)
   if (on === undefined) return undefined
   // The Service was deleted: there is nothing to decide.
   if (on === "gone") return entry
-  const { service, hints = {}, asked } = on
-  if (asked === undefined) return undefined
-  const verdict = decideAgain(converge(service, known.pools, hints), asked)
+  const { service, hints = {}, exchanges } = on
+  if (exchanges === undefined) return undefined
+  const verdict = runWithRecordedResponses(converge(service, facts.pools, hints), exchanges)
   if ("kind" in verdict) return verdict
   return (
     addressEntry({ atMs, service: key, before: ingressOf(service), ...verdict }) ?? {
@@ -115,24 +117,27 @@ function addressesNow(
   )
 }
 
-/** The pools answer as they did then. */
-function decideAgain(deciding: ReturnType<typeof converge>, asked: readonly Asked[]): AllocationVerdict | BookRequest {
-  let step = deciding.next()
-  for (const { request, answer } of asked) {
+/** Runs a decision with the recorded pool responses. Returns the first request that was not recorded, if any. */
+function runWithRecordedResponses(
+  steps: ReturnType<typeof converge>,
+  exchanges: readonly PoolExchange[],
+): AllocationVerdict | AllocationRequest {
+  let step = steps.next()
+  for (const { request, response } of exchanges) {
     if (step.done === true || !isDeepStrictEqual(toJson(step.value), toJson(request))) break
-    step = deciding.next(answer)
+    step = steps.next(response)
   }
   return step.value
 }
 
-/** The facts that the process had when it wrote the entry that the replay has reached. */
-class Known {
+/** The recorded facts up to the current position of the replay. */
+class FactStore {
   readonly #facts = new Map<string, unknown>()
   #isComplete = false
   #view: ClusterView | undefined
   nodeName: string | undefined
 
-  learn({ about, is }: Fact): void {
+  add({ about, is }: RecordedFact): void {
     if (about === "everything") {
       this.#isComplete = true
       if (is === undefined) this.#facts.clear()
@@ -141,29 +146,29 @@ class Known {
     if (!about.startsWith("service ")) this.#view = undefined
   }
 
-  /** Undefined: the history does not say. */
+  /** Returns undefined if the Service's facts are missing. */
   service(key: ServiceKey): ServiceFact | "gone" | undefined {
     if (!this.#isComplete) return undefined
     return this.#facts.get(`service ${key}`) as ServiceFact | "gone" | undefined
   }
 
-  /** In the order of their names, as a configuration has them. */
+  /** Sorted by name, as in a compiled configuration. */
   get pools(): ReadonlyMap<string, Pool> {
     return new Map([...this.#all<Pool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 
-  announcementOf(key: ServiceKey): DecidedOn | undefined {
-    const known = this.service(key)
+  announcementOf(key: ServiceKey): ElectionInput | undefined {
+    const facts = this.service(key)
     const speaker = this.#speaker
-    if (known === undefined || speaker === undefined) return undefined
+    if (facts === undefined || speaker === undefined) return undefined
     this.#view ??= {
       ...speaker,
       snapshot: { pools: this.pools, peers: [] },
       nodes: new Map(this.#all<NodeFacts>("node")),
     }
     const view = this.#view
-    if (known === "gone") return { service: undefined, endpoints: undefined, view }
-    const { service, endpoints, shared, claims, order } = known
+    if (facts === "gone") return { service: undefined, endpoints: undefined, view }
+    const { service, endpoints, shared, claims, order } = facts
     const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
     const { election } = view
     if (election?.kind !== "on" || ip === undefined) return { service, endpoints, shared, view }

@@ -1,20 +1,20 @@
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { SessionReport } from "../session/messages.ts"
-import type { Entry } from "./entry.ts"
+import type { HistoryEntry } from "./entry.ts"
 
-/** The sessions that came up or went down between two reports. Tries to connect are no news. */
+/** Returns entries for the BGP session changes between two reports. Failed connection attempts are omitted. */
 export function sessionEntries(
   before: readonly SessionReport[],
   now: readonly SessionReport[],
   atMs: number,
-): readonly Entry[] {
+): readonly HistoryEntry[] {
   const known = new Map(before.map((session) => [session.name, session]))
-  const changes = now.flatMap((session): Entry[] => {
+  const changes = now.flatMap((session): HistoryEntry[] => {
     const earlier = known.get(session.name)
     known.delete(session.name)
     const [was, is] = [earlier?.state === "established", session.state === "established"]
     const { sinceMs, lastError = "it is connecting again" } = session
-    // It may have gone and come back between two reports.
+    // The session may have flapped between the two reports.
     const wasLost = was && (!is || earlier?.sinceMs !== sinceMs)
     return [
       ...(wasLost ? [{ ...aboutOf(session), atMs: sinceMs, what: "session-down" as const, because: lastError }] : []),
@@ -27,17 +27,20 @@ export function sessionEntries(
   const gone = [...known.values()].filter(({ state }) => state === "established")
   return [
     ...changes,
-    ...gone.map((session): Entry => {
+    ...gone.map((session): HistoryEntry => {
       const because = "the BGPPeer no longer applies to this node"
       return { ...aboutOf(session), atMs, what: "session-down", because }
     }),
   ]
 }
 
-/** The same for the paths that BFD watches. */
-export function pathEntries(before: readonly BfdSessionReport[], now: readonly BfdSessionReport[]): readonly Entry[] {
+/** Returns entries for the BFD sessions that went up or down between two reports. */
+export function bfdEntries(
+  before: readonly BfdSessionReport[],
+  now: readonly BfdSessionReport[],
+): readonly HistoryEntry[] {
   const wasUp = new Map(before.map(({ key, state }) => [key, state === "up"]))
-  return now.flatMap(({ key, state, peer: address, sinceMs: atMs, diagnostic }): Entry[] => {
+  return now.flatMap(({ key, state, peer: address, sinceMs: atMs, diagnostic }): HistoryEntry[] => {
     const isUp = state === "up"
     if (isUp === (wasUp.get(key) ?? false)) return []
     return [isUp ? { atMs, what: "path-up", address } : { atMs, what: "path-down", address, because: diagnostic }]

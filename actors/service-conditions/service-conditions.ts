@@ -20,9 +20,9 @@ export interface ServiceConditionsConfig {
   readonly api: ClusterApi
 }
 
-type Message = ApiMessage | { readonly kind: "look" }
+type Message = ApiMessage | { readonly kind: "reconcile" }
 
-interface Heard {
+interface ReceivedReport {
   readonly report: HeardServiceReport
   readonly atMs: number
   readonly fresh: boolean
@@ -30,52 +30,61 @@ interface Heard {
 
 interface KnownService {
   readonly uid: string
-  /** Those of `kinds` that it has, whatever they say. */
+  /** The conditions of the types in `kinds`. */
   readonly conditions: Readonly<Record<string, ServiceCondition>>
 }
 
 interface ServiceConditionsState {
   readonly api: ClusterApi
-  /** Services that have such a condition. */
+  /** Services that have a condition of a type in `kinds`. */
   readonly services: Map<ServiceKey, KnownService>
-  /** By node. Also of a report that was deleted: its speaker may be starting anew. */
-  readonly heard: Map<string, Heard>
-  /** Reports have been told once, and all Services. */
-  listed: boolean
-  synced: boolean
-  /** By the type of the condition. */
-  readonly told: Map<string, DesiredServiceConditions["services"]>
+  /**
+   * The latest report of each node. A deleted report counts until it expires, because its speaker may be restarting.
+   */
+  readonly received: Map<string, ReceivedReport>
+  /** Whether the initial lists of reports, and of all resources, are complete. */
+  hasListedReports: boolean
+  isSynced: boolean
+  /** The desired conditions last sent to the API client, by type. */
+  readonly lastSent: Map<string, DesiredServiceConditions["services"]>
 }
 
 const kinds = [splitBrain, reachable]
-const lookEveryMs = 5_000
+const expiryCheckMs = 5_000
 
 /**
- * Writes conditions into Services, from what speakers report. Speakers may not write into Services themselves: whoever may
- * could send the traffic of any Service to any address. This actor watches for itself, so that its faults are none of the
- * allocator's.
+ * Turns the speakers' reports into Service conditions. Speakers cannot write these themselves, because the right to
+ * update a Service's status would let them redirect its traffic. The actor has its own watch, so its crashes do not
+ * affect the allocator.
  */
 export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceConditionsState, Message> = {
   kind: "service-conditions",
   start({ api }, context) {
     const watched = { services: true, serviceReports: true }
     context.spawn({ id: "api", actor: apiActor, config: { api, watched, subscriber: context.self } })
-    return { api, services: new Map(), heard: new Map(), listed: false, synced: false, told: new Map() }
+    return {
+      api,
+      services: new Map(),
+      received: new Map(),
+      hasListedReports: false,
+      isSynced: false,
+      lastSent: new Map(),
+    }
   },
   receive(state, message, context) {
     if (message.kind === "service") {
-      if (!keep(state, message.key, message.service)) return state
-    } else if (message.kind === "service-reports") hear(state, message.reports, context)
-    else if (message.kind === "synced") state.synced = true
-    else if (message.kind !== "look") return state
-    if (state.synced) look(state, context)
+      if (!updateService(state, message.key, message.service)) return state
+    } else if (message.kind === "service-reports") onReports(state, message.reports, context)
+    else if (message.kind === "synced") state.isSynced = true
+    else if (message.kind !== "reconcile") return state
+    if (state.isSynced) reconcile(state, context)
     return state
   },
 }
 
-/** True: it matters here. */
-function keep(
-  { services, heard }: ServiceConditionsState,
+/** Updates the cached Service. Returns true if the conditions must be reconciled. */
+function updateService(
+  { services, received }: ServiceConditionsState,
   key: ServiceKey,
   service: ServiceFacts | undefined,
 ): boolean {
@@ -86,39 +95,44 @@ function keep(
   const known = services.get(key)
   if (service === undefined || present.length === 0) services.delete(key)
   else services.set(key, { uid: service.uid, conditions: Object.fromEntries(present) })
-  const isSaid = kinds.some(({ type, status }) => service?.conditions?.[type]?.status === status)
-  return !isDeepStrictEqual(known, services.get(key)) && (heard.size > 0 || isSaid)
+  const isSet = kinds.some(({ type, status }) => service?.conditions?.[type]?.status === status)
+  return !isDeepStrictEqual(known, services.get(key)) && (received.size > 0 || isSet)
 }
 
-function hear(state: ServiceConditionsState, reports: readonly HeardServiceReport[], context: Context<Message>): void {
-  const { heard, listed } = state
+function onReports(
+  state: ServiceConditionsState,
+  reports: readonly HeardServiceReport[],
+  context: Context<Message>,
+): void {
+  const { received, hasListedReports } = state
   const nowMs = context.environment.clock.monotonicMs()
-  const there = new Set(reports.map(({ nodeName }) => nodeName))
-  for (const [node, { atMs }] of heard) if (!there.has(node) && nowMs - atMs >= reportLastsMs) heard.delete(node)
+  const reportingNodes = new Set(reports.map(({ nodeName }) => nodeName))
+  for (const [node, { atMs }] of received)
+    if (!reportingNodes.has(node) && nowMs - atMs >= reportLastsMs) received.delete(node)
   for (const report of reports) {
-    if (heard.get(report.nodeName)?.report.renewed === report.renewed) continue
-    heard.set(report.nodeName, { report, atMs: nowMs, fresh: listed })
+    if (received.get(report.nodeName)?.report.renewed === report.renewed) continue
+    received.set(report.nodeName, { report, atMs: nowMs, fresh: hasListedReports })
   }
-  state.listed = true
+  state.hasListedReports = true
 }
 
-function look(state: ServiceConditionsState, context: Context<Message>): void {
+function reconcile(state: ServiceConditionsState, context: Context<Message>): void {
   const nowMs = context.environment.clock.monotonicMs()
-  const lasting = [...state.heard.values()].filter(
+  const unexpired = [...state.received.values()].filter(
     ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < reportLastsMs,
   )
   for (const kind of kinds) {
-    const services = conditionsFor(kind, state, lasting)
-    const before = state.told.get(kind.type) ?? new Map()
+    const services = conditionsFor(kind, state, unexpired)
+    const before = state.lastSent.get(kind.type) ?? new Map()
     if (isDeepStrictEqual(services, before)) continue
     recordEvents(kind, state, services, before)
-    state.told.set(kind.type, services)
+    state.lastSent.set(kind.type, services)
     state.api.desiredServiceConditions({ type: kind.type, services })
   }
-  if (lasting.length > 0) context.timers.set("look", lookEveryMs, { kind: "look" })
+  if (unexpired.length > 0) context.timers.set("reconcile", expiryCheckMs, { kind: "reconcile" })
 }
 
-/** One for each Service that did not say so before. */
+/** Records an Event for each Service that newly has the condition. */
 function recordEvents(
   { type, status, event }: ConditionKind,
   { services, api }: ServiceConditionsState,
@@ -127,10 +141,10 @@ function recordEvents(
 ): void {
   if (event === undefined) return
   for (const [key, { uid, condition }] of wanted) {
-    const isSaid = [services.get(key)?.conditions[type], before.get(key)?.condition].some(
+    const isSet = [services.get(key)?.conditions[type], before.get(key)?.condition].some(
       (one) => one?.status === status,
     )
-    if (condition.status !== status || isSaid) continue
+    if (condition.status !== status || isSet) continue
     const { message } = condition
     api.recordEvent({ key, uid, type: "Warning", reason: event, message, component: "metallb-controller" })
   }
@@ -139,19 +153,19 @@ function recordEvents(
 function conditionsFor(
   kind: ConditionKind,
   { services }: ServiceConditionsState,
-  lasting: readonly Heard[],
+  unexpired: readonly ReceivedReport[],
 ): DesiredServiceConditions["services"] {
   const claims = Map.groupBy(
-    lasting.flatMap(({ report: { findings }, fresh }) => findings.map((finding) => ({ ...finding, fresh }))),
+    unexpired.flatMap(({ report: { findings }, fresh }) => findings.map((finding) => ({ ...finding, fresh }))),
     ({ service }) => service,
   )
   const wanted = new Map<ServiceKey, { readonly uid: string; readonly condition: ServiceCondition }>()
   for (const key of new Set([...services.keys(), ...claims.keys()])) {
     const known = services.get(key)
-    const said = claims.get(key) ?? []
-    const uid = known?.uid ?? said[0]?.uid
-    const ofThisOne: readonly Claim[] = said.filter((claim) => claim.uid === uid)
-    const condition = conditionToWrite(kind, known?.conditions[kind.type], ofThisOne)
+    const reported = claims.get(key) ?? []
+    const uid = known?.uid ?? reported[0]?.uid
+    const matching: readonly Claim[] = reported.filter((claim) => claim.uid === uid)
+    const condition = conditionToWrite(kind, known?.conditions[kind.type], matching)
     if (uid !== undefined && condition !== undefined) wanted.set(key, { uid, condition })
   }
   return wanted

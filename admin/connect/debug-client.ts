@@ -4,7 +4,7 @@ import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import type { ServiceStatus, SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import type { Captured } from "../../actors/capture/messages.ts"
 import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
-import type { Heard } from "../../actors/history/merge.ts"
+import type { FetchedHistory } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
 import type { RoutesReport } from "../../actors/session/messages.ts"
 import type { Observations, ProbeTargets, Question } from "../../diagnosis/observations.ts"
@@ -112,7 +112,7 @@ export interface HistoryQuestion {
 export async function history(
   at: DebugAt,
   { about, facts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryQuestion,
-): Promise<Heard & { readonly history: History }> {
+): Promise<FetchedHistory & { readonly history: History }> {
   const query = new URLSearchParams()
   for (const name of about) query.append("about", name)
   if (facts) query.set("facts", "true")
@@ -121,7 +121,7 @@ export async function history(
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))
   const askedMs = Date.now()
   const said = await ask(at, "GET", `/debug/history?${query.toString()}`, silentMs + waitSeconds * 1000, signal)
-  return { askedMs, answeredMs: Date.now(), history: JSON.parse(said) as History }
+  return { requestedAtMs: askedMs, receivedAtMs: Date.now(), history: JSON.parse(said) as History }
 }
 
 const silentMs = 5_000

@@ -1,4 +1,4 @@
-import type { Entry } from "../../actors/history/entry.ts"
+import type { HistoryEntry } from "../../actors/history/entry.ts"
 import type { History } from "../../actors/history/messages.ts"
 import type { Disruption } from "../../diagnosis/known.ts"
 
@@ -16,7 +16,7 @@ export function disruptionsIn(
   return index
 }
 
-function classify(entry: Entry, node: string): readonly (readonly [string, Omit<Disruption, "agoMs">])[] {
+function classify(entry: HistoryEntry, node: string): readonly (readonly [string, Omit<Disruption, "agoMs">])[] {
   const reason = entry.because ?? ""
   if ("overwrittenBy" in entry)
     return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]

@@ -11,9 +11,9 @@ import { ourPods } from "../connect/pods.ts"
 import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
 import { type ObjectSet } from "../manifests/objects.ts"
 import { type SaidSession, saidIn } from "../manifests/said.ts"
-import { Allocation } from "../planning/allocation.ts"
-import { announced, inForce } from "../planning/announcements.ts"
-import { toldBy } from "../planning/told.ts"
+import { AllocationSimulator } from "../planning/allocation.ts"
+import { predictAnnouncements, compileActiveConfiguration } from "../planning/announcements.ts"
+import { collectLiveState } from "../planning/live-state.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { addressesOf, unique } from "../../diagnosis/words.ts"
 import { lostMembersOf } from "../status/checks.ts"
@@ -50,24 +50,24 @@ export interface Knowledge extends Pick<Known, "configurationFaults" | "gossipCu
 export function knowledgeOf(gathered: Gathered): Knowledge {
   const { objects, home, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
   const facts = clusterFacts(objects, home)
-  const allocation = new Allocation({ loadBalancerClass, namespace: home, objects })
+  const allocation = new AllocationSimulator({ loadBalancerClass, namespace: home, objects })
   const poolFaults = allocation.start(facts.services.values(), facts.configuration)
-  const force = inForce(facts, home)
-  const told = toldBy(statuses)
+  const force = compileActiveConfiguration(facts, home)
+  const told = collectLiveState(statuses)
   const { sessions } = saidIn(objects.values())
   const speakers = readySpeakers(facts.speakers, objects)
   const disruptions = disruptionsIn(gathered.histories ?? [])
   const ofKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(ofKind("Service").map((object) => [keyOf(object), object]))
   const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => sliceFacts(slice)?.service)
-  const faults = force.faults.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
+  const faults = force.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
   const rejected = unique(statuses.flatMap(({ configuration }) => configuration.faults))
   const shared = {
     home,
     nowMs,
     controller,
     nodes: facts.nodes,
-    pools: [...(force.whole?.pools.values() ?? [])],
+    pools: [...(force.clusterWide?.pools.values() ?? [])],
     peers: facts.configuration.peers.map(({ name }) => name),
     missingHistories: gathered.missingHistories ?? [],
     misplaced: gathered.misplaced ?? [],
@@ -83,12 +83,14 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
       return { kind: "other-class", theirs: service.loadBalancerClass ?? "" }
     if (allocation.pools === undefined)
       return { kind: "no-valid-pools", faults: poolFaults.map(({ object, text }) => `${object.name}: ${text}`) }
-    return { kind: "decided", verdict: allocation.judge(service) }
+    return { kind: "decided", verdict: allocation.preview(service) }
   }
 
   function poolFor({ ingress, labels }: ServiceFacts): Pool | undefined {
     const ips = ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
-    return ips.length === 0 || force.whole === undefined ? undefined : findServicePool(ips, force.whole, labels)
+    return ips.length === 0 || force.clusterWide === undefined
+      ? undefined
+      : findServicePool(ips, force.clusterWide, labels)
   }
 
   return {
@@ -101,7 +103,12 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
       if (service === undefined) return undefined
       const endpoints = facts.endpoints.get(key)
       const { nodes } = facts
-      const elected = announced(service, endpoints, force, omitUndefined({ nodes, speakers, loadBalancerClass, told }))
+      const elected = predictAnnouncements(
+        service,
+        endpoints,
+        force,
+        omitUndefined({ nodes, speakers, loadBalancerClass, live: told }),
+      )
       const pool = poolFor(service)
       const who = withActualLeader(elected, service, pool, statuses)
       const known = sessionsOf(who, statuses, sessions)

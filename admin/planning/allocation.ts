@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
-import { inOrder } from "../../actors/allocator/allocator-state.ts"
-import { concernsUs } from "../../actors/allocator/allocator.ts"
-import { heldBy } from "../../actors/allocator/service.ts"
+import { sortForAdoption } from "../../actors/allocator/allocator-state.ts"
+import { needsReconcile } from "../../actors/allocator/allocator.ts"
+import { readAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
 import { decodeProbeConflicts, probeConfigMap } from "../../config/address-probes.ts"
 import { parseRecords, retentionConfigMap } from "../../config/address-records.ts"
@@ -11,8 +11,8 @@ import type { ConfigurationFault } from "../../config/fault.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
-import { decide, wakesOthers } from "../../decisions/allocation/decide.ts"
-import { wantFrom, withIntent } from "../../decisions/allocation/intent.ts"
+import { decideAllocation, hasReleased } from "../../decisions/allocation/decide.ts"
+import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
 import { findConfigurationUses, findServiceUses } from "../../decisions/allocation/known-uses.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
@@ -22,7 +22,7 @@ import { textMap } from "../../kubernetes/client/json.ts"
 import { keyOfId, type ObjectSet } from "../manifests/objects.ts"
 
 /** The verdict of one simulated reconcile. */
-export interface Turn {
+export interface SimulatedReconcile {
   readonly key: ServiceKey
   readonly verdict: AllocationVerdict
 }
@@ -46,7 +46,7 @@ const maxReconcilesPerService = 50
 const nowMs = Number.MAX_SAFE_INTEGER
 
 /** Simulates the controller's allocator without actors, with the same decision functions in the same order. */
-export class Allocation {
+export class AllocationSimulator {
   readonly #services = new Map<ServiceKey, SimulatedService>()
   readonly #options: SimulationOptions
   readonly #reservations: Reservations
@@ -88,7 +88,7 @@ export class Allocation {
     const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
     this.#reservations.setKnownUses(key, findServiceUses(facts, loadBalancerClass))
-    if ((facts.loadBalancerClass ?? "") !== loadBalancerClass || (entry === undefined && !concernsUs(facts))) {
+    if ((facts.loadBalancerClass ?? "") !== loadBalancerClass || (entry === undefined && !needsReconcile(facts))) {
       this.#services.delete(key)
       this.#reservations.retention.release(key, nowMs)
       if (this.#table.release(key)) this.#requeueWaiting()
@@ -99,8 +99,8 @@ export class Allocation {
   }
 
   /** Reconciles until the queue is empty. With `expectsPools`, Services wait for the pool of their retained address. */
-  settle({ expectsPools = false } = {}): readonly Turn[] {
-    const results: Turn[] = []
+  settle({ expectsPools = false } = {}): readonly SimulatedReconcile[] {
+    const results: SimulatedReconcile[] = []
     const deferred: ServiceFacts[] = []
     const pools = this.#pools
     if (pools === undefined) return results
@@ -114,21 +114,21 @@ export class Allocation {
         deferred.push(entry.facts)
         continue
       }
-      const before = this.#table.holding(key)
+      const before = this.#table.assignmentOf(key)
       const verdict = this.#decide(entry.facts)
       entry.last = verdict
       entry.facts = applyVerdict(entry.facts, verdict)
       this.#reservations.retention.update(entry.facts, currentAddresses(entry.facts), pools, nowMs)
       results.push({ key, verdict })
-      if (wakesOthers(before, this.#table.holding(key))) this.#requeueWaiting()
+      if (hasReleased(before, this.#table.assignmentOf(key))) this.#requeueWaiting()
     }
     for (const facts of deferred) this.#queue.add(facts)
     return results
   }
 
   /** Returns the controller's decision for a Service without changing the simulation. */
-  judge(service: ServiceFacts): AllocationVerdict {
-    const assignment = this.#table.holding(service.key)
+  preview(service: ServiceFacts): AllocationVerdict {
+    const assignment = this.#table.assignmentOf(service.key)
     const verdict = this.#decide(service)
     this.#table.release(service.key)
     if (assignment !== undefined) this.#table.adopt(assignment)
@@ -151,11 +151,11 @@ export class Allocation {
 
   #decide(service: ServiceFacts): AllocationVerdict {
     this.#table.reserve(this.#reservations.takeChanges(this.#table.pools))
-    return decide(service, this.#table, this.#reservations.hintsFor(service))
+    return decideAllocation(service, this.#table, this.#reservations.hintsFor(service))
   }
 
   #requeueWaiting(): void {
-    const waiting = [...this.#services.values()].filter(({ last }) => last?.decision.waitingForRelease)
+    const waiting = [...this.#services.values()].filter(({ last }) => last?.decision.isWaitingForRelease)
     for (const { facts } of waiting.sort((a, b) => (a.facts.key < b.facts.key ? -1 : 1))) this.#queue.add(facts)
   }
 
@@ -166,19 +166,19 @@ export class Allocation {
     this.#pools = pools
     this.#reservations.markAllChanged()
     this.#queue.clear()
-    for (const key of inOrder(
-      [...this.#services].map(([key, { facts }]) => [key, { facts, last: { holding: before.holding(key) } }]),
+    for (const key of sortForAdoption(
+      [...this.#services].map(([key, { facts }]) => [key, { facts, last: { assignment: before.assignmentOf(key) } }]),
     )) {
       const facts = this.facts(key)
       if (facts === undefined) continue
       this.#queue.add(facts)
-      const assignment = before.holding(key) ?? heldBy(facts)
+      const assignment = before.assignmentOf(key) ?? readAssignment(facts)
       if (assignment !== undefined && findPools(facts, pools, assignment.addresses).ok) this.#table.adopt(assignment)
     }
   }
 }
 
 function applyVerdict(facts: ServiceFacts, { decision }: AllocationVerdict): ServiceFacts {
-  const want = decision.changed ? wantFrom(facts, facts, decision, false) : undefined
-  return want === undefined ? facts : withIntent(facts, { want })
+  const desired = decision.hasChanged ? buildDesiredStatus(facts, facts, decision, false) : undefined
+  return desired === undefined ? facts : applyPendingWrite(facts, { desired })
 }

@@ -9,20 +9,20 @@ export interface AnnouncementChange {
   readonly changes: boolean
   readonly layer2: { readonly before?: string; readonly after?: string; readonly because: readonly string[] }
   readonly bgp: {
-    readonly starts: readonly RouteAt[]
-    readonly stops: readonly RouteAt[]
+    readonly starts: readonly PlannedRoute[]
+    readonly stops: readonly PlannedRoute[]
     readonly because: readonly string[]
   }
 }
 
-/** One prefix to the same peers from these nodes. */
-export interface RouteAt {
+/** A prefix that several nodes advertise to the same peers. */
+export interface PlannedRoute {
   readonly prefix: string
   readonly peers: readonly string[]
   readonly nodes: readonly string[]
 }
 
-export function announcementChange(before: Announced, after: Announced): AnnouncementChange {
+export function compareAnnouncements(before: Announced, after: Announced): AnnouncementChange {
   const starts = without(after.bgp, before.bgp)
   const stops = without(before.bgp, after.bgp)
   const [was, is] = [before.layer2?.node, after.layer2?.node]
@@ -32,13 +32,15 @@ export function announcementChange(before: Announced, after: Announced): Announc
     layer2: omitUndefined({
       before: was,
       after: is,
-      because: was === is ? [] : layer2Because(after),
+      because: was === is ? [] : describeLayer2Reasons(after),
     }),
     bgp: {
-      starts: together(starts),
-      stops: together(stops),
+      starts: groupRoutes(starts),
+      stops: groupRoutes(stops),
       because: unique(
-        [...changed].flatMap((node) => outer(after, node) ?? bgpReasons(after.verdicts.get(node)).map(describeBgp)),
+        [...changed].flatMap(
+          (node) => serviceReasons(after, node) ?? bgpReasons(after.verdicts.get(node)).map(describeBgp),
+        ),
       ),
     },
   }
@@ -46,7 +48,7 @@ export function announcementChange(before: Announced, after: Announced): Announc
 
 type Routes = Announced["bgp"]
 
-/** What of `routes` is not in `others`, peer by peer: a peer that is added changes nothing for those that were there. */
+/** Returns the routes that are not in `others`, compared per peer. */
 const without = (routes: Routes, others: Routes): Routes => {
   const key = ({ node, prefix }: Routes[number], peer: string) => `${node} ${prefix} ${peer}`
   const known = new Set(others.flatMap((route) => route.peers.map((peer) => key(route, peer))))
@@ -56,26 +58,26 @@ const without = (routes: Routes, others: Routes): Routes => {
   })
 }
 
-const together = (routes: Routes): readonly RouteAt[] =>
+const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
   [...Map.groupBy(routes, ({ prefix, peers }) => `${prefix} ${peers.join(",")}`).values()].flatMap((same) => {
     const [first] = same
     return first ? [{ prefix: first.prefix, peers: first.peers, nodes: same.map(({ node }) => node) }] : []
   })
 
-/** What the leader says; without one, what keeps each node from it. */
-function layer2Because(after: Announced): readonly string[] {
+/** Returns the leader's reasons or, without a leader, each node's reasons for not announcing. */
+function describeLayer2Reasons(after: Announced): readonly string[] {
   const leader = after.layer2?.node
   if (leader !== undefined) return layer2Reasons(after.verdicts.get(leader)).map(describeLayer2)
-  const told = (reason: Layer2Reason) => (reason.rule === "members-unknown" ? [] : [describeLayer2(reason)])
+  const describeKnown = (reason: Layer2Reason) => (reason.rule === "members-unknown" ? [] : [describeLayer2(reason)])
   return unique(
     [...after.verdicts.keys()].flatMap(
-      (node) => outer(after, node) ?? layer2Reasons(after.verdicts.get(node)).flatMap(told),
+      (node) => serviceReasons(after, node) ?? layer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
     ),
   )
 }
 
-/** The rules before the protocols, when they end it. */
-function outer({ verdicts }: Announced, node: string): readonly string[] | undefined {
+/** Returns the reasons if the Service was rejected before any protocol was considered. */
+function serviceReasons({ verdicts }: Announced, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined

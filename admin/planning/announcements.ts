@@ -17,47 +17,52 @@ import type { Snapshot } from "../../config/snapshot.ts"
 import type { Announced } from "../../diagnosis/known.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterFacts } from "../manifests/facts.ts"
-import type { Told } from "./told.ts"
+import type { LiveSpeakerState } from "./live-state.ts"
 
-/** What a speaker on each node has in force. */
-export interface InForce extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
+/** The configuration that each node's speaker is expected to have active. */
+export interface ActiveConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, Snapshot>
   /** Returns the other Services that hold an election together with a Service. */
   readonly sharersOf: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
-  /** The configuration of all nodes together, and of what is for no node. Absent: no configuration is valid. */
-  readonly whole?: Snapshot
-  /** Of the newest resources, whichever node they are for. */
-  readonly faults: readonly ConfigurationFault[]
-  /** The snapshots are made without these, since they are not valid. Absent: nothing is left out. */
-  readonly without?: readonly string[]
+  /** The configuration without node filtering. Absent if none is valid. */
+  readonly clusterWide?: Snapshot
+  /** Errors in the latest resources, for all nodes. */
+  readonly errors: readonly ConfigurationFault[]
+  /** Invalid objects that the snapshots omit, as `Kind name`. Absent if there are none. */
+  readonly omitted?: readonly string[]
 }
 
 /**
- * A configuration that is not valid leaves what was in force before. Where that is not known, what is valid of the newest
- * comes closest to it. Peers of other nodes do not keep a node back.
+ * Compiles the configuration for each node. Where it is invalid, uses `before`, or else the valid subset of the
+ * resources as an approximation.
  */
-export function inForce(facts: ClusterFacts, namespace: string, before?: InForce): InForce {
+export function compileActiveConfiguration(
+  facts: ClusterFacts,
+  namespace: string,
+  before?: ActiveConfiguration,
+): ActiveConfiguration {
   const snapshots = new Map<string, Snapshot>()
   const { peers, bgpAdvertisements } = facts.configuration
   const differs = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
   const everywhere = compile(facts.configuration, { namespace })
-  const sound = everywhere.ok || before !== undefined ? undefined : soundPart(facts.configuration, namespace)
+  const validSubset =
+    everywhere.ok || before !== undefined ? undefined : compileValidSubset(facts.configuration, namespace)
   for (const nodeName of facts.nodes.keys()) {
     const compiled = differs ? compile(facts.configuration, { nodeName, namespace }) : everywhere
-    const snapshot = compiled.ok ? compiled.value : (before?.snapshots.get(nodeName) ?? sound?.snapshot)
+    const snapshot = compiled.ok ? compiled.value : (before?.snapshots.get(nodeName) ?? validSubset?.snapshot)
     if (snapshot !== undefined) snapshots.set(nodeName, snapshot)
   }
   return omitUndefined({
     snapshots,
     ignoresExcludeLabel: facts.ignoresExcludeLabel,
     sharersOf: sharersIn(facts),
-    whole: everywhere.ok ? everywhere.value : (before?.whole ?? sound?.snapshot),
-    faults: everywhere.ok ? [] : everywhere.error,
-    without: sound?.without,
+    clusterWide: everywhere.ok ? everywhere.value : (before?.clusterWide ?? validSubset?.snapshot),
+    errors: everywhere.ok ? [] : everywhere.error,
+    omitted: validSubset?.without,
   })
 }
 
-function sharersIn({ services, endpoints }: ClusterFacts): InForce["sharersOf"] {
+function sharersIn({ services, endpoints }: ClusterFacts): ActiveConfiguration["sharersOf"] {
   const addressesOf = (service: ServiceFacts | undefined) =>
     service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
   const byAddress = new NameIndex<Ip>()
@@ -75,8 +80,8 @@ function sharersIn({ services, endpoints }: ClusterFacts): InForce["sharersOf"] 
     })
 }
 
-/** The configuration without the objects that are at fault. Without one of them, others may have lost what they name. */
-function soundPart(configuration: ConfigurationFacts, namespace: string) {
+/** Removes invalid objects until the configuration compiles. Returns undefined if it never does. */
+function compileValidSubset(configuration: ConfigurationFacts, namespace: string) {
   const lists = {
     IPAddressPool: "pools",
     L2Advertisement: "l2Advertisements",
@@ -100,86 +105,91 @@ function soundPart(configuration: ConfigurationFacts, namespace: string) {
   }
 }
 
-export interface Watching {
+/** The nodes and speakers among which announcements are predicted. `off`: every node counts as a speaker. */
+export interface SpeakerContext {
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly speakers: ReadonlySet<string> | "off"
   readonly loadBalancerClass: string
-  /** What speakers say themselves. Absent: none was asked. */
-  readonly told?: Told
+  /** Absent if no speaker was queried. */
+  readonly live?: LiveSpeakerState
 }
 
-/** Nobody announces, and nothing was looked at. */
+/** The result for a Service that does not exist. */
 export const unannounced: Announced = { bgp: [], verdicts: new Map() }
 
 /**
- * Asks every speaker's decision. All of them find the same leader, so unless `inFull` the election is held once: the other
- * nodes' layer 2 verdicts are then left undecided.
+ * Computes which nodes announce a Service. Unless `inFull` is set, the election runs only once, and the other nodes'
+ * layer 2 verdicts stay undecided.
  */
-export function announced(
+export function predictAnnouncements(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
-  { snapshots, sharersOf, ignoresExcludeLabel }: InForce,
-  watching: Watching,
+  { snapshots, sharersOf, ignoresExcludeLabel }: ActiveConfiguration,
+  speakerContext: SpeakerContext,
   inFull = false,
 ): Announced {
   const verdicts = new Map<string, ServiceVerdict>()
   const bgp: Announced["bgp"][number][] = []
   let leader: string | undefined
   let layer2: Announced["layer2"]
-  const speakers = speakerNodes(watching, snapshots)
+  const speakers = speakerNodes(speakerContext, snapshots)
   const group = [{ service, endpoints }, ...sharersOf(service)]
   const decide = (on: ClusterView) =>
     decideService(service, endpoints, on, {
       shared: on.speakers === "unknown" ? undefined : sharedAddressOf(group, on),
     })
-  const ask = (nodeName: string, snapshot: Snapshot, elect: boolean) =>
-    watching.told?.verdict(nodeName, service.key) ??
-    decide(view(nodeName, snapshot, watching, elect, ignoresExcludeLabel))
+  const decideOn = (nodeName: string, snapshot: Snapshot, elect: boolean) =>
+    speakerContext.live?.verdict(nodeName, service.key) ??
+    decide(view(nodeName, snapshot, speakerContext, elect, ignoresExcludeLabel))
   for (const node of speakers) {
     const snapshot = snapshots.get(node)
     if (snapshot === undefined) continue
-    const verdict = ask(node, snapshot, inFull || leader === undefined || leader === node)
+    const verdict = decideOn(node, snapshot, inFull || leader === undefined || leader === node)
     verdicts.set(node, verdict)
     const { decision } = verdict
     if (decision.kind !== "considered") continue
     leader ??= leaderIn(decision.layer2.because)
     if (decision.bgp.decision.kind !== "announce") continue
     for (const { prefix, peers } of decision.bgp.decision.routes) {
-      const to = peersOf(watching.told?.peers(node) ?? peersFor(snapshot, watching.nodes.get(node)), peers)
+      const to = peersOf(speakerContext.live?.peers(node) ?? peersFor(snapshot, speakerContext.nodes.get(node)), peers)
       if (to.length > 0) bgp.push({ node, prefix, peers: to })
     }
   }
-  // The leader may have been asked before it was known to be one.
+  // The leader may have been evaluated without an election.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
-    const verdict = ask(leader, own, true)
+    const verdict = decideOn(leader, own, true)
     verdicts.set(leader, verdict)
     const decision = verdict.decision.kind === "considered" ? verdict.decision.layer2.decision : undefined
-    // It leads, and answers nowhere.
+    // A leader without a matching interface does not announce.
     if (decision?.kind === "announce" && !decision.interfacesMissing)
       layer2 = { node: leader, interfaces: decision.interfaces }
   }
   return omitUndefined({ layer2, bgp, verdicts })
 }
 
-/** Every node counts where no speaker Pod is known. */
-function speakerNodes({ nodes, speakers, told }: Watching, snapshots: InForce["snapshots"]): readonly string[] {
-  const all = told?.speakers ?? speakers
+/** Returns the nodes with a speaker, or all nodes if no speaker Pod is known. */
+function speakerNodes(
+  { nodes, speakers, live }: SpeakerContext,
+  snapshots: ActiveConfiguration["snapshots"],
+): readonly string[] {
+  const all = live?.speakers ?? speakers
   return [...(all === "off" ? nodes.keys() : all)].filter((node) => snapshots.has(node)).sort()
 }
 
+/** Returns the winner of the layer 2 election, or undefined if none was held. */
 export const leaderIn = (because: readonly Layer2Reason[]): string | undefined =>
   because.flatMap((reason) => (reason.rule === "election" ? reason.candidates : []))[0]?.node
 
 function view(
   nodeName: string,
   snapshot: Snapshot,
-  watching: Watching,
+  speakerContext: SpeakerContext,
   elect: boolean,
   ignoreExcludeLoadBalancer: boolean,
 ): ClusterView {
-  const { nodes, loadBalancerClass, told } = watching
-  const speakers = told?.speakers ?? watching.speakers
+  const { nodes, loadBalancerClass, live } = speakerContext
+  const speakers = live?.speakers ?? speakerContext.speakers
   return {
     nodeName,
     snapshot,
@@ -190,11 +200,11 @@ function view(
   }
 }
 
-/** The peers that this node has. */
+/** Returns the names of the BGPPeers that select the node. */
 const peersFor = (snapshot: Snapshot, node: NodeFacts | undefined): readonly string[] =>
   snapshot.peers.filter(({ nodeSelectors }) => selectsAny(nodeSelectors, node?.labels ?? {})).map(({ name }) => name)
 
-/** Those that the route goes to. */
+/** Filters peers by an advertisement's list. An empty list selects all. */
 const peersOf = (peers: readonly string[], named: readonly string[]): readonly string[] =>
   peers.filter((name) => named.length === 0 || named.includes(name))
 

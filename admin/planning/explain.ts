@@ -1,5 +1,10 @@
-import { incompatibility, tiersFor } from "../../decisions/allocation/compatibility.ts"
-import { type AllocationReason, describe, describeRefusal, methodText } from "../../decisions/allocation/reasons.ts"
+import { checkPoolAccess, rankPools } from "../../decisions/allocation/compatibility.ts"
+import {
+  type AllocationReason,
+  describeAllocationReason,
+  describeRefusal,
+  methodText,
+} from "../../decisions/allocation/reasons.ts"
 import {
   poolAnnotation,
   requestedAddresses,
@@ -21,32 +26,33 @@ import { singleLine } from "../../common/plain-text.ts"
 import { annotationWarnings } from "../../diagnosis/annotations.ts"
 import { orderIn } from "../status/layer2.ts"
 import { isUp } from "../status/session-states.ts"
-import { Allocation } from "./allocation.ts"
-import { announced, type InForce, inForce } from "./announcements.ts"
-import type { Told } from "./told.ts"
+import { AllocationSimulator } from "./allocation.ts"
+import { predictAnnouncements, type ActiveConfiguration, compileActiveConfiguration } from "./announcements.ts"
+import type { LiveSpeakerState } from "./live-state.ts"
 
+/** The result of `troupe explain` for one Service. */
 export interface Explanation {
   readonly service: ServiceKey
   readonly addresses: readonly string[]
-  /** Where the addresses came from, as the Service says. */
+  /** The pool in the Service's annotation. */
   readonly pool?: string
-  /** What the Service asks for, and what bears on it. */
-  readonly asks: readonly string[]
+  /** The fields and annotations that affect allocation, as text. */
+  readonly request: readonly string[]
   readonly allocation: {
     readonly state: "assigned" | "waiting" | "not-wanted" | "not-decided"
-    /** The rules that led to what it has or has not, in order. */
+    /** The reasons of the allocation decision, in order. */
     readonly because: readonly string[]
-    /** The rule by which the pool is the one. */
+    /** The rule that selects the pool. */
     readonly rule?: string
-    /** Each pool, in the order in which they would be tried today. */
-    readonly pools: readonly { readonly pool: string; readonly says: string }[]
-    /** The controller would change this as soon as it looks. */
+    /** The result of each pool, in the order in which they are tried. */
+    readonly pools: readonly { readonly pool: string; readonly result: string }[]
+    /** Changes that the controller has not written yet. */
     readonly due?: readonly string[]
   }
   readonly sharesWith: readonly ServiceKey[]
   readonly announcements: {
     readonly layer2?: string
-    /** Nodes that could answer ARP and NDP: the one that does, then who comes next. */
+    /** The layer 2 candidates: the leader, then the standbys. */
     readonly order: readonly string[]
     readonly election: readonly string[]
     readonly nodes: readonly NodeExplanation[]
@@ -66,40 +72,43 @@ interface ProtocolExplanation {
 }
 
 export interface ExplainOptions {
-  readonly home: string
+  readonly installNamespace: string
   readonly loadBalancerClass: string
-  /** What speakers say that they have in force. Absent: none was asked. */
-  readonly told?: Told
+  /** Absent if no speaker was queried. */
+  readonly live?: LiveSpeakerState
 }
 
-/** Why a Service has what it has. Undefined: there is no such Service. */
+/** Explains a Service's addresses and announcements. Returns undefined if the Service does not exist. */
 export const explainService = (objects: ObjectSet, key: ServiceKey, options: ExplainOptions): Explanation | undefined =>
-  explainer(objects, options)(key)
+  createExplainer(objects, options)(key)
 
-/** The same for many Services of one cluster: what they have in common is worked out once. */
-export function explainer(objects: ObjectSet, options: ExplainOptions): (key: ServiceKey) => Explanation | undefined {
-  const facts = clusterFacts(objects, options.home)
-  const allocation = new Allocation({ ...options, namespace: options.home, objects })
-  const faults = allocation.start(facts.services.values(), facts.configuration)
-  const force = inForce(facts, options.home)
-  const said = saidIn(objects.values())
+/** Returns a function like `explainService` that shares the cluster-wide work between calls. */
+export function createExplainer(
+  objects: ObjectSet,
+  options: ExplainOptions,
+): (key: ServiceKey) => Explanation | undefined {
+  const facts = clusterFacts(objects, options.installNamespace)
+  const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
+  const errors = allocation.start(facts.services.values(), facts.configuration)
+  const active = compileActiveConfiguration(facts, options.installNamespace)
+  const reported = saidIn(objects.values())
   return (key) => {
     const service = facts.services.get(key)
-    return service && explainOne(service, { facts, allocation, faults, force, said }, options)
+    return service && explainOne(service, { facts, allocation, errors, active, reported }, options)
   }
 }
 
-interface Common {
+interface ExplainContext {
   readonly facts: ClusterFacts
-  readonly allocation: Allocation
-  readonly faults: readonly ConfigurationFault[]
-  readonly force: InForce
-  readonly said: Said
+  readonly allocation: AllocationSimulator
+  readonly errors: readonly ConfigurationFault[]
+  readonly active: ActiveConfiguration
+  readonly reported: Said
 }
 
 function explainOne(
   service: ServiceFacts,
-  { facts, allocation, faults, force, said }: Common,
+  { facts, allocation, errors, active, reported }: ExplainContext,
   options: ExplainOptions,
 ): Explanation {
   const { key } = service
@@ -109,29 +118,34 @@ function explainOne(
     service: key,
     addresses,
     pool,
-    asks: [...asksOf(service).map(singleLine), ...annotationWarnings(service).map((text) => `warning: ${text}`)],
+    request: [
+      ...describeRequest(service).map(singleLine),
+      ...annotationWarnings(service).map((text) => `warning: ${text}`),
+    ],
     allocation: explainAllocation(service, allocation, options),
     sharesWith: [...facts.services.values()]
       .filter((other) => other.key !== key && other.ingress.some(({ ip }) => addresses.includes(ip)))
       .map((other) => other.key),
-    announcements: explainAnnouncements(service, facts, force, said, options),
+    announcements: explainAnnouncements(service, facts, active, reported, options),
     notes: [
-      ...faults.map(
+      ...errors.map(
         ({ object, text }) =>
           `the pools are invalid, so the last valid ones stay active: ${object.kind} ${object.name}: ${text}`,
       ),
-      ...facts.unreadable.map(({ id, text }) => `${idText(id)} is ignored because it does not match its schema: ${text}`),
-      ...(force.without === undefined || options.told !== undefined
+      ...facts.unreadable.map(
+        ({ id, text }) => `${idText(id)} is ignored because it does not match its schema: ${text}`,
+      ),
+      ...(active.omitted === undefined || options.live !== undefined
         ? []
         : [
-            `the configuration is invalid, so the last valid one stays active. Announcements are predicted without ${force.without.join(", ")}`,
+            `the configuration is invalid, so the last valid one stays active. Announcements are predicted without ${active.omitted.join(", ")}`,
           ]),
       ...(facts.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
     ],
   })
 }
 
-function asksOf(service: ServiceFacts): readonly string[] {
+function describeRequest(service: ServiceFacts): readonly string[] {
   const { type, loadBalancerClass, clusterIPs, ipFamilyPolicy, ipFamilies, externalTrafficPolicy } = service
   const requested = requestedAddresses(service)
   const pool = requestedPool(service)
@@ -142,14 +156,16 @@ function asksOf(service: ServiceFacts): readonly string[] {
     ...(requested.ok && requested.value.length > 0 ? [`addresses ${requested.value.join(", ")}`] : []),
     ...(requested.ok ? [] : [describeRefusal(requested.error)]),
     ...(pool === "" ? [] : [`pool ${pool}`]),
-    ...(sharing === "" ? [] : [`may share its address with Services that have the sharing key ${sharing} and other ports`]),
+    ...(sharing === ""
+      ? []
+      : [`may share its address with Services that have the sharing key ${sharing} and other ports`]),
     `ports ${ports.join(", ") || "none"}, externalTrafficPolicy ${externalTrafficPolicy || "Cluster"}`,
   ]
 }
 
 function explainAllocation(
   service: ServiceFacts,
-  allocation: Allocation,
+  allocation: AllocationSimulator,
   { loadBalancerClass }: ExplainOptions,
 ): Explanation["allocation"] {
   const { pools } = allocation
@@ -159,14 +175,14 @@ function explainAllocation(
     return { state: "not-decided", because, pools: [] }
   }
   if (pools === undefined) return { state: "not-decided", because: ["no valid pools are known"], pools: [] }
-  const verdict = allocation.judge(service)
-  const { state, changed, ingress } = verdict.decision
+  const verdict = allocation.preview(service)
+  const { state, hasChanged: changed, ingress } = verdict.decision
   const rule = verdict.decision.condition?.status === "True" ? verdict.decision.condition.message : undefined
   return omitUndefined({
     state,
-    because: verdict.because.map(describe),
+    because: verdict.because.map(describeAllocationReason),
     rule,
-    pools: explainPools(service, pools, allocation.judge({ ...service, ingress: [] }).because),
+    pools: explainPools(service, pools, allocation.preview({ ...service, ingress: [] }).because),
     ...(changed &&
       ingress.join() !== service.ingress.map(({ ip }) => ip).join() && {
         due: [`it should have ${ingress.join(", ") || "no address"}, but the controller has not updated it yet`],
@@ -174,58 +190,59 @@ function explainAllocation(
   })
 }
 
-/** What each pool answers to a Service that holds nothing, those first that are tried first. */
+/** Describes each pool's result for the Service as if it were new, in the order in which pools are tried. */
 function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, because: readonly AllocationReason[]) {
-  const { pinned, open } = tiersFor(service, pools)
+  const { pinned, open } = rankPools(service, pools)
   const tried = [...pinned, ...open]
   const order = [...tried, ...[...pools.values()].filter((pool) => !tried.includes(pool))]
   const requested = requestedAddresses(service)
-  const asked = requestedPool(service)
-  const given = because.find((reason) => reason.kind === "assigned")
+  const requestedName = requestedPool(service)
+  const assigned = because.find((reason) => reason.kind === "assigned")
   return order.map((pool) => {
     const refusals = because.filter((reason) => reason.kind === "pool-passed-over" && reason.pool === pool.name)
-    const refused = incompatibility(pool, service)
-    const says = (): string => {
-      if (given?.pool.split(",").includes(pool.name))
-        return `would assign ${given.addresses.join(", ")} (${methodText[given.how]})`
-      if (refusals.length > 0) return [...new Set(refusals.map(describe))].join("; ")
+    const refused = checkPoolAccess(pool, service)
+    const result = (): string => {
+      if (assigned?.pool.split(",").includes(pool.name))
+        return `would assign ${assigned.addresses.join(", ")} (${methodText[assigned.method]})`
+      if (refusals.length > 0) return [...new Set(refusals.map(describeAllocationReason))].join("; ")
       if (refused !== undefined) return describeRefusal(refused)
       if (requested.ok && requested.value.length > 0) return "skipped: the Service requests specific addresses"
-      if (asked !== "" && !requestedPools(service).includes(pool.name))
-        return `skipped: the Service requests pool ${asked}`
+      if (requestedName !== "" && !requestedPools(service).includes(pool.name))
+        return `skipped: the Service requests pool ${requestedName}`
       const refusal = because.findLast((reason) => reason.kind === "not-assigned")
-      if (asked !== "") return refusal === undefined ? "skipped" : describe(refusal)
-      if (!pool.autoAssign) return describe({ kind: "pool-passed-over", pool: pool.name, because: "auto-assign-off" })
+      if (requestedName !== "") return refusal === undefined ? "skipped" : describeAllocationReason(refusal)
+      if (!pool.autoAssign)
+        return describeAllocationReason({ kind: "pool-passed-over", pool: pool.name, because: "auto-assign-off" })
       if (!tried.includes(pool)) return "skipped: its serviceAllocation matches no namespace"
-      if (given?.how === "retained") return "skipped: the Service has a retained address"
-      if (given !== undefined) return `skipped: pool ${given.pool} comes first`
-      return refusal === undefined ? "skipped" : describe(refusal)
+      if (assigned?.method === "retained") return "skipped: the Service has a retained address"
+      if (assigned !== undefined) return `skipped: pool ${assigned.pool} comes first`
+      return refusal === undefined ? "skipped" : describeAllocationReason(refusal)
     }
-    return { pool: pool.name, says: says() }
+    return { pool: pool.name, result: result() }
   })
 }
 
 function explainAnnouncements(
   service: ServiceFacts,
   facts: ClusterFacts,
-  force: InForce,
-  said: Said,
-  { loadBalancerClass, told }: ExplainOptions,
+  active: ActiveConfiguration,
+  reported: Said,
+  { loadBalancerClass, live }: ExplainOptions,
 ): Explanation["announcements"] {
   const { nodes, speakers, endpoints } = facts
-  const { layer2, bgp, verdicts } = announced(
+  const { layer2, bgp, verdicts } = predictAnnouncements(
     service,
     endpoints.get(service.key),
-    force,
-    omitUndefined({ nodes, speakers, loadBalancerClass, told }),
+    active,
+    omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
-  // What it is computed from is not what is in force, so the speakers' own words count.
-  const written = force.without === undefined || told !== undefined ? undefined : said.announced.get(service.key)
+  // With an invalid configuration the prediction is unreliable, so use the speakers' status objects.
+  const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)
   const election = layer2Texts(decided, "election")
-  const silent = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
+  const unevaluated = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
   return omitUndefined({
     layer2: leader,
     order: decided === undefined ? [] : orderIn(decided),
@@ -234,24 +251,24 @@ function explainAnnouncements(
       ...[...verdicts].map(([node, verdict]): NodeExplanation => {
         const leads = node === layer2?.node
         const own = bgp.filter((route) => route.node === node)
-        const down = own.length === 0 ? [] : downSessions(said, node, own)
+        const down = own.length === 0 ? [] : downSessions(reported, node, own)
         return {
           node,
-          layer2: { announces: leads, because: layer2Because(verdict, leads, layer2?.node) },
+          layer2: { announces: leads, because: describeLayer2Reasons(verdict, leads, layer2?.node) },
           bgp: {
             announces: own.some(({ peers }) => peers.some((peer) => !down.some((one) => one.peer === peer))),
             because:
               own.length > 0
                 ? [...own.map(({ prefix, peers }) => `${prefix} to ${peers.join(", ")}`), ...down.map(downText)]
-                : bgpBecause(verdict, force.snapshots.get(node)?.peers.length ?? 0),
+                : describeBgpReasons(verdict, active.snapshots.get(node)?.peers.length ?? 0),
           },
         }
       }),
-      ...silent.map((node): NodeExplanation => {
+      ...unevaluated.map((node): NodeExplanation => {
         const because = [
-          force.snapshots.has(node)
+          active.snapshots.has(node)
             ? "no speaker Pod runs there"
-            : `no valid configuration: ${force.faults[0]?.text ?? ""}`,
+            : `no valid configuration: ${active.errors[0]?.text ?? ""}`,
         ]
         return { node, layer2: { announces: false, because }, bgp: { announces: false, because } }
       }),
@@ -259,7 +276,7 @@ function explainAnnouncements(
   })
 }
 
-/** Sessions that should carry the routes and are not established. Of others nothing is known. */
+/** Returns the sessions for these routes that are reported as not established. */
 const downSessions = (
   { sessions }: Said,
   node: string,
@@ -281,8 +298,8 @@ function layer2Texts(verdict: ServiceVerdict | undefined, rule: "election"): rea
   return because.filter((reason) => reason.rule === rule || reason.rule === "node-dropped").map(describeLayer2)
 }
 
-/** The election and who was dropped are said once for all nodes. */
-function layer2Because(verdict: ServiceVerdict, leads: boolean, leader: string | undefined): readonly string[] {
+/** Returns one node's layer 2 reasons, without the election, which is shown once for all nodes. */
+function describeLayer2Reasons(verdict: ServiceVerdict, leads: boolean, leader: string | undefined): readonly string[] {
   const considered = consideredIn(verdict)
   if (considered === undefined) return verdict.because.map(describeService)
   const { because } = considered.layer2
@@ -291,12 +308,10 @@ function layer2Because(verdict: ServiceVerdict, leads: boolean, leader: string |
   return own.length > 0 ? own.map(describeLayer2) : [`${leader ?? "no node"} leads`]
 }
 
-function bgpBecause(verdict: ServiceVerdict, peers: number): readonly string[] {
+function describeBgpReasons(verdict: ServiceVerdict, peers: number): readonly string[] {
   const considered = consideredIn(verdict)
   if (considered === undefined) return verdict.because.map(describeService)
   const { decision, because } = considered.bgp
   if (decision.kind === "withhold") return because.map(describeBgp)
-  return [
-    peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node",
-  ]
+  return [peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node"]
 }

@@ -1,4 +1,4 @@
-import { describe } from "../../decisions/allocation/reasons.ts"
+import { describeAllocationReason } from "../../decisions/allocation/reasons.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ConfigurationFault } from "../../config/fault.ts"
@@ -11,24 +11,31 @@ import { type ClusterFamilies, completeService, familiesOf } from "../manifests/
 import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
 import { idOf, idText, isOurs, keyOfId, type ObjectSet } from "../manifests/objects.ts"
 import type { Manifest } from "../manifests/parse.ts"
-import { Allocation, type Turn } from "./allocation.ts"
-import { announced, type InForce, inForce, unannounced, type Watching } from "./announcements.ts"
-import { type AnnouncementChange, announcementChange } from "./announcement-change.ts"
+import { AllocationSimulator, type SimulatedReconcile } from "./allocation.ts"
+import {
+  predictAnnouncements,
+  type ActiveConfiguration,
+  compileActiveConfiguration,
+  unannounced,
+  type SpeakerContext,
+} from "./announcements.ts"
+import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
 
 export interface PlanOptions {
-  /** Where the resources live. */
-  readonly home: string
+  /** The namespace in which Troupe is installed. */
+  readonly installNamespace: string
   readonly loadBalancerClass: string
 }
 
+/** The result of `troupe plan`. */
 export interface Plan {
-  /** The configuration after it is valid, and an API server takes every object. */
+  /** The API server would accept every object, and the resulting configuration is valid. */
   readonly valid: boolean
   readonly objects: readonly ObjectChange[]
-  readonly faults: readonly PlanFault[]
+  readonly errors: readonly PlanError[]
   /** Services that change, in key order. */
   readonly services: readonly ServiceChange[]
-  /** Services of ours that stay as they are. */
+  /** Number of managed Services that do not change. */
   readonly unchanged: number
   readonly notes: readonly string[]
 }
@@ -38,12 +45,13 @@ export interface ObjectChange {
   readonly change: "create" | "change" | "none" | "refused"
 }
 
-export interface PlanFault {
+export interface PlanError {
   readonly object: string
   readonly field?: string
   readonly text: string
 }
 
+/** The predicted changes to the addresses and announcements of one Service. */
 export interface ServiceChange {
   readonly service: ServiceKey
   readonly addresses: {
@@ -56,99 +64,105 @@ export interface ServiceChange {
   readonly notes: readonly string[]
 }
 
-/** What applying the manifests would change. Nothing is asked and nothing is written: it is all in the objects. */
+/** Predicts the changes that applying `manifests` to the `present` objects would cause. Does no I/O. */
 export function plan(present: ObjectSet, manifests: readonly Manifest[], options: PlanOptions): Plan {
-  const { home } = options
-  const now = clusterFacts(present, home)
-  const allocation = new Allocation({ ...options, namespace: home, objects: present })
-  const standing = allocation.start(now.services.values(), now.configuration)
-  const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.changed ? [key] : [])))
+  const { installNamespace } = options
+  const now = clusterFacts(present, installNamespace)
+  const allocation = new AllocationSimulator({ ...options, namespace: installNamespace, objects: present })
+  const initialErrors = allocation.start(now.services.values(), now.configuration)
+  const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
 
-  const applying = applyAll(present, manifests, home)
-  const turns: Turn[] = []
+  const applying = applyAll(present, manifests, installNamespace)
+  const reconciles: SimulatedReconcile[] = []
   const existingPools = allocation.pools
-  let refused: readonly ConfigurationFault[] = standing
+  let refused: readonly ConfigurationFault[] = initialErrors
   for (const { key, object } of applying.steps) {
-    if (object["kind"] === "Service") follow(allocation, key, object, home)
+    if (object["kind"] === "Service") applyService(allocation, key, object, installNamespace)
     else refused = allocation.configure(applying.configurationAfter(key))
-    turns.push(
+    reconciles.push(
       ...allocation.settle({
         expectsPools: allocation.pools?.keys().some((name) => !existingPools?.has(name)) ?? false,
       }),
     )
   }
-  turns.push(...allocation.settle())
-  const then = clusterFacts(applying.objects, home)
-  const before = inForce(now, home)
-  const after = inForce(then, home, before)
-  const faults = [
-    ...applying.faults,
-    ...[...after.faults, ...refused]
+  reconciles.push(...allocation.settle())
+  const then = clusterFacts(applying.objects, installNamespace)
+  const before = compileActiveConfiguration(now, installNamespace)
+  const after = compileActiveConfiguration(then, installNamespace, before)
+  const errors = [
+    ...applying.errors,
+    ...[...after.errors, ...refused]
       .map(({ object, field, text, other }) =>
-        omitUndefined<PlanFault>({
-          object: idText({ ...object, namespace: home }),
+        omitUndefined<PlanError>({
+          object: idText({ ...object, namespace: installNamespace }),
           field,
-          text: other === undefined ? text : `${text} of ${idText({ ...object, namespace: home, name: other })}`,
+          text:
+            other === undefined
+              ? text
+              : `${text} of ${idText({ ...object, namespace: installNamespace, name: other })}`,
         }),
       )
       .filter(({ object, text }, i, all) => all.findIndex((f) => f.object === object && f.text === text) === i),
   ]
-  const compare = comparing(now, before, then, after, allocation, turns, options)
+  const compare = createComparer(now, before, then, after, allocation, reconciles, options)
   const keys = [...new Set([...now.services.keys(), ...then.services.keys()])].sort()
   const changes = keys.flatMap((key) => compare(key) ?? [])
   const startsToWait = ({ service, addresses }: ServiceChange) =>
-    addresses.after.length === 0 && asksForAddress(then, service) && !asksForAddress(now, service)
+    addresses.after.length === 0 && isLoadBalancer(then, service) && !isLoadBalancer(now, service)
   const moving = changes
     .filter((change) => isChange(change) || startsToWait(change))
     .map((change) => withDue(change, due))
   return {
-    valid: faults.length === 0,
+    valid: errors.length === 0,
     objects: applying.changes,
-    faults,
+    errors,
     services: moving,
     unchanged: changes.length - moving.length,
     notes: [
-      ...(standing.length > 0
+      ...(initialErrors.length > 0
         ? ["the current pools are invalid and the active ones are unknown, so no address is predicted"]
         : []),
-      ...(before.faults.length > 0
+      ...(before.errors.length > 0
         ? ["the current configuration is invalid, so the current announcements are unknown"]
         : []),
-      ...then.unreadable.map(({ id, text }) => `${idText(id)} is ignored because it does not match its schema: ${text}`),
+      ...then.unreadable.map(
+        ({ id, text }) => `${idText(id)} is ignored because it does not match its schema: ${text}`,
+      ),
       ...(now.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
       ...applying.notes,
-      ...atOnce(present, now, applying, allocation, options),
+      ...findOrderDependence(present, now, applying, allocation, options),
     ],
   }
 }
 
-interface Applying {
+interface AppliedManifests {
   readonly objects: ObjectSet
-  /** Objects that would be written, in order, as they are afterwards. */
+  /** The objects to write, in order, with their resulting content. */
   readonly steps: readonly { readonly key: string; readonly object: JsonObject }[]
   readonly changes: readonly ObjectChange[]
-  readonly faults: readonly PlanFault[]
+  readonly errors: readonly PlanError[]
   readonly notes: readonly string[]
-  /** The configuration once the object `key` is written, and those before it. */
+  /** Returns the configuration after all steps up to and including `key`. */
   readonly configurationAfter: (key: string) => ClusterFacts["configuration"]
 }
 
-function applyAll(present: ObjectSet, manifests: readonly Manifest[], home: string): Applying {
+function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNamespace: string): AppliedManifests {
   const { families, certain } = familiesOf(present)
   const objects = new Map(present)
   const steps: { key: string; object: JsonObject }[] = []
   const changes: ObjectChange[] = []
-  const faults: PlanFault[] = []
+  const errors: PlanError[] = []
   const notes: string[] = []
   for (const { object: manifest } of manifests) {
-    const id = idOf(manifest, home)
+    const id = idOf(manifest, installNamespace)
     const key = keyOfId(id)
-    const there = objects.get(key)
-    const wrong = [...checkObject(manifest).faults, ...checkNamespace(manifest, home)]
-    for (const { path, text } of wrong) faults.push({ object: idText(id), ...(path !== "" && { field: path }), text })
-    const next = completed(applied(there, manifest), families, there)
-    const same = there !== undefined && sameObject(completed(there, families), next)
-    const change = wrong.length > 0 ? "refused" : same ? "none" : there === undefined ? "create" : "change"
+    const existing = objects.get(key)
+    const schemaErrors = [...checkObject(manifest).faults, ...checkNamespace(manifest, installNamespace)]
+    for (const { path, text } of schemaErrors)
+      errors.push({ object: idText(id), ...(path !== "" && { field: path }), text })
+    const next = completed(applied(existing, manifest), families, existing)
+    const same = existing !== undefined && sameObject(completed(existing, families), next)
+    const change = schemaErrors.length > 0 ? "refused" : same ? "none" : existing === undefined ? "create" : "change"
     changes.push({ object: idText(id), change })
     if (change === "refused" || change === "none") continue
     objects.set(key, next)
@@ -164,17 +178,22 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], home: stri
       if (configures(step.object)) at.set(step.key, step.object)
       if (step.key === key) break
     }
-    return clusterFacts(at, home).configuration
+    return clusterFacts(at, installNamespace).configuration
   }
-  return { objects, steps, changes, faults, notes, configurationAfter }
+  return { objects, steps, changes, errors, notes, configurationAfter }
 }
 
 const completed = (object: JsonObject, families: ClusterFamilies, before?: JsonObject): JsonObject =>
   object["kind"] === "Service" ? completeService(object, families, before) : object
 
-/** The Service as written, with the addresses and the condition that it has by then. */
-function follow(allocation: Allocation, key: string, object: JsonObject, home: string): void {
-  for (const facts of clusterFacts(new Map([[key, object]]), home).services.values()) {
+/** Applies a Service manifest to the simulation and preserves the simulated status. */
+function applyService(
+  allocation: AllocationSimulator,
+  key: string,
+  object: JsonObject,
+  installNamespace: string,
+): void {
+  for (const facts of clusterFacts(new Map([[key, object]]), installNamespace).services.values()) {
     const current = allocation.facts(facts.key)
     const pool = current?.annotations[poolAnnotation]
     const keeps = current !== undefined && facts.type === "LoadBalancer"
@@ -191,21 +210,25 @@ function follow(allocation: Allocation, key: string, object: JsonObject, home: s
   }
 }
 
-/** A comparison of one Service before and after; undefined when it is none of ours. */
-function comparing(
+/** Returns a function that compares a Service before and after. It returns undefined for an unmanaged Service. */
+function createComparer(
   now: ClusterFacts,
-  before: InForce,
+  before: ActiveConfiguration,
   then: ClusterFacts,
-  after: InForce,
-  allocation: Allocation,
-  turns: readonly Turn[],
+  after: ActiveConfiguration,
+  allocation: AllocationSimulator,
+  reconciles: readonly SimulatedReconcile[],
   { loadBalancerClass }: PlanOptions,
 ): (key: ServiceKey) => ServiceChange | undefined {
-  const turnsOf = Map.groupBy(turns, ({ key }) => key)
-  const watching = ({ nodes, speakers }: ClusterFacts): Watching => ({ nodes, speakers, loadBalancerClass })
-  const [watchingNow, watchingThen] = [watching(now), watching(then)]
-  const look = (facts: ServiceFacts | undefined, endpoints: EndpointFacts | undefined, force: InForce, at: Watching) =>
-    facts === undefined ? unannounced : announced(facts, endpoints, force, at)
+  const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
+  const speakerContext = ({ nodes, speakers }: ClusterFacts): SpeakerContext => ({ nodes, speakers, loadBalancerClass })
+  const [contextBefore, contextAfter] = [speakerContext(now), speakerContext(then)]
+  const predict = (
+    facts: ServiceFacts | undefined,
+    endpoints: EndpointFacts | undefined,
+    active: ActiveConfiguration,
+    at: SpeakerContext,
+  ) => (facts === undefined ? unannounced : predictAnnouncements(facts, endpoints, active, at))
   return (key) => {
     const was = now.services.get(key)
     const written = then.services.get(key)
@@ -214,8 +237,8 @@ function comparing(
     if ((facts?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
     const assumed = was === undefined && !then.endpoints.has(key)
     const endpoints = assumed ? endpointsEverywhere(key, then) : then.endpoints.get(key)
-    const old: Announced = look(was, now.endpoints.get(key), before, watchingNow)
-    const next: Announced = look(facts, endpoints, after, watchingThen)
+    const old: Announced = predict(was, now.endpoints.get(key), before, contextBefore)
+    const next: Announced = predict(facts, endpoints, after, contextAfter)
     const pool = facts?.annotations[poolAnnotation]
     const addresses = addressesOf(facts)
     return omitUndefined({
@@ -223,10 +246,10 @@ function comparing(
       addresses: {
         before: addressesOf(was),
         after: addresses,
-        because: reasonsOf(turnsOf.get(key) ?? []),
+        because: reasonsOf(reconcilesByService.get(key) ?? []),
       },
       pool,
-      announcements: announcementChange(old, next),
+      announcements: compareAnnouncements(old, next),
       notes:
         assumed && addresses.length > 0
           ? ["it has no endpoints yet, so the plan assumes a ready endpoint on every node"]
@@ -238,9 +261,11 @@ function comparing(
 const addressesOf = (facts: ServiceFacts | undefined): readonly string[] =>
   (facts?.ingress ?? []).flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
-const reasonsOf = (turns: readonly Turn[]): readonly string[] => {
-  const telling = turns.filter(({ verdict }) => verdict.decision.changed)
-  return (telling.length > 0 ? telling : turns.slice(-1)).flatMap(({ verdict }) => verdict.because.map(describe))
+const reasonsOf = (reconciles: readonly SimulatedReconcile[]): readonly string[] => {
+  const changing = reconciles.filter(({ verdict }) => verdict.decision.hasChanged)
+  return (changing.length > 0 ? changing : reconciles.slice(-1)).flatMap(({ verdict }) =>
+    verdict.because.map(describeAllocationReason),
+  )
 }
 
 function endpointsEverywhere(key: ServiceKey, { nodes }: ClusterFacts): EndpointFacts {
@@ -248,7 +273,7 @@ function endpointsEverywhere(key: ServiceKey, { nodes }: ClusterFacts): Endpoint
   return { key, endpoints }
 }
 
-const asksForAddress = ({ services }: ClusterFacts, key: ServiceKey): boolean =>
+const isLoadBalancer = ({ services }: ClusterFacts, key: ServiceKey): boolean =>
   services.get(key)?.type === "LoadBalancer"
 
 const isChange = ({ addresses: { before, after }, announcements }: ServiceChange): boolean =>
@@ -259,22 +284,25 @@ const withDue = (change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceCh
     ? { ...change, notes: [...change.notes, "this change is already pending, regardless of these manifests"] }
     : change
 
-/** kubectl writes one object after the other; a controller that was away in between sees the end only. */
-function atOnce(
+/**
+ * Returns a note for each Service whose address depends on whether the controller sees the changes one by one or
+ * together.
+ */
+function findOrderDependence(
   objects: ObjectSet,
   now: ClusterFacts,
-  applying: Applying,
-  stepwise: Allocation,
+  applying: AppliedManifests,
+  stepwise: AllocationSimulator,
   options: PlanOptions,
 ): readonly string[] {
   const last = applying.steps.findLast(({ object }) => object["kind"] !== "Service")
   if (applying.steps.length < 2) return []
-  const other = new Allocation({ ...options, namespace: options.home, objects })
+  const other = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   other.start(now.services.values(), now.configuration)
   other.settle()
   if (last !== undefined) other.configure(applying.configurationAfter(last.key))
   for (const { key, object } of applying.steps)
-    if (object["kind"] === "Service") follow(other, key, object, options.home)
+    if (object["kind"] === "Service") applyService(other, key, object, options.installNamespace)
   other.settle()
   return [...new Set([...now.services.keys(), ...other.keys()])].sort().flatMap((key) => {
     const [one, two] = [addressesOf(stepwise.facts(key)).join(", "), addressesOf(other.facts(key)).join(", ")]

@@ -1,7 +1,7 @@
 import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { describeExplanation } from "../commands/explain.ts"
 import { objectSet } from "../../admin/manifests/objects.ts"
-import { explainer, type ExplainOptions } from "../../admin/planning/explain.ts"
+import { createExplainer, type ExplainOptions } from "../../admin/planning/explain.ts"
 
 /** More than people read. */
 const limit = 200
@@ -28,7 +28,7 @@ export function explanations(
     failures.push(`explain: ${services.length - limit} of ${services.length} Services are left out`)
   if (services.length === 0) return { files, failures }
   try {
-    const explain = explainer(objectSet(all, options.home), options)
+    const explain = createExplainer(objectSet(all, options.installNamespace), options)
     for (const { key } of services.slice(0, limit)) {
       const explanation = explain(key)
       if (explanation) files.push({ name: `${key}.txt`, content: `${describeExplanation(explanation)}\n` })

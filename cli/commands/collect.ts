@@ -194,7 +194,7 @@ async function addObjects(collecting: Collecting, file: string, items: readonly 
 
 async function addExplanations(collecting: Collecting, all: readonly JsonObject[]): Promise<void> {
   const { namespace: home } = collecting
-  const made = explanations(all, { home, loadBalancerClass: loadBalancerClassIn(all, home) })
+  const made = explanations(all, { installNamespace: home, loadBalancerClass: loadBalancerClassIn(all, home) })
   for (const { name, content } of made.files) await add(collecting, `explain/${name}`, content)
   collecting.errors.push(...made.failures)
 }

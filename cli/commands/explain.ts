@@ -9,7 +9,7 @@ import { print } from "../../common/output.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 import { saidCollections } from "../../admin/manifests/said.ts"
 import { explainService, type Explanation } from "../../admin/planning/explain.ts"
-import { toldBy } from "../../admin/planning/told.ts"
+import { collectLiveState } from "../../admin/planning/live-state.ts"
 import { placeOf } from "../../admin/connect/cluster.ts"
 import { type ServiceScope, selectServices, serviceKeyOf } from "../../admin/connect/select-services.ts"
 import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
@@ -51,8 +51,12 @@ async function explainOne(key: string, { objects, warnings }: Present, options: 
   const asked = await askSpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), home)
   const statuses = asked.flatMap((one) => ("status" in one ? [one.status] : []))
-  const told = toldBy(statuses)
-  const explanation = explainService(objects, key, omitUndefined({ home, loadBalancerClass, told }))
+  const told = collectLiveState(statuses)
+  const explanation = explainService(
+    objects,
+    key,
+    omitUndefined({ installNamespace: home, loadBalancerClass, live: told }),
+  )
   if (explanation === undefined) throw new UserError(`there is no Service ${key}`)
   const live = asked.map((one) => ("status" in one ? liveOf(one.status, key) : one))
   const problem = problemWith(key, { objects, home, loadBalancerClass, statuses })
@@ -125,7 +129,7 @@ type Whole = Explanation & {
 }
 
 export function describeExplanation(whole: Whole): string {
-  const { problem, service, addresses, pool, asks, allocation, sharesWith, announcements, notes, live = [] } = whole
+  const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes, live = [] } = whole
   const has = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
   const lines = [
     ...(problem === undefined ? [] : [problem, `(what to do: troupe diagnose service ${service})`, ""]),
@@ -134,14 +138,14 @@ export function describeExplanation(whole: Whole): string {
     "Request",
   ]
   const item = (text: string) => lines.push(`  ${text.replaceAll("\n", "\n    ")}`)
-  asks.forEach(item)
+  request.forEach(item)
   lines.push("", "Allocation")
   allocation.because.forEach(item)
   if (allocation.rule !== undefined) item(allocation.rule)
   allocation.due?.forEach(item)
   if (sharesWith.length > 0) item(`shares it with ${sharesWith.join(", ")}`)
   if (allocation.pools.length > 0) lines.push("", "Candidate pools")
-  for (const { pool, says } of allocation.pools) item(`${pool}: ${says}`)
+  for (const { pool, result } of allocation.pools) item(`${pool}: ${result}`)
   const { layer2, election, nodes } = announcements
   lines.push("", `Layer 2 announcer: ${layer2 ?? "none"}`)
   election.forEach(item)

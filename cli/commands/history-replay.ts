@@ -1,5 +1,5 @@
-import { type Difference, type Replay, replay } from "../../actors/history/replay.ts"
-import { describeEntry } from "../../actors/history/words.ts"
+import { type ReplayDifference, type ReplayResult, replay } from "../../actors/history/replay.ts"
+import { describeEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { askAll } from "../../admin/history.ts"
@@ -23,7 +23,7 @@ export async function historyReplayCommand(files: readonly string[], options: Re
   const differences = replays
     .flatMap(({ by, nodeName = by, differences: own }) => own.map((one) => ({ by: nodeName, ...one })))
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
-  const count = (of: (one: Replay) => number) => replays.reduce((sum, one) => sum + of(one), 0)
+  const count = (of: (one: ReplayResult) => number) => replays.reduce((sum, one) => sum + of(one), 0)
   const [same, unknown] = [count((one) => one.same), count((one) => one.unknown)]
   if (isStructured(options.output)) printStructured(options.output, { same, unknown, differences })
   else {
@@ -44,7 +44,7 @@ async function ask(options: ReplayOptions) {
   })
 }
 
-function replayed({ name, entries }: Recording): Replay {
+function replayed({ name, entries }: Recording): ReplayResult {
   try {
     return replay(entries)
   } catch (thrown) {
@@ -56,12 +56,12 @@ function replayed({ name, entries }: Recording): Replay {
   }
 }
 
-const rowsOf = ({ by, was, now }: Difference & { readonly by: string }) => [
+const rowsOf = ({ by, was, now }: ReplayDifference & { readonly by: string }) => [
   [timeText(was.atMs), by, "then", describeEntry(was)],
   ["", "", "now", describeNow(now)],
 ]
 
-function describeNow(now: Difference["now"]): string {
+function describeNow(now: ReplayDifference["now"]): string {
   if ("what" in now && now.what === "unchanged") return `changes nothing${now.because ? `: ${now.because}` : ""}`
   if ("what" in now) return describeEntry(now)
   if (now.kind === "release") return "frees its addresses first"

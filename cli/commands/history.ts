@@ -1,5 +1,5 @@
-import { merge, type Told } from "../../actors/history/merge.ts"
-import { momentAt } from "../../actors/history/moment.ts"
+import { mergeHistories, type SourcedEntry } from "../../actors/history/merge.ts"
+import { reconstructState } from "../../actors/history/historical-state.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -59,7 +59,7 @@ async function namesOf({ type = "service", name }: Target, options: HistoryOptio
 }
 
 interface Answers extends Histories {
-  readonly told: readonly Told[]
+  readonly told: readonly SourcedEntry[]
   /** The names that were asked about in the end. */
   readonly about: readonly string[]
 }
@@ -70,17 +70,17 @@ async function askAbout(
   since: { readonly sinceMs?: number },
 ): Promise<Answers> {
   const first = await askAll(daemons, { about, ...since })
-  const told = merge(first.heard)
+  const told = mergeHistories(first.heard)
   const more = [...new Set(about.flatMap((name) => addressesToo(name, told)))]
   if (more.length === about.length) return { ...first, told, about }
   const second = await askAll(daemons, { about: more, ...since })
-  const all = merge(second.heard)
+  const all = mergeHistories(second.heard)
   const relevant = new Set(about.flatMap((name) => ofService(name, all)))
   return { ...second, told: all.filter((entry) => relevant.has(entry)), about: more }
 }
 
-function showMoment(told: readonly Told[], atMs: number, heard: Histories["heard"], output: Output): void {
-  const moment = momentAt(told, atMs)
+function showMoment(told: readonly SourcedEntry[], atMs: number, heard: Histories["heard"], output: Output): void {
+  const moment = reconstructState(told, atMs)
   const unsure = heard.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
   for (const { history } of unsure)
     complain(`troupe: ${history.name} remembers everything only since ${timeText(history.completeSinceMs ?? 0)}`)

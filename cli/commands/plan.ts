@@ -6,7 +6,7 @@ import { namespaceOfResources, objectSet, type ObjectSet } from "../../admin/man
 import { type FileFault, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
 import { loadManifests, readSources } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
-import type { RouteAt } from "../../admin/planning/announcement-change.ts"
+import type { PlannedRoute } from "../../admin/planning/announcement-change.ts"
 import { plan, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
@@ -47,7 +47,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
   const made = plan(
     objects,
     manifests.map((one) => withNamespace(one, options.namespace ?? namespace)),
-    { home, loadBalancerClass },
+    { installNamespace: home, loadBalancerClass },
   )
   const whole = { ...made, notes: [...warnings, ...made.notes] }
   if (isStructured(output)) printStructured(output, whole)
@@ -100,7 +100,7 @@ export interface Present {
   readonly warnings: readonly string[]
 }
 
-function describePlan({ valid, objects, faults, services, unchanged, notes }: Plan): string {
+function describePlan({ valid, objects, errors: faults, services, unchanged, notes }: Plan): string {
   const sign = { create: "+", change: "~", none: " ", refused: "!" } as const
   const lines = objects.map(
     ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (unchanged)" : ""}`,
@@ -147,5 +147,5 @@ function layer2Line({ before, after }: ServiceChange["announcements"]["layer2"],
 
 const indented = (text: string): string => `           ${text.replaceAll("\n", "\n           ")}`
 
-const routeText = ({ prefix, peers, nodes }: RouteAt): string =>
+const routeText = ({ prefix, peers, nodes }: PlannedRoute): string =>
   `${prefix} to ${peers.join(", ")} from ${nodes.join(", ")}`

@@ -1,4 +1,4 @@
-import { merge } from "../../actors/history/merge.ts"
+import { mergeHistories } from "../../actors/history/merge.ts"
 import { complain, print } from "../../common/output.ts"
 import type { Output } from "../connect-options.ts"
 import { askOne, type HeardHistory } from "../../admin/history.ts"
@@ -42,7 +42,7 @@ export async function followOne({ daemon, history }: HeardHistory, on: Following
 export async function follow(heard: readonly HeardHistory[], about: readonly string[], output: Output): Promise<void> {
   let gathered: HeardHistory[] = []
   const show = () => {
-    const told = merge(gathered)
+    const told = mergeHistories(gathered)
     gathered = []
     if (isStructured(output)) for (const entry of told) printStreamItem(output, entry)
     else print(describeTold(told))

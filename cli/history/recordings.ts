@@ -1,6 +1,6 @@
 import fs from "node:fs"
-import { type Entry, entryFrom } from "../../actors/history/entry.ts"
-import { type Fact, isFact } from "../../actors/history/facts.ts"
+import { type HistoryEntry, parseHistoryEntry } from "../../actors/history/entry.ts"
+import { type RecordedFact, isFact } from "../../actors/history/facts.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { reasonOf } from "../../common/output.ts"
@@ -8,7 +8,7 @@ import { reasonOf } from "../../common/output.ts"
 /** The history of one process. */
 export interface Recording {
   readonly name: string
-  readonly entries: readonly (Entry | Fact)[]
+  readonly entries: readonly (HistoryEntry | RecordedFact)[]
 }
 
 /** A file of `--history-dir`, or `history.json` from an archive of `troupe collect`. */
@@ -28,7 +28,7 @@ export function readRecording(file: string): Recording {
 }
 
 export const recorded = (values: readonly unknown[]): Recording["entries"] =>
-  values.flatMap((value) => (isFact(value) ? value : (entryFrom(value) ?? [])))
+  values.flatMap((value) => (isFact(value) ? value : (parseHistoryEntry(value) ?? [])))
 
 function parsed(line: string): unknown {
   try {

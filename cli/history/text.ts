@@ -1,13 +1,13 @@
-import type { Told } from "../../actors/history/merge.ts"
-import type { Moment } from "../../actors/history/moment.ts"
-import { describeEntry, tellerOf } from "../../actors/history/words.ts"
+import type { SourcedEntry } from "../../actors/history/merge.ts"
+import type { HistoricalState } from "../../actors/history/historical-state.ts"
+import { describeEntry, sourceNameOf } from "../../actors/history/describe.ts"
 import { table } from "../../admin/status/table.ts"
 import { timeText } from "./time.ts"
 
-export const describeTold = (told: readonly Told[]): string =>
-  table(told.map((entry) => [timeText(entry.atMs), tellerOf(entry), describeEntry(entry)]))
+export const describeTold = (told: readonly SourcedEntry[]): string =>
+  table(told.map((entry) => [timeText(entry.atMs), sourceNameOf(entry), describeEntry(entry)]))
 
-export function describeMoment({ addresses, sessions }: Moment): string {
+export function describeMoment({ addresses, sessions }: HistoricalState): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []

@@ -1,5 +1,5 @@
 import type { ClusterFacts } from "../../admin/manifests/facts.ts"
-import { announced, inForce } from "../../admin/planning/announcements.ts"
+import { predictAnnouncements, compileActiveConfiguration } from "../../admin/planning/announcements.ts"
 import type { BGPPeerSpec } from "../../config/facts.ts"
 import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { Announced } from "../../diagnosis/known.ts"
@@ -57,7 +57,7 @@ function announcements(
   settings: Settings,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, Announced> {
-  const configuration = inForce(facts, installed.namespace)
+  const configuration = compileActiveConfiguration(facts, installed.namespace)
   const nodes = new Map(
     [...facts.nodes].map(([name, node]) => {
       const { [excludeLabel]: _, ...labels } = node.labels
@@ -67,7 +67,10 @@ function announcements(
   const watching = { nodes, speakers: facts.speakers, loadBalancerClass: settings.get("--lb-class") ?? "" }
   return new Map(
     [...facts.services]
-      .map(([key, service]) => [key, announced(service, facts.endpoints.get(key), configuration, watching)] as const)
+      .map(
+        ([key, service]) =>
+          [key, predictAnnouncements(service, facts.endpoints.get(key), configuration, watching)] as const,
+      )
       .filter(([, { layer2, bgp }]) => layer2 !== undefined || bgp.length > 0),
   )
 }

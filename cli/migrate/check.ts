@@ -182,7 +182,7 @@ function* ofServices(
   home: string,
   loadBalancerClass: string,
 ): Iterable<MigrationFinding> {
-  const { services, unchanged } = plan(objectSet(objects, home), [], { home, loadBalancerClass })
+  const { services, unchanged } = plan(objectSet(objects, home), [], { installNamespace: home, loadBalancerClass })
   const moving = services.filter(({ addresses: { before, after } }) => before.join() !== after.join())
   for (const { service, addresses } of moving)
     yield finding(

@@ -32,7 +32,7 @@ export function controllerClientMetrics(to: Exporter, atWork: AtWork | undefined
 /** MetalLB's names and labels. Numbers past 2⁵³ come out as the nearest double, as MetalLB's do. */
 export function controllerMetrics(
   to: Exporter,
-  { pools, services, addresses, turns, retention, probes }: AllocatorMetrics,
+  { pools, services, addresses, reconciles: turns, retention, probes }: AllocatorMetrics,
 ): void {
   type Pool = AllocatorMetrics["pools"][number]
   const perPool = (value: (pool: Pool) => bigint): Samples => pools.map((pool) => [[pool.pool], Number(value(pool))])

@@ -4,18 +4,18 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
 import {
   type AssignOptions,
-  type Holding,
+  type Assignment,
   PoolAllocator,
   type PoolCounters,
   type SharingTerms,
 } from "./pool-allocator.ts"
 import { groupByPool } from "./pool-index.ts"
-import type { Refusal } from "./reasons.ts"
+import type { AllocationRefusal } from "./reasons.ts"
 import type { PoolReservations } from "./reservations.ts"
 import { StickyMap } from "./sticky-map.ts"
 
 /** A request from an allocation decision. Pool actors handle it in the controller, an `AllocationTable` elsewhere. */
-export type BookRequest = PoolRequest | { readonly kind: "release"; readonly key: ServiceKey }
+export type AllocationRequest = PoolRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
 /** A request to one pool. If it succeeds, the Service releases its other addresses, except those in `otherPool`. */
 export type PoolRequest = AssignOptions & {
@@ -29,15 +29,15 @@ export type PoolRequest = AssignOptions & {
   )
 
 /** The addresses that the Service now holds in the pool, or the reason for the refusal. */
-export type PoolAnswer = Result<readonly Ip[], Refusal>
+export type PoolResponse = Result<readonly Ip[], AllocationRefusal>
 
 /** The addresses of a Service across pools. A dual-stack Service can hold addresses in two. */
-export interface ServiceAssignment extends Holding {
+export interface ServiceAssignment extends Assignment {
   readonly byPool: ReadonlyMap<string, readonly Ip[]>
 }
 
 /** Runs a request against one pool. */
-export function answerFrom(allocator: PoolAllocator, request: PoolRequest): PoolAnswer {
+export function handlePoolRequest(allocator: PoolAllocator, request: PoolRequest): PoolResponse {
   return request.kind === "assign"
     ? allocator.assign(request.terms, request.addresses, request)
     : allocator.take(request.terms, request.families, request.keep, request)
@@ -67,14 +67,14 @@ export class AllocationTable {
     return this.#pools
   }
 
-  ask(request: BookRequest): PoolAnswer {
+  handle(request: AllocationRequest): PoolResponse {
     if (request.kind === "release") {
       this.release(request.key)
       return ok([])
     }
     const allocator = this.#allocators.get(request.pool)
     if (allocator === undefined) return err({ kind: "pool-unknown", pool: request.pool })
-    const response = answerFrom(allocator, request)
+    const response = handlePoolRequest(allocator, request)
     if (!response.ok || request.dryRun) return response
     const { key } = request.terms
     const before = this.#assignments.get(key)
@@ -86,10 +86,10 @@ export class AllocationTable {
   }
 
   /** Registers addresses that a Service already has. Ignores those that it cannot have. */
-  adopt({ terms, addresses: all }: Holding): void {
+  adopt({ terms, addresses: all }: Assignment): void {
     let otherPool = ""
     for (const [{ name: pool }, addresses] of groupByPool(this.#pools, all) ?? []) {
-      this.ask({ kind: "assign", pool, terms, addresses, otherPool })
+      this.handle({ kind: "assign", pool, terms, addresses, otherPool })
       otherPool = pool
     }
   }
@@ -100,7 +100,7 @@ export class AllocationTable {
     return this.#assignments.delete(key)
   }
 
-  holding(key: ServiceKey): ServiceAssignment | undefined {
+  assignmentOf(key: ServiceKey): ServiceAssignment | undefined {
     return this.#assignments.get(key)
   }
 

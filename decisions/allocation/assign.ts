@@ -2,16 +2,16 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Family, type Ip, familyOf } from "../../protocols/ip.ts"
-import type { BookRequest, PoolAnswer } from "./allocation-table.ts"
-import { incompatibility } from "./compatibility.ts"
-import type { Course } from "./outcome.ts"
+import type { AllocationRequest, PoolResponse } from "./allocation-table.ts"
+import { checkPoolAccess } from "./compatibility.ts"
+import type { DecisionContext } from "./outcome.ts"
 import { groupByPool } from "./pool-index.ts"
-import type { Refusal } from "./reasons.ts"
+import type { AllocationRefusal } from "./reasons.ts"
 import { canUseTwoPools, currentAddresses } from "./request.ts"
-import { type Candidate, compareCandidates } from "./reservations.ts"
+import { type AddressCandidate, compareCandidates } from "./reservations.ts"
 
 /** A decision in progress. It yields each request to a pool and resumes with the response. */
-export type Asking<T> = Generator<BookRequest, T, PoolAnswer>
+export type AllocationSteps<T> = Generator<AllocationRequest, T, PoolResponse>
 
 /** Addresses that a Service was granted. `pool` is the pool's name, or two names separated by a comma. */
 export interface Grant {
@@ -19,26 +19,29 @@ export interface Grant {
   readonly pool: string
 }
 
-export type GrantResult = Result<Grant, Refusal>
+export type GrantResult = Result<Grant, AllocationRefusal>
 
 /** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
 export function findPools(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
   addresses: readonly Ip[],
-): Result<ReadonlyMap<Pool, readonly Ip[]>, Refusal> {
+): Result<ReadonlyMap<Pool, readonly Ip[]>, AllocationRefusal> {
   const byPool = groupByPool(pools, addresses)
   if (byPool === undefined || (byPool.size > 1 && !canUseTwoPools(service)))
     return err({ kind: "not-in-a-pool", addresses })
   for (const pool of byPool.keys()) {
-    const refusal = incompatibility(pool, service)
+    const refusal = checkPoolAccess(pool, service)
     if (refusal !== undefined) return err(refusal)
   }
   return ok(byPool)
 }
 
 /** Assigns exactly these addresses: all of them, or none. */
-export function* assign({ service, terms, pools }: Course, addresses: readonly Ip[]): Asking<GrantResult> {
+export function* assignAddresses(
+  { service, terms, pools }: DecisionContext,
+  addresses: readonly Ip[],
+): AllocationSteps<GrantResult> {
   const byPool = findPools(service, pools, addresses)
   if (!byPool.ok) return byPool
   const parts = [...byPool.value].map(
@@ -62,24 +65,25 @@ export function* assign({ service, terms, pools }: Course, addresses: readonly I
 }
 
 /** Returns the reserved addresses that an exhausted pool offers instead of free ones, as a list of zero or one offers. */
-export const fallbacksOf = (refusal: Refusal): readonly (readonly Candidate[])[] =>
+export const fallbacksOf = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /** Assigns the best offer in addition to `keep`. An offer is as good as its worst address. Undefined if there is none. */
 export function* assignFallback(
-  course: Course,
-  offers: readonly (readonly Candidate[])[],
+  context: DecisionContext,
+  offers: readonly (readonly AddressCandidate[])[],
   keep: readonly Ip[] = [],
-): Asking<GrantResult | undefined> {
-  const { key } = course.service
-  const worstOf = (offer: readonly Candidate[]) => offer.toSorted((a, b) => compareCandidates(key, a, b)).at(-1) ?? {}
+): AllocationSteps<GrantResult | undefined> {
+  const { key } = context.service
+  const worstOf = (offer: readonly AddressCandidate[]) =>
+    offer.toSorted((a, b) => compareCandidates(key, a, b)).at(-1) ?? {}
   const [best] = offers.toSorted((a, b) => compareCandidates(key, worstOf(a), worstOf(b)))
   if (best === undefined) return undefined
-  const granted = yield* assign(course, [...keep, ...best.map(({ address }) => address)])
+  const granted = yield* assignAddresses(context, [...keep, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
-    if (knownUse !== undefined) course.because.push({ kind: "address-in-use", address, use: knownUse })
+    if (knownUse !== undefined) context.because.push({ kind: "address-in-use", address, use: knownUse })
     if (retention !== undefined && retention.service !== key)
-      course.because.push({ kind: "retention-overridden", address, service: retention.service })
+      context.because.push({ kind: "retention-overridden", address, service: retention.service })
   }
   return granted
 }
@@ -89,21 +93,21 @@ export function* assignFallback(
  * these pools have no free one.
  */
 export function* takeFrom(
-  course: Course,
+  context: DecisionContext,
   names: readonly string[],
   families: readonly Family[],
   keep: readonly Ip[] = [],
-): Asking<GrantResult> {
-  const { terms } = course
+): AllocationSteps<GrantResult> {
+  const { terms } = context
   const [only] = names
   if (only !== undefined && names.length === 1) {
     const response = yield { kind: "take", pool: only, terms, families, keep }
     if (response.ok) return ok({ addresses: response.value, pool: only })
-    return (yield* assignFallback(course, fallbacksOf(response.error), keep)) ?? response
+    return (yield* assignFallback(context, fallbacksOf(response.error), keep)) ?? response
   }
-  const offer: Candidate[] = []
+  const offer: AddressCandidate[] = []
   for (const family of families) {
-    const candidates: Candidate[] = []
+    const candidates: AddressCandidate[] = []
     for (const pool of names) {
       const response = yield { kind: "take", pool, terms, families: [family], keep: [], dryRun: true }
       candidates.push(
@@ -113,7 +117,7 @@ export function* takeFrom(
     }
     offer.push(...candidates.sort((a, b) => compareCandidates(terms.key, a, b)).slice(0, 1))
   }
-  const granted = yield* assignFallback(course, offer.length === families.length ? [offer] : [], keep)
+  const granted = yield* assignFallback(context, offer.length === families.length ? [offer] : [], keep)
   const free = offer.map(({ address }) => familyOf(address))
   return granted ?? err({ kind: "pool-exhausted", pool: names.join(","), wanted: families, free })
 }
@@ -123,9 +127,9 @@ export function* takeFrom(
  * to them. Stops at the first address that must be probed, so that a pending probe never leads to another pool.
  */
 export function* withNewAddressChecks<T>(
-  { service, pools, hints }: Course,
-  steps: Asking<Result<T, Refusal>>,
-): Asking<Result<T, Refusal>> {
+  { service, pools, hints }: DecisionContext,
+  steps: AllocationSteps<Result<T, AllocationRefusal>>,
+): AllocationSteps<Result<T, AllocationRefusal>> {
   let step = steps.next()
   while (step.done !== true) {
     let request = step.value

@@ -3,8 +3,8 @@ import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Family, familyOf, type Ip } from "../../protocols/ip.ts"
 import {
-  type Asking,
-  assign,
+  type AllocationSteps,
+  assignAddresses,
   assignFallback,
   fallbacksOf,
   findPools,
@@ -12,54 +12,61 @@ import {
   type GrantResult,
   takeFrom,
 } from "./assign.ts"
-import { incompatibility, isAutoAssignable, priorityRank, tiersFor } from "./compatibility.ts"
+import { checkPoolAccess, isAutoAssignable, priorityRank, rankPools } from "./compatibility.ts"
 import { firstOfEachFamily, otherFamily, stackFamilyOf } from "./families.ts"
-import type { Course } from "./outcome.ts"
-import { poolOf } from "./pool-index.ts"
-import type { How, Refusal, StackFamily } from "./reasons.ts"
+import type { DecisionContext } from "./outcome.ts"
+import { findPool } from "./pool-index.ts"
+import type { AssignmentMethod, AllocationRefusal, StackFamily } from "./reasons.ts"
 import { requestedAddresses, requestedPool, requestedPools, currentAddresses } from "./request.ts"
-import type { Candidate } from "./reservations.ts"
+import type { AddressCandidate } from "./reservations.ts"
 
-type Choice = Result<Grant & { readonly how: How }, Refusal>
+type Choice = Result<Grant & { readonly method: AssignmentMethod }, AllocationRefusal>
 /** The combinations of families that a Service accepts, best first. */
 type FamilyOptions = readonly (readonly Family[])[]
 
-const chosenBy = (how: How, result: GrantResult): Choice => (result.ok ? ok({ ...result.value, how }) : result)
+const chosenBy = (method: AssignmentMethod, result: GrantResult): Choice =>
+  result.ok ? ok({ ...result.value, method }) : result
 
 /**
  * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, its retained
  * addresses, addresses from the requested pool, addresses from any pool.
  */
-export function* choose(course: Course): Asking<Choice> {
-  const { service, pools } = course
+export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choice> {
+  const { service, pools } = context
   const family = stackFamilyOf(service.clusterIPs)
   if (!family.ok) return family
   const requested = requestedAddresses(service)
   if (!requested.ok) return requested
   if (requested.value.length > 0)
-    return chosenBy("requested-addresses", yield* assignRequested(course, family.value, requested.value))
+    return chosenBy("requested-addresses", yield* assignRequested(context, family.value, requested.value))
   const names = requestedPools(service)
   for (const name of names) {
     const pool = pools.get(name)
-    const refusal: Refusal | undefined = pool ? incompatibility(pool, service) : { kind: "pool-unknown", pool: name }
+    const refusal: AllocationRefusal | undefined = pool
+      ? checkPoolAccess(pool, service)
+      : { kind: "pool-unknown", pool: name }
     if (refusal !== undefined) return err(refusal)
   }
   const options = familyOptions(family.value, service)
-  const restored = yield* restore(course, names, options)
-  if (restored !== undefined) return ok({ ...restored, how: "retained" })
-  if (names.length === 0) return yield* chooseFromAnyPool(course, options)
-  return chosenBy("requested-pool", yield* chooseFromPools(course, names, options))
+  const restored = yield* restore(context, names, options)
+  if (restored !== undefined) return ok({ ...restored, method: "retained" })
+  if (names.length === 0) return yield* chooseFromAnyPool(context, options)
+  return chosenBy("requested-pool", yield* chooseFromPools(context, names, options))
 }
 
-function* assignRequested(course: Course, family: StackFamily, addresses: readonly Ip[]): Asking<GrantResult> {
-  const { service, pools } = course
+function* assignRequested(
+  context: DecisionContext,
+  family: StackFamily,
+  addresses: readonly Ip[],
+): AllocationSteps<GrantResult> {
+  const { service, pools } = context
   const requestedFamily = stackFamilyOf(addresses)
   if (!requestedFamily.ok || requestedFamily.value !== family) return err({ kind: "request-family", addresses })
   const byPool = findPools(service, pools, addresses)
   const names = requestedPools(service)
   if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
     return err({ kind: "request-pool", addresses, pool: requestedPool(service) })
-  return yield* assign(course, addresses)
+  return yield* assignAddresses(context, addresses)
 }
 
 /** As in MetalLB, IPv4 comes first in a dual-stack assignment, regardless of `ipFamilies`. */
@@ -72,13 +79,17 @@ function familyOptions(family: StackFamily, { ipFamilyPolicy, ipFamilies }: Serv
 }
 
 /** Assigns the retained addresses, or at least one of them. Only pools that could serve a new Service like this one count. */
-function* restore(course: Course, names: readonly string[], options: FamilyOptions): Asking<Grant | undefined> {
-  const { service, pools, hints, because } = course
+function* restore(
+  context: DecisionContext,
+  names: readonly string[],
+  options: FamilyOptions,
+): AllocationSteps<Grant | undefined> {
+  const { service, pools, hints, because } = context
   const isEligible = (pool: Pool) => (names.length > 0 ? names.includes(pool.name) : isAutoAssignable(pool, service))
   const usable = firstOfEachFamily(
     (hints.retained ?? []).filter((address) => {
       if (!options[0]?.includes(familyOf(address))) return false
-      const pool = poolOf(pools, [address])
+      const pool = findPool(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
       // For a current address, an earlier reason already explains the loss.
@@ -87,24 +98,28 @@ function* restore(course: Course, names: readonly string[], options: FamilyOptio
       return false
     }),
   )
-  const both = usable.length === 2 ? yield* assign(course, usable) : undefined
+  const both = usable.length === 2 ? yield* assignAddresses(context, usable) : undefined
   if (both?.ok) return both.value
   for (const address of usable) {
-    const from = names.length > 0 ? names : [poolOf(pools, [address])?.name ?? ""]
+    const from = names.length > 0 ? names : [findPool(pools, [address])?.name ?? ""]
     const granted = options.some((families) => families.length === 1)
-      ? yield* assign(course, [address])
-      : yield* takeFrom(course, from, [otherFamily(address)], [address])
+      ? yield* assignAddresses(context, [address])
+      : yield* takeFrom(context, from, [otherFamily(address)], [address])
     if (granted.ok) return granted.value
     because.push({ kind: "not-restored", address, cause: granted.error })
   }
   return undefined
 }
 
-function* chooseFromPools(course: Course, names: readonly string[], options: FamilyOptions): Asking<GrantResult> {
-  let firstRefusal: Refusal | undefined
+function* chooseFromPools(
+  context: DecisionContext,
+  names: readonly string[],
+  options: FamilyOptions,
+): AllocationSteps<GrantResult> {
+  let firstRefusal: AllocationRefusal | undefined
   // In a requested pool, MetalLB tries IPv4 before IPv6 regardless of the primary family.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
-    const granted = yield* takeFrom(course, names, families)
+    const granted = yield* takeFrom(context, names, families)
     if (granted.ok) return granted
     firstRefusal ??= granted.error
   }
@@ -118,29 +133,31 @@ function* chooseFromPools(course: Course, names: readonly string[], options: Fam
  * priority. Retention never overrides this order: it only decides among pools of equal priority. An address with a
  * known use is the last resort across all pools.
  */
-function* chooseFromAnyPool(course: Course, options: FamilyOptions): Asking<Choice> {
-  const { service, terms, pools, because } = course
-  const { pinned, open, passedOver } = tiersFor(service, pools)
-  because.push(...passedOver)
-  let lastResort: { readonly how: How; readonly offers: readonly (readonly Candidate[])[] } | undefined
-  for (const [tier, how] of [
+function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): AllocationSteps<Choice> {
+  const { service, terms, pools, because } = context
+  const { pinned, open, skipped } = rankPools(service, pools)
+  because.push(...skipped)
+  let lastResort:
+    | { readonly method: AssignmentMethod; readonly offers: readonly (readonly AddressCandidate[])[] }
+    | undefined
+  for (const [tier, method] of [
     [pinned, "pinned"],
     [open, "automatic"],
   ] as const)
     for (const families of options)
       for (const group of Map.groupBy(tier, priorityRank).values()) {
-        const offers: (readonly Candidate[])[] = []
+        const offers: (readonly AddressCandidate[])[] = []
         for (const { name: pool } of group) {
           const response = yield { kind: "take", pool, terms, families, keep: [] }
-          if (response.ok) return ok({ addresses: response.value, pool, how })
+          if (response.ok) return ok({ addresses: response.value, pool, method })
           because.push({ kind: "pool-passed-over", pool, because: response.error })
           offers.push(...fallbacksOf(response.error))
         }
         const unused = offers.filter((offer) => offer.every(({ knownUse }) => knownUse === undefined))
-        const granted = yield* assignFallback(course, unused)
-        if (granted !== undefined) return chosenBy(how, granted)
-        if (offers.length > 0) lastResort ??= { how, offers }
+        const granted = yield* assignFallback(context, unused)
+        if (granted !== undefined) return chosenBy(method, granted)
+        if (offers.length > 0) lastResort ??= { method, offers }
       }
-  const granted = yield* assignFallback(course, lastResort?.offers ?? [])
-  return lastResort && granted ? chosenBy(lastResort.how, granted) : err({ kind: "none-available" })
+  const granted = yield* assignFallback(context, lastResort?.offers ?? [])
+  return lastResort && granted ? chosenBy(lastResort.method, granted) : err({ kind: "none-available" })
 }

@@ -1,16 +1,16 @@
 import type { ServiceFacts } from "../../config/facts.ts"
 import { matchesAny } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { AllocationReason, Refusal } from "./reasons.ts"
+import type { AllocationReason, AllocationRefusal } from "./reasons.ts"
 
 type Pools = ReadonlyMap<string, Pool>
-type Asking = Pick<ServiceFacts, "namespace" | "labels">
+type ServiceIdentity = Pick<ServiceFacts, "namespace" | "labels">
 
 /**
- * Undefined when the pool may serve this Service. An allocation without namespaces and selectors (its namespace
- * selectors matched nothing) stops nobody who names the pool; it is only never chosen.
+ * Checks the pool's `serviceAllocation`, and returns undefined if it admits the Service. If its namespace selectors
+ * match no namespace, any Service can request the pool, as in MetalLB.
  */
-export function incompatibility({ name, allocation }: Pool, service: Asking): Refusal | undefined {
+export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIdentity): AllocationRefusal | undefined {
   if (allocation === undefined) return undefined
   const { namespaces, serviceSelectors } = allocation
   if (namespaces.size > 0 && !namespaces.has(service.namespace))
@@ -20,40 +20,40 @@ export function incompatibility({ name, allocation }: Pool, service: Asking): Re
   return undefined
 }
 
-export interface Tiers {
-  /** Pools that name this Service, by priority, then by name. */
+export interface PoolTiers {
+  /** Pools whose `serviceAllocation` selects the Service, by priority and then by name. */
   readonly pinned: readonly Pool[]
-  /** Pools for everybody, by name. */
+  /** Pools without a `serviceAllocation`, by name. */
   readonly open: readonly Pool[]
-  readonly passedOver: readonly AllocationReason[]
+  readonly skipped: readonly AllocationReason[]
 }
 
-/** In which order pools are tried when the Service asks for nothing. */
-export function tiersFor(service: Asking, pools: Pools): Tiers {
-  const passedOver: AllocationReason[] = []
+/** Orders the pools for automatic assignment, and gives a reason for each pool that is skipped. */
+export function rankPools(service: ServiceIdentity, pools: Pools): PoolTiers {
+  const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
-    const because = pool.autoAssign ? incompatibility(pool, service) : "auto-assign-off"
-    if (because !== undefined) passedOver.push({ kind: "pool-passed-over", pool: pool.name, because })
+    const because = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
+    if (because !== undefined) skipped.push({ kind: "pool-passed-over", pool: pool.name, because })
     return because === undefined
   })
   return {
     pinned: usable
-      .filter((pool) => namesService(pool, service))
+      .filter((pool) => isPinnedTo(pool, service))
       .sort((a, b) => priorityRank(a) - priorityRank(b) || (a.name < b.name ? -1 : 1)),
     open: usable.filter(({ allocation }) => allocation === undefined),
-    passedOver,
+    skipped,
   }
 }
 
-/** Of a compatible pool: whether it is for this Service before all others. */
-export const namesService = ({ allocation }: Pool, { namespace }: Pick<Asking, "namespace">): boolean =>
+/** Returns true if a compatible pool selects the Service explicitly. */
+export const isPinnedTo = ({ allocation }: Pool, { namespace }: Pick<ServiceIdentity, "namespace">): boolean =>
   allocation !== undefined && (allocation.namespaces.has(namespace) || allocation.serviceSelectors.length > 0)
 
 /** Returns true if the pool can serve this Service without being requested. */
-export const isAutoAssignable = (pool: Pool, service: Asking): boolean =>
+export const isAutoAssignable = (pool: Pool, service: ServiceIdentity): boolean =>
   pool.autoAssign &&
-  incompatibility(pool, service) === undefined &&
-  (pool.allocation === undefined || namesService(pool, service))
+  checkPoolAccess(pool, service) === undefined &&
+  (pool.allocation === undefined || isPinnedTo(pool, service))
 
 /** Returns the sort key of a pool: lower positive priorities first; zero, unset and negative ones last. */
 export function priorityRank({ allocation }: Pool): number {

@@ -2,65 +2,65 @@ import type { ServiceFacts } from "../../config/facts.ts"
 import { quote, quoteList } from "../../config/go-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
-import { choose } from "./choose.ts"
+import { chooseAddresses } from "./choose.ts"
 import { otherFamily } from "./families.ts"
-import { keep } from "./keep.ts"
+import { keepAddresses } from "./keep.ts"
 import {
   type AllocationVerdict,
-  begin,
-  type Conclusion,
-  conclude,
-  type Course,
-  note,
-  warn,
+  createDecisionContext,
+  type AllocationResult,
+  buildVerdict,
+  type DecisionContext,
+  addNormalEvent,
+  addWarningEvent,
   addKnownUses,
 } from "./outcome.ts"
-import type { Holding } from "./pool-allocator.ts"
-import { type AllocationReason, describeRefusal, type Refusal } from "./reasons.ts"
-import { couldGrow, requestedPools } from "./request.ts"
-import { type Asking, type Grant, takeFrom, withNewAddressChecks } from "./assign.ts"
+import type { Assignment } from "./pool-allocator.ts"
+import { type AllocationReason, describeRefusal, type AllocationRefusal } from "./reasons.ts"
+import { canAddFamily, requestedPools } from "./request.ts"
+import { type AllocationSteps, type Grant, takeFrom, withNewAddressChecks } from "./assign.ts"
 import type { AllocationHints } from "./reservations.ts"
-import { poolOf } from "./pool-index.ts"
+import { findPool } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** Takes a decision with an address book at hand. The book is changed by it. */
-export function decide(
+/** Runs `converge` synchronously against `table`, and updates the table. */
+export function decideAllocation(
   service: ServiceFacts,
-  book: Pick<AllocationTable, "pools" | "ask">,
+  table: Pick<AllocationTable, "pools" | "handle">,
   hints: AllocationHints = {},
 ): AllocationVerdict {
-  const deciding = converge(service, book.pools, hints)
-  let step = deciding.next()
-  while (step.done !== true) step = deciding.next(book.ask(step.value))
+  const steps = converge(service, table.pools, hints)
+  let step = steps.next()
+  while (step.done !== true) step = steps.next(table.handle(step.value))
   return step.value
 }
 
 /**
- * Decides on one Service, by the rules of MetalLB's controller and in their order. The Service keeps the addresses that
- * it may keep, and asks the pools for those that are missing. No I/O: the caller answers the questions.
+ * Decides the addresses of one Service, following the order of MetalLB's `convergeBalancer`. The Service keeps valid
+ * addresses and requests missing ones. Does no I/O: the caller handles each yielded request.
  */
 export function* converge(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
   hints: AllocationHints,
-): Asking<AllocationVerdict> {
-  const course = begin(service, pools, hints)
-  const unservable = unservableBecause(service, pools)
+): AllocationSteps<AllocationVerdict> {
+  const context = createDecisionContext(service, pools, hints)
+  const unservable = checkPreconditions(service, pools)
   if (unservable !== undefined) {
-    course.because.push(unservable)
+    context.because.push(unservable)
     if (unservable.kind === "dual-stack-needs-two-cluster-ips") {
       const text = `Service requires dual stack but not enough clusterips [${unservable.clusterIPs.join(" ")}]`
-      warn(course, "not enough clusterips", text)
+      addWarningEvent(context, "not enough clusterips", text)
     }
     yield { kind: "release", key: service.key }
     const state = unservable.kind === "not-a-load-balancer" ? "not-wanted" : "waiting"
-    return conclude(course, { state, ingress: [], waitingForRelease: false })
+    return buildVerdict(context, { state, ingress: [], isWaitingForRelease: false })
   }
-  const kept = yield* keep(course)
-  if (kept.kind === "settled") return conclude(course, kept.conclusion)
-  if (kept.kind === "holds") return conclude(course, yield* grow(course, kept))
+  const kept = yield* keepAddresses(context)
+  if (kept.kind === "settled") return buildVerdict(context, kept.conclusion)
+  if (kept.kind === "holds") return buildVerdict(context, yield* addFamily(context, kept))
   yield { kind: "release", key: service.key }
-  return conclude(course, yield* allocate(course))
+  return buildVerdict(context, yield* allocate(context))
 }
 
 type Unservable = Extract<
@@ -68,8 +68,8 @@ type Unservable = Extract<
   { kind: "not-a-load-balancer" | "no-pools" | "no-cluster-ips" | "dual-stack-needs-two-cluster-ips" }
 >
 
-/** Why no pool can serve this Service, whatever addresses are free. */
-function unservableBecause(service: ServiceFacts, pools: ReadonlyMap<string, Pool>): Unservable | undefined {
+/** Returns the reason if no pool could serve the Service, regardless of free addresses. */
+function checkPreconditions(service: ServiceFacts, pools: ReadonlyMap<string, Pool>): Unservable | undefined {
   const { type, clusterIPs, ipFamilyPolicy } = service
   if (type !== "LoadBalancer") return { kind: "not-a-load-balancer", type }
   if (pools.size === 0) return { kind: "no-pools" }
@@ -79,60 +79,56 @@ function unservableBecause(service: ServiceFacts, pools: ReadonlyMap<string, Poo
   return undefined
 }
 
-function* allocate(course: Course): Asking<Conclusion> {
-  const { service, because } = course
-  const chosen = yield* withNewAddressChecks(course, choose(course))
+function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> {
+  const { service, because } = context
+  const chosen = yield* withNewAddressChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
     because.push({ kind: "not-assigned", refusal: chosen.error })
     const text = `Failed to allocate IP for ${quote(service.key)}: ${describeRefusal(chosen.error)}`
-    if (chosen.error.kind !== "probe-pending") warn(course, "AllocationFailed", text)
-    return { state: "waiting", ingress: [], waitingForRelease: mayPass(chosen.error) }
+    if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
+    return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
   }
   const { addresses, pool } = chosen.value
   because.push({ kind: "assigned", ...chosen.value })
-  if (chosen.value.how === "requested-addresses") addKnownUses(course, addresses)
-  addSkippedProbes(course, addresses)
-  note(course, "IPAllocated", `Assigned IP ${quoteList(addresses)}`)
-  // MetalLB adds the second address at its next look at the Service. Here the next look finds nothing to write and does
-  // nothing, so it is added now.
-  if (couldGrow(service, addresses)) return yield* grow(course, { addresses, pool })
-  return { state: "assigned", ingress: addresses, pool, waitingForRelease: false }
+  if (chosen.value.method === "requested-addresses") addKnownUses(context, addresses)
+  addSkippedProbes(context, addresses)
+  addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteList(addresses)}`)
+  // MetalLB adds the second address in the next reconcile. Here a single reconcile must reach the final state.
+  if (canAddFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
+  return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: false }
 }
 
-/** A second address from the same pool, behind the one it has. */
-function* grow(course: Course, { addresses, pool }: Grant): Asking<Conclusion> {
-  const { service, pools, because } = course
+/** Adds an address of the other family, from the same pool or a requested one. */
+function* addFamily(context: DecisionContext, { addresses, pool }: Grant): AllocationSteps<AllocationResult> {
+  const { service, pools, because } = context
   const names = [...new Set([pool, ...requestedPools(service)])].filter((name) => pools.has(name))
-  const grown = yield* withNewAddressChecks(course, takeFrom(course, names, addresses.map(otherFamily), addresses))
+  const grown = yield* withNewAddressChecks(context, takeFrom(context, names, addresses.map(otherFamily), addresses))
   if (!grown.ok) {
     because.push({ kind: "family-not-added", refusal: grown.error })
     const text = `cannot assign additional IP in PreferDualStack: ${describeRefusal(grown.error)}`
-    if (grown.error.kind !== "probe-pending") note(course, "AdditionalAssignFailed", text)
-    return { state: "assigned", ingress: addresses, pool, waitingForRelease: true }
+    if (grown.error.kind !== "probe-pending") addNormalEvent(context, "AdditionalAssignFailed", text)
+    return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: true }
   }
   const ingress = grown.value.addresses
-  because.push({ kind: "assigned", ...grown.value, how: "added-family" })
-  addSkippedProbes(course, ingress.slice(1))
-  note(course, "IPAllocated", `Assigned additional IP ${quote(ingress.at(-1) ?? "")}`)
-  return { state: "assigned", ingress, pool: grown.value.pool, waitingForRelease: false }
+  because.push({ kind: "assigned", ...grown.value, method: "added-family" })
+  addSkippedProbes(context, ingress.slice(1))
+  addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quote(ingress.at(-1) ?? "")}`)
+  return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 
-function addSkippedProbes({ pools, hints: { probing }, because }: Course, addresses: readonly Ip[]): void {
+function addSkippedProbes({ pools, hints: { probing }, because }: DecisionContext, addresses: readonly Ip[]): void {
   if (probing === "required") return
   for (const address of addresses)
-    if (poolOf(pools, [address])?.probeBeforeAssign)
+    if (findPool(pools, [address])?.probeBeforeAssign)
       because.push({ kind: "not-probed", address, cause: probing ?? "simulated" })
 }
 
-/** Whether the refusal may end when another Service releases something. */
-const mayPass = ({ kind }: Refusal): boolean =>
+/** Returns true if a release by another Service or host could resolve the refusal. */
+const isTransient = ({ kind }: AllocationRefusal): boolean =>
   ["sharing-conflict", "port-taken", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
 
-/**
- * Whether the Service released something that others may wait for: an address, a port on an address, or its sharing
- * key.
- */
-export function wakesOthers(before: Holding | undefined, after: Holding | undefined): boolean {
+/** Returns true if the Service released an address or port, or changed its sharing terms. */
+export function hasReleased(before: Assignment | undefined, after: Assignment | undefined): boolean {
   if (before === undefined) return false
   if (after === undefined) return true
   const gone = (was: readonly string[], is: readonly string[]) => was.some((text) => !is.includes(text))

@@ -1,10 +1,10 @@
 import type { ServiceFacts } from "../../config/facts.ts"
 import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { FamilyFault, StackFamily } from "./reasons.ts"
+import type { IpFamilyError, StackFamily } from "./reasons.ts"
 
-/** One address: its family. Two of different families: dual. Anything else has no family. */
-export function stackFamilyOf(addresses: readonly string[]): Result<StackFamily, FamilyFault> {
+/** Returns the family of one address, or `dual` for an IPv4 and an IPv6 address. Any other list is an error. */
+export function stackFamilyOf(addresses: readonly string[]): Result<StackFamily, IpFamilyError> {
   const [a, b] = addresses
   if (a === undefined || addresses.length > 2) return err({ kind: "addresses-count", addresses })
   const families = addresses.map((text) => parseIp(text)).map((ip) => ip && familyOf(ip))
@@ -14,12 +14,14 @@ export function stackFamilyOf(addresses: readonly string[]): Result<StackFamily,
   return ok(second === undefined ? first : "dual")
 }
 
+/** Returns `ipv6` for an IPv4 address, and vice versa. */
 export const otherFamily = (ip: Ip): Family => (familyOf(ip) === "ipv4" ? "ipv6" : "ipv4")
 
-export const sameAddresses = (a: readonly string[], b: readonly string[]): boolean =>
+/** Compares two lists of distinct addresses, ignoring their order. */
+export const hasSameAddresses = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((text) => b.includes(text))
 
-export const prefersBoth = (service: ServiceFacts): boolean => service.ipFamilyPolicy === "PreferDualStack"
+export const prefersDualStack = (service: ServiceFacts): boolean => service.ipFamilyPolicy === "PreferDualStack"
 
 /** Returns the first IPv4 and the first IPv6 address, in their original order. */
 export const firstOfEachFamily = (addresses: readonly Ip[]): readonly Ip[] =>

@@ -1,9 +1,8 @@
 import { StickyMap } from "./sticky-map.ts"
 
 /**
- * The free addresses of one block, as numbers. Finds the lowest without walking over those in use: everything from
- * `next` on that is not taken was never given out, and what came back below `next` waits in a heap. Each address in use
- * is stepped over once, so a full block costs no more than an empty one.
+ * The free addresses of one range, as numbers. Finds the lowest in amortized logarithmic time: a cursor marks the
+ * unvisited part, and addresses released below the cursor are kept in a heap.
  */
 export class FreeSpace {
   readonly #last: bigint
@@ -29,7 +28,7 @@ export class FreeSpace {
   lowest(): bigint | undefined {
     for (let hole = this.#holes.min(); hole !== undefined; hole = this.#holes.min()) {
       if (!this.#taken.has(hole)) return hole
-      this.#holes.removeMin() // taken by name since it came back
+      this.#holes.removeMin() // It was taken again after its release.
     }
     while (this.#next <= this.#last && (this.#taken.has(this.#next) || !this.#usable(this.#next))) this.#next++
     return this.#next <= this.#last ? this.#next : undefined

@@ -2,39 +2,40 @@ import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
-import { conditionDiffers, conditionFor } from "./condition.ts"
+import { needsConditionWrite, buildAddressCondition } from "./condition.ts"
 import type { SharingTerms } from "./pool-allocator.ts"
-import { type AllocationReason, describe } from "./reasons.ts"
+import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
 import { deprecatedPrefix, poolAnnotation, sharingTermsOf } from "./request.ts"
 import type { AllocationHints } from "./reservations.ts"
 
-/** What should become of one Service. */
-export interface ServiceOutcome extends Conclusion {
-  /** Annotations that must change; undefined removes. */
+/** The result of an allocation decision for one Service. */
+export interface ServiceOutcome extends AllocationResult {
+  /** Annotations to set, or to remove if undefined. */
   readonly annotations: Readonly<Record<string, string | undefined>>
-  /** `troupe.dev/AddressAssigned` as it should be; undefined: there should be none. */
+  /** The desired `AddressAssigned` condition. Undefined removes it. */
   readonly condition: ServiceCondition | undefined
   readonly events: readonly EventDraft[]
-  /** Status, annotations or condition differ from the facts: worth a write, and worth its events. */
-  readonly changed: boolean
+  /** The Service must be updated. Events are sent only in this case. */
+  readonly hasChanged: boolean
 }
 
-export interface Conclusion {
+export interface AllocationResult {
   /**
-   * assigned: the Service has its addresses. waiting: it should have some, and has none. not-wanted: it is no
+   * `assigned`: the Service has its addresses. `waiting`: its request is not met. `not-wanted`: it is not a
    * LoadBalancer.
    */
   readonly state: "assigned" | "waiting" | "not-wanted"
-  /** `status.loadBalancer.ingress` as it should be. */
+  /** The desired `status.loadBalancer.ingress`. */
   readonly ingress: readonly string[]
   /**
-   * The pool of these addresses. Absent although there are addresses: nothing could be judged, and all stays as it is.
+   * The pool's name, or two names separated by a comma. If it is absent despite addresses, the status stays unchanged.
    */
   readonly pool?: string
-  /** The Service may get more when another one releases an address or a port. */
-  readonly waitingForRelease: boolean
+  /** The Service must be requeued when another one releases an address or port. */
+  readonly isWaitingForRelease: boolean
 }
 
+/** A Kubernetes Event without its involved object. */
 export interface EventDraft {
   readonly type: "Normal" | "Warning"
   readonly reason: string
@@ -43,8 +44,8 @@ export interface EventDraft {
 
 export type AllocationVerdict = Verdict<ServiceOutcome, AllocationReason>
 
-/** What one decision works with, and what it has found so far. */
-export interface Course {
+/** The inputs of one decision, and the reasons and Events collected so far. */
+export interface DecisionContext {
   readonly service: ServiceFacts
   readonly terms: SharingTerms
   readonly pools: ReadonlyMap<string, Pool>
@@ -53,7 +54,11 @@ export interface Course {
   readonly events: EventDraft[]
 }
 
-export const begin = (service: ServiceFacts, pools: ReadonlyMap<string, Pool>, hints: AllocationHints): Course => ({
+export const createDecisionContext = (
+  service: ServiceFacts,
+  pools: ReadonlyMap<string, Pool>,
+  hints: AllocationHints,
+): DecisionContext => ({
   hints,
   service,
   terms: sharingTermsOf(service),
@@ -62,61 +67,64 @@ export const begin = (service: ServiceFacts, pools: ReadonlyMap<string, Pool>, h
   events: [],
 })
 
-export function warn(course: Course, reason: string, message: string): void {
-  course.events.push({ type: "Warning", reason, message })
+export function addWarningEvent(context: DecisionContext, reason: string, message: string): void {
+  context.events.push({ type: "Warning", reason, message })
 }
 
-export function note(course: Course, reason: string, message: string): void {
-  course.events.push({ type: "Normal", reason, message })
+export function addNormalEvent(context: DecisionContext, reason: string, message: string): void {
+  context.events.push({ type: "Normal", reason, message })
 }
 
 /** Adds a reason for each of these addresses that is also in use elsewhere. */
-export function addKnownUses({ hints, because }: Course, addresses: readonly Ip[]): void {
+export function addKnownUses({ hints, because }: DecisionContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)
     if (use !== undefined) because.push({ kind: "address-in-use", address, use })
   }
 }
 
-/** The addresses in the status, canonical; what is no address prints as Go prints a missing one. */
-export const presentAddresses = ({ ingress }: ServiceFacts): readonly string[] =>
+/** Returns the addresses in the status in canonical form. An invalid one becomes `<nil>`, as in MetalLB's messages. */
+export const statusAddresses = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
-/** Compares addresses only, because the API server adds fields of its own to each entry. */
-export function conclude({ service, pools, because, events }: Course, conclusion: Conclusion): AllocationVerdict {
+/** Builds the verdict. Compares only the addresses in the status, because the API server adds other fields. */
+export function buildVerdict(
+  { service, pools, because, events }: DecisionContext,
+  conclusion: AllocationResult,
+): AllocationVerdict {
   const { ingress, pool } = conclusion
-  const untouched = pool === undefined && ingress.length > 0
-  const present = presentAddresses(service)
-  const moved = !untouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
+  const isUntouched = pool === undefined && ingress.length > 0
+  const present = statusAddresses(service)
+  const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
-  if (!untouched && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
-  const condition = conditionFor(service, pools, because, conclusion)
-  const changed =
-    moved || Object.keys(annotations).length > 0 || conditionDiffers(service, condition, conclusion.waitingForRelease)
+  if (!isUntouched && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
+  const condition = buildAddressCondition(service, pools, because, conclusion)
+  const hasChanged =
+    hasMoved ||
+    Object.keys(annotations).length > 0 ||
+    needsConditionWrite(service, condition, conclusion.isWaitingForRelease)
   return {
     decision: {
       ...conclusion,
       annotations,
       condition,
-      changed,
-      events: [...events, ...because.flatMap(warningFor), ...deprecations(service, changed)],
+      hasChanged,
+      events: [...events, ...because.flatMap(warningFor), ...deprecations(service, hasChanged)],
     },
     because,
   }
 }
 
 function warningFor(reason: AllocationReason): readonly EventDraft[] {
-  if (reason.kind === "address-in-use") return [{ type: "Warning", reason: "AddressInUse", message: describe(reason) }]
+  if (reason.kind === "address-in-use")
+    return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
   if (reason.kind !== "not-probed" || reason.cause !== "timed-out") return []
-  return [{ type: "Warning", reason: "AddressNotProbed", message: describe(reason) }]
+  return [{ type: "Warning", reason: "AddressNotProbed", message: describeAllocationReason(reason) }]
 }
 
-/**
- * Warns of old annotations, but only when something is written: otherwise each look at the Service would repeat the
- * warning.
- */
-const deprecations = ({ annotations }: ServiceFacts, changed: boolean): readonly EventDraft[] =>
-  Object.keys(changed ? annotations : {})
+/** Warns about deprecated annotations. Does so only on a change, or every reconcile would repeat the warning. */
+const deprecations = ({ annotations }: ServiceFacts, hasChanged: boolean): readonly EventDraft[] =>
+  Object.keys(hasChanged ? annotations : {})
     .filter((key) => key.startsWith(deprecatedPrefix))
     .map((key) => ({
       type: "Warning",

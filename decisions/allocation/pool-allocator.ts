@@ -4,38 +4,35 @@ import { type Family, familyOf, type Ip, ipFromNumber, ipToNumber } from "../../
 import { err, ok, type Result } from "../../common/result.ts"
 import { capacityOf, isBuggy, type AddressRange, assignableRanges } from "./capacity.ts"
 import { FreeSpace } from "./free-space.ts"
-import type { Refusal } from "./reasons.ts"
+import type { AllocationRefusal } from "./reasons.ts"
 import { StickyMap } from "./sticky-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-import { type Candidate, compareCandidates, type PoolReservations } from "./reservations.ts"
+import { type AddressCandidate, compareCandidates, type PoolReservations } from "./reservations.ts"
 
-/** Decides which Services may share one address: their sharing keys, ports and Pods are compared. */
+/** The properties that determine whether Services can share an address. */
 export interface SharingTerms {
   readonly key: ServiceKey
-  /** `TCP/80` */
+  /** For example `TCP/80`. */
   readonly ports: readonly string[]
   /** Two Services share an address only under the same non-empty key. */
   readonly sharing: string
-  /**
-   * The Pods of the Service, if its traffic must stay on the node. Services on one address must then have the same
-   * Pods.
-   */
+  /** The Pod selector if `externalTrafficPolicy` is Local, otherwise empty. It must be equal to share an address. */
   readonly backend: string
 }
 
-/** What a Service holds in one pool. */
-export interface Holding {
+/** The addresses of a Service and the terms on which it shares them. */
+export interface Assignment {
   readonly terms: SharingTerms
   readonly addresses: readonly Ip[]
 }
 
-/** Distinct addresses: a shared one counts once. */
+/** Address counts by family. A shared address counts once. */
 export interface PoolCounters {
   readonly assigned: Readonly<Record<Family, bigint>>
   readonly available: Readonly<Record<Family, bigint>>
 }
 
-interface Used {
+interface AddressUsers {
   sharing: string
   backend: string
   sharers: readonly SharingTerms[]
@@ -53,15 +50,15 @@ interface Block extends AddressRange {
   readonly space: FreeSpace
 }
 
-/** One pool's part of the book: who holds which of its addresses. Plain data inside, no I/O. */
+/** Tracks and assigns the addresses of one pool. */
 export class PoolAllocator {
   readonly pool: Pool
   readonly #available: Record<Family, bigint>
-  readonly #reservations = new StickyMap<Ip, Candidate>()
+  readonly #reservations = new StickyMap<Ip, AddressCandidate>()
   readonly #blocks: readonly Block[]
-  readonly #used = new StickyMap<Ip, Used>()
-  readonly #holdings = new StickyMap<ServiceKey, Holding>()
-  /** Addresses by the sharing key and Pods that a Service needs to join them. */
+  readonly #used = new StickyMap<Ip, AddressUsers>()
+  readonly #assignments = new StickyMap<ServiceKey, Assignment>()
+  /** Shareable addresses by sharing key and backend. */
   readonly #shared = new StickyMap<string, Set<Ip>>()
   readonly #assigned = { ipv4: 0n, ipv6: 0n }
 
@@ -75,8 +72,8 @@ export class PoolAllocator {
     })
   }
 
-  get holdings(): Pick<StickyMap<ServiceKey, Holding>, "get" | "values"> {
-    return this.#holdings
+  get assignments(): Pick<StickyMap<ServiceKey, Assignment>, "get" | "values"> {
+    return this.#assignments
   }
 
   counters(): PoolCounters {
@@ -97,10 +94,10 @@ export class PoolAllocator {
     terms: SharingTerms,
     addresses: readonly Ip[],
     { dryRun, checkNew }: AssignOptions = {},
-  ): Result<readonly Ip[], Refusal> {
+  ): Result<readonly Ip[], AllocationRefusal> {
     if (!addresses.every((address) => this.#has(address))) return err({ kind: "not-in-a-pool", addresses })
     for (const address of addresses) {
-      const refusal = this.#objection(terms, address) ?? (checkNew && this.#checkNew(address, checkNew))
+      const refusal = this.#checkSharing(terms, address) ?? (checkNew && this.#checkNew(address, checkNew))
       if (refusal !== undefined) return err(refusal)
     }
     if (dryRun) return ok(addresses)
@@ -118,8 +115,8 @@ export class PoolAllocator {
     families: readonly Family[],
     keep: readonly Ip[] = [],
     options: AssignOptions = {},
-  ): Result<readonly Ip[], Refusal> {
-    const before = this.#holdings.get(terms.key)
+  ): Result<readonly Ip[], AllocationRefusal> {
+    const before = this.#assignments.get(terms.key)
     this.release(terms.key) // The search treats the Service's own addresses as free.
     const found = families.flatMap((family) => this.#lowest(terms, family) ?? [])
     const refusal = found.length < families.length ? this.#exhausted(terms, families) : undefined
@@ -127,7 +124,7 @@ export class PoolAllocator {
     return refusal === undefined ? this.assign(terms, [...keep, ...found], options) : err(refusal)
   }
 
-  #exhausted(terms: SharingTerms, wanted: readonly Family[]): Refusal {
+  #exhausted(terms: SharingTerms, wanted: readonly Family[]): AllocationRefusal {
     const best = { ipv4: this.#bestCandidate(terms, "ipv4"), ipv6: this.#bestCandidate(terms, "ipv6") }
     const free = (["ipv4", "ipv6"] as const).filter((family) => best[family] !== undefined)
     const fallback = wanted.flatMap((family) => best[family] ?? [])
@@ -135,22 +132,25 @@ export class PoolAllocator {
     return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
   }
 
-  #bestCandidate(terms: SharingTerms, family: Family): Candidate | undefined {
+  #bestCandidate(terms: SharingTerms, family: Family): AddressCandidate | undefined {
     const lowest = this.#lowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
-    let best: Candidate | undefined
+    let best: AddressCandidate | undefined
     for (const candidate of this.#reservations.values()) {
       const { address, probe } = candidate
       if (familyOf(address) !== family || probe?.kind === "conflict") continue
       const order =
         best && (compareCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
-      if ((order ?? -1) < 0 && !this.#objection(terms, address) && this.#blockOf(address, ipToNumber(address)))
+      if ((order ?? -1) < 0 && !this.#checkSharing(terms, address) && this.#blockOf(address, ipToNumber(address)))
         best = candidate
     }
     return best
   }
 
-  #checkNew(address: Ip, { except, requireProbe }: NonNullable<AssignOptions["checkNew"]>): Refusal | undefined {
+  #checkNew(
+    address: Ip,
+    { except, requireProbe }: NonNullable<AssignOptions["checkNew"]>,
+  ): AllocationRefusal | undefined {
     if (except.includes(address)) return undefined
     if (this.#isExcluded(address)) return { kind: "address-excluded", address, pool: this.pool.name }
     // A probe for an assigned address would be answered by our own speaker.
@@ -174,17 +174,17 @@ export class PoolAllocator {
     return space !== undefined
   }
 
-  /** False when it held nothing. */
+  /** Releases the addresses of a Service. Returns false if it had none. */
   release(key: ServiceKey): boolean {
-    const holding = this.#holdings.get(key)
-    if (holding === undefined) return false
-    this.#holdings.delete(key)
-    for (const address of holding.addresses) this.#vacate(key, address)
+    const assignment = this.#assignments.get(key)
+    if (assignment === undefined) return false
+    this.#assignments.delete(key)
+    for (const address of assignment.addresses) this.#vacate(key, address)
     return true
   }
 
   #record(terms: SharingTerms, addresses: readonly Ip[]): void {
-    this.#holdings.set(terms.key, { terms, addresses })
+    this.#assignments.set(terms.key, { terms, addresses })
     for (const address of addresses) {
       const used = this.#used.get(address) ?? this.#occupy(address)
       this.#reindex(address, used, terms)
@@ -192,8 +192,8 @@ export class PoolAllocator {
     }
   }
 
-  #occupy(address: Ip): Used {
-    const used: Used = { sharing: "", backend: "", sharers: [] }
+  #occupy(address: Ip): AddressUsers {
+    const used: AddressUsers = { sharing: "", backend: "", sharers: [] }
     this.#used.set(address, used)
     this.#assigned[familyOf(address)]++
     if (this.#updateFreeSpace(address)) this.#available[familyOf(address)]--
@@ -211,8 +211,8 @@ export class PoolAllocator {
     if (this.#updateFreeSpace(address)) this.#available[familyOf(address)]++
   }
 
-  /** A shared address has the key and the Pods of the Service that joined it last. */
-  #reindex(address: Ip, used: Used, { sharing, backend }: Pick<SharingTerms, "sharing" | "backend">): void {
+  /** Indexes an address under the sharing terms of the Service that joined it last. */
+  #reindex(address: Ip, used: AddressUsers, { sharing, backend }: Pick<SharingTerms, "sharing" | "backend">): void {
     if (used.sharing !== "") {
       const terms = termsKey(used)
       const among = this.#shared.get(terms)
@@ -228,11 +228,11 @@ export class PoolAllocator {
     else among.add(address)
   }
 
-  #objection(terms: SharingTerms, address: Ip): Refusal | undefined {
+  #checkSharing(terms: SharingTerms, address: Ip): AllocationRefusal | undefined {
     const used = this.#used.get(address)
     if (used === undefined) return undefined
     const others = used.sharers.filter(({ key }) => key !== terms.key)
-    if (others.length === 0) return undefined // alone on it: it may change its own terms
+    if (others.length === 0) return undefined // A sole holder may change its terms.
     const because = used.sharing === "" || used.sharing !== terms.sharing ? "key" : "pods"
     if (because === "key" || used.backend !== terms.backend)
       return { kind: "sharing-conflict", service: terms.key, others: others.map(({ key }) => key).sort(), because }
@@ -252,7 +252,7 @@ export class PoolAllocator {
         if (familyOf(address) !== family) continue
         const number = ipToNumber(address)
         if (number < block.first || number > block.last || (lowest !== undefined && number > lowest)) continue
-        if (this.#objection(terms, address) === undefined) lowest = number
+        if (this.#checkSharing(terms, address) === undefined) lowest = number
       }
       if (lowest !== undefined) return ipFromNumber(lowest, family)
     }

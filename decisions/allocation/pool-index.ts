@@ -11,11 +11,11 @@ interface Range {
   readonly pool: Pool
 }
 
-/** By the set of pools that they belong to: sets are replaced, never changed. */
+/** Sorted ranges, cached per map of pools. These maps are immutable. */
 const indexes = new WeakMap<Pools, Readonly<Record<Family, readonly Range[]>>>()
 
-/** The one pool that may give all these addresses. Blocks never overlap, so no other can have even one of them. */
-export function poolOf(pools: Pools, addresses: readonly Ip[]): Pool | undefined {
+/** Returns the pool that contains all these addresses, if any. Respects `avoidBuggyIPs`. */
+export function findPool(pools: Pools, addresses: readonly Ip[]): Pool | undefined {
   const [first, ...others] = addresses
   const owner = first && ownerOf(pools, first)
   return owner && others.every((address) => ownerOf(pools, address) === owner) ? owner : undefined

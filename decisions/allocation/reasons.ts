@@ -3,20 +3,20 @@ import { quote, quoteList } from "../../config/go-text.ts"
 import { selectorForKubectl } from "../../config/selector.ts"
 import type { PoolAllocation } from "../../config/snapshot.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
-import type { Candidate } from "./reservations.ts"
+import type { AddressCandidate } from "./reservations.ts"
 import { apiGroup } from "../../common/api-group.ts"
 
-/** Why an address was not given: one case per rule. `describeRefusal` has MetalLB's text for each. */
-export type Refusal =
+/** The reason why an address was not assigned. */
+export type AllocationRefusal =
   | { readonly kind: "not-in-a-pool"; readonly addresses: readonly Ip[] }
-  /** `allocation`: for whom the pool is. */
+  /** The pool's `serviceAllocation` does not admit the Service. */
   | {
       readonly kind: "pool-incompatible"
       readonly pool: string
       readonly because: "namespace" | "labels"
       readonly allocation: PoolAllocation
     }
-  /** `because`: the sharing keys differ or are missing; or they are equal, and traffic policy or selector differ. */
+  /** `key`: the sharing keys differ or are missing. `pods`: the traffic policies or selectors differ. */
   | {
       readonly kind: "sharing-conflict"
       readonly service: ServiceKey
@@ -24,14 +24,14 @@ export type Refusal =
       readonly because: "key" | "pods"
     }
   | { readonly kind: "port-taken"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
-  /** `free`: the families that the pool could still serve. */
+  /** `free` lists the families that the pool could still serve. */
   | {
       readonly kind: "pool-exhausted"
       readonly pool: string
       readonly wanted: readonly Family[]
       readonly free: readonly Family[]
       /** One address for each wanted family, if the pool could serve the request with reserved addresses. */
-      readonly fallback?: readonly Candidate[]
+      readonly fallback?: readonly AddressCandidate[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
   | { readonly kind: "address-conflict"; readonly address: Ip; readonly mac: string }
@@ -40,52 +40,67 @@ export type Refusal =
   | { readonly kind: "none-available" }
   | { readonly kind: "request-family"; readonly addresses: readonly Ip[] }
   | { readonly kind: "request-pool"; readonly addresses: readonly Ip[]; readonly pool: string }
-  | RequestFault
-  | FamilyFault
+  | AddressRequestError
+  | IpFamilyError
 
-/** What is wrong with what the Service asks for. */
-export type RequestFault =
+/** An error in `metallb.io/loadBalancerIPs` or `spec.loadBalancerIP`. */
+export type AddressRequestError =
   | { readonly kind: "requested-twice" }
   | { readonly kind: "annotation-unreadable"; readonly text: string }
   | { readonly kind: "spec-ip-unreadable"; readonly text: string }
-  | FamilyFault
+  | IpFamilyError
 
-/** Why a list of addresses is neither single-stack nor dual-stack. */
-export type FamilyFault = {
+/** The reason why a list of addresses is neither single-stack nor dual-stack. */
+export type IpFamilyError = {
   readonly kind: "addresses-unreadable" | "addresses-same-family" | "addresses-count"
   readonly addresses: readonly string[]
 }
 
-/** One step of a decision. Together they tell the whole of it, in order. */
+/** One step of an allocation decision. A verdict lists them in order. */
 export type AllocationReason =
   | { readonly kind: "not-a-load-balancer"; readonly type: string }
   | { readonly kind: "no-pools" }
   | { readonly kind: "no-cluster-ips" }
   | { readonly kind: "dual-stack-needs-two-cluster-ips"; readonly clusterIPs: readonly string[] }
-  | { readonly kind: "current-family-unknown"; readonly fault: FamilyFault }
-  | { readonly kind: "service-family-unknown"; readonly fault: FamilyFault }
+  | { readonly kind: "current-family-unknown"; readonly error: IpFamilyError }
+  | { readonly kind: "service-family-unknown"; readonly error: IpFamilyError }
   | { readonly kind: "family-changed"; readonly current: readonly string[]; readonly wanted: StackFamily }
   | { readonly kind: "kept"; readonly addresses: readonly Ip[]; readonly pool: string }
-  | { readonly kind: "not-kept"; readonly addresses: readonly Ip[]; readonly refusal: Refusal }
+  | { readonly kind: "not-kept"; readonly addresses: readonly Ip[]; readonly refusal: AllocationRefusal }
   | { readonly kind: "other-pool-requested"; readonly pool: string; readonly current: string }
   | { readonly kind: "other-addresses-requested"; readonly addresses: readonly Ip[]; readonly current: readonly Ip[] }
-  | { readonly kind: "request-invalid"; readonly fault: RequestFault }
-  | { readonly kind: "pool-passed-over"; readonly pool: string; readonly because: "auto-assign-off" | Refusal }
-  | { readonly kind: "assigned"; readonly addresses: readonly Ip[]; readonly pool: string; readonly how: How }
+  | { readonly kind: "request-invalid"; readonly error: AddressRequestError }
+  | {
+      readonly kind: "pool-passed-over"
+      readonly pool: string
+      readonly because: "auto-assign-off" | AllocationRefusal
+    }
+  | {
+      readonly kind: "assigned"
+      readonly addresses: readonly Ip[]
+      readonly pool: string
+      readonly method: AssignmentMethod
+    }
   /** A text in `cause` or `use` completes the sentence "192.0.2.1 is …". */
-  | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | Refusal }
+  | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: string }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
   | { readonly kind: "not-probed"; readonly address: Ip; readonly cause: "timed-out" | "simulated" }
-  | { readonly kind: "family-not-added"; readonly refusal: Refusal }
-  | { readonly kind: "not-assigned"; readonly refusal: Refusal }
+  | { readonly kind: "family-not-added"; readonly refusal: AllocationRefusal }
+  | { readonly kind: "not-assigned"; readonly refusal: AllocationRefusal }
 
 export type StackFamily = Family | "dual"
-/** In order of precedence; `pinned`: the pool's serviceAllocation selects this Service. */
-export type How = "requested-addresses" | "retained" | "requested-pool" | "pinned" | "automatic" | "added-family"
+/** How an address was chosen, in order of precedence. `pinned`: the pool's serviceAllocation selects this Service. */
+export type AssignmentMethod =
+  | "requested-addresses"
+  | "retained"
+  | "requested-pool"
+  | "pinned"
+  | "automatic"
+  | "added-family"
 
 /** Describes each assignment method, for conditions, `explain` and `plan`. */
-export const methodText: Readonly<Record<How, string>> = {
+export const methodText: Readonly<Record<AssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
   retained: "retained for this Service",
   "requested-pool": "the Service requests this pool",
@@ -96,12 +111,13 @@ export const methodText: Readonly<Record<How, string>> = {
 
 export const familyName: Readonly<Record<StackFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
-export function describeRefusal(refusal: Refusal): string {
+/** Describes a refusal, with MetalLB's text where it has one. */
+export function describeRefusal(refusal: AllocationRefusal): string {
   switch (refusal.kind) {
     case "not-in-a-pool":
       return `${quoteList(refusal.addresses)} is not allowed in config`
     case "pool-incompatible":
-      return `pool ${refusal.pool} not compatible for ip assignment: it is for ${allowedText(refusal)}`
+      return `pool ${refusal.pool} not compatible for ip assignment: it is for ${describeAdmitted(refusal)}`
     case "sharing-conflict":
       if (refusal.because === "pods")
         return `${quote(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
@@ -143,18 +159,18 @@ export function describeRefusal(refusal: Refusal): string {
   }
 }
 
-const mostNamed = 5
+const maxListed = 5
 
-/** Whose Services the pool is for; of a long list the first few. */
-function allowedText({ because, allocation }: Extract<Refusal, { kind: "pool-incompatible" }>): string {
+/** Describes the Services that a pool admits. Long lists are truncated. */
+function describeAdmitted({ because, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
   const { namespaces, serviceSelectors } = allocation
   const all = because === "namespace" ? [...namespaces].sort() : serviceSelectors.map(selectorForKubectl)
-  const more = all.length > mostNamed ? ` and ${all.length - mostNamed} more` : ""
-  const named = all.slice(0, mostNamed).join(because === "namespace" ? ", " : " or ")
+  const more = all.length > maxListed ? ` and ${all.length - maxListed} more` : ""
+  const named = all.slice(0, maxListed).join(because === "namespace" ? ", " : " or ")
   return `Services ${because === "namespace" ? "in namespace" : "with the labels"} ${named}${more}`
 }
 
-/** With nothing free at all the family does not matter; otherwise the text says which family is lacking. */
+/** Names the missing family unless the pool is completely full. */
 function describeExhausted(pool: string, wanted: readonly Family[], free: readonly Family[]): string {
   if (free.length === 0) return `no available IPs in pool ${pool}`
   const [only] = wanted
@@ -162,7 +178,8 @@ function describeExhausted(pool: string, wanted: readonly Family[], free: readon
   return `no available IPs in pool ${pool} for ${family} IPFamily`
 }
 
-export function describe(reason: AllocationReason): string {
+/** Describes one step of a decision for `explain`, `plan` and `diagnose`. */
+export function describeAllocationReason(reason: AllocationReason): string {
   switch (reason.kind) {
     case "not-a-load-balancer":
       return `type is ${reason.type}, not LoadBalancer`
@@ -175,7 +192,7 @@ export function describe(reason: AllocationReason): string {
     case "current-family-unknown":
     case "service-family-unknown":
     case "request-invalid":
-      return describeRefusal(reason.fault)
+      return describeRefusal(reason.error)
     case "family-changed":
       return `cannot keep ${reason.current.join(", ")} because the Service's IP family is now ${familyName[reason.wanted]}`
     case "kept":
@@ -191,7 +208,7 @@ export function describe(reason: AllocationReason): string {
         ? `pool ${reason.pool} has autoAssign false`
         : describeRefusal(reason.because)
     case "assigned":
-      return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${methodText[reason.how]})`
+      return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${methodText[reason.method]})`
     case "not-restored":
       return `cannot restore the previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
     case "address-in-use":
@@ -211,7 +228,7 @@ export function describe(reason: AllocationReason): string {
   }
 }
 
-function describeRestoreFailure(cause: string | Refusal): string {
+function describeRestoreFailure(cause: string | AllocationRefusal): string {
   if (typeof cause === "string") return `it is ${cause}`
   return cause.kind === "sharing-conflict" ? `it is assigned to ${cause.others.join(", ")}` : describeRefusal(cause)
 }
@@ -219,9 +236,9 @@ function describeRestoreFailure(cause: string | Refusal): string {
 /** Describes the reasons that the Service's condition does not show: retention, known uses and skipped probes. */
 export const describeReservations = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {
-    if (reason.kind === "assigned" && reason.how === "retained") return "restored from an earlier assignment"
+    if (reason.kind === "assigned" && reason.method === "retained") return "restored from an earlier assignment"
     return ["not-restored", "address-in-use", "retention-overridden", "not-probed"].includes(reason.kind)
-      ? describe(reason)
+      ? describeAllocationReason(reason)
       : []
   })
 

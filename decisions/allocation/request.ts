@@ -1,19 +1,22 @@
 import type { ServiceFacts } from "../../config/facts.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { prefersBoth, stackFamilyOf } from "./families.ts"
+import { prefersDualStack, stackFamilyOf } from "./families.ts"
 import type { SharingTerms } from "./pool-allocator.ts"
-import type { RequestFault } from "./reasons.ts"
+import type { AddressRequestError } from "./reasons.ts"
 
-/** Which pool the address came from: ours to write. */
+/** The annotation in which the controller records the pool of a Service. */
 export const poolAnnotation = "metallb.io/ip-allocated-from-pool"
+/** MetalLB's former annotation prefix, which is still accepted. */
 export const deprecatedPrefix = "metallb.universe.tf"
 
-/** The new name wins when it is there, even empty. */
+/**
+ * Reads a MetalLB annotation. The current prefix takes precedence over the deprecated one, even with an empty value.
+ */
 const annotation = ({ annotations }: ServiceFacts, name: string): string =>
   annotations[`metallb.io/${name}`] ?? annotations[`${deprecatedPrefix}/${name}`] ?? ""
 
-/** The pool that the Service asks for; empty for none. */
+/** Returns the value of `metallb.io/address-pool`, or an empty string. */
 export const requestedPool = (service: ServiceFacts): string => annotation(service, "address-pool")
 
 /** Returns the names of the requested pools: none, one, or two if the annotation has the form `a,b`. */
@@ -40,8 +43,8 @@ export function validRequestedAddresses(service: ServiceFacts): readonly Ip[] {
   return requested.ok ? requested.value : []
 }
 
-/** The addresses that the Service asks for, in its order; empty for none. */
-export function requestedAddresses(service: ServiceFacts): Result<readonly Ip[], RequestFault> {
+/** Parses `metallb.io/loadBalancerIPs` or `spec.loadBalancerIP`. The list is empty if neither is set. */
+export function requestedAddresses(service: ServiceFacts): Result<readonly Ip[], AddressRequestError> {
   const text = annotation(service, "loadBalancerIPs")
   const inSpec = service.loadBalancerIP ?? ""
   if (text !== "" && inSpec !== "") return err({ kind: "requested-twice" })
@@ -61,33 +64,33 @@ export function requestedAddresses(service: ServiceFacts): Result<readonly Ip[],
 }
 
 /**
- * A Service with one address that could have a second. MetalLB forgets two questions here. Without two cluster IPs it gives
- * the second address and takes it back for ever. When the Service asks for the one by address, it gives the second, finds
- * at the next look that these are not what is asked for, and takes both.
+ * Returns true if a PreferDualStack Service with one address should get a second. Unlike MetalLB, requires two cluster
+ * IPs and no requested address; otherwise the next reconcile would remove the address again.
  */
-export function couldGrow(service: ServiceFacts, addresses: readonly string[]): boolean {
-  if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersBoth(service)) return false
+export function canAddFamily(service: ServiceFacts, addresses: readonly string[]): boolean {
+  if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false
   const requested = requestedAddresses(service)
   return requested.ok && requested.value.length === 0
 }
 
 /**
- * A Service with two addresses that asks for one of them, as who has one already may. MetalLB takes both: it refuses the
- * request of a dual-stack Service for one address, and has let go of what it had by then.
+ * Returns true if a PreferDualStack Service requests one of its two addresses. It keeps that one, whereas MetalLB
+ * removes both.
  */
-export const asksForOneOf = (service: ServiceFacts, requested: readonly Ip[], current: readonly Ip[]): boolean =>
-  prefersBoth(service) &&
+export const requestsOneOf = (service: ServiceFacts, requested: readonly Ip[], current: readonly Ip[]): boolean =>
+  prefersDualStack(service) &&
   current.length === 2 &&
   requested.length === 1 &&
   requested.every((ip) => current.includes(ip))
 
+/** Reads the sharing key, ports and backend of a Service, as MetalLB does. */
 export function sharingTermsOf(service: ServiceFacts): SharingTerms {
   const selector = Object.entries(service.selector).sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     key: service.key,
     ports: service.ports.map(({ protocol, port }) => `${protocol}/${port}`),
     sharing: annotation(service, "allow-shared-ip"),
-    // Traffic that stays on the node must find the same pods for every Service on the address.
+    // With the Local policy, all Services on an address must have their Pods on the same nodes.
     backend: service.externalTrafficPolicy === "Local" ? selector.map(([k, v]) => `${k}=${v}`).join(",") : "",
   }
 }

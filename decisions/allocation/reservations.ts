@@ -4,7 +4,7 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { KnownUses } from "./known-uses.ts"
-import { poolOf } from "./pool-index.ts"
+import { findPool } from "./pool-index.ts"
 import { currentAddresses, validRequestedAddresses } from "./request.ts"
 import { type Retention, RetentionTable } from "./retention-table.ts"
 
@@ -89,7 +89,7 @@ export class Reservations {
   isRetainedPoolMissing(service: ServiceFacts, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
-    return poolOf(pools, [address]) === undefined && validRequestedAddresses(service).length === 0
+    return findPool(pools, [address]) === undefined && validRequestedAddresses(service).length === 0
   }
 
   /** Makes the next `takeChanges` return every reservation, for pools that start empty. */
@@ -102,7 +102,7 @@ export class Reservations {
   takeChanges(pools: Pools): ReadonlyMap<string, PoolReservations> {
     const byPool = new Map<string, Map<Ip, Reservation>>()
     for (const address of this.#changed) {
-      const name = poolOf(pools, [address])?.name
+      const name = findPool(pools, [address])?.name
       if (name === undefined) continue
       const reservation: Reservation = omitUndefined({
         retention: this.retention.byAddress.get(address)?.[0],
@@ -123,7 +123,7 @@ export class Reservations {
 }
 
 /** An unassigned address that a pool could assign, with the reasons to avoid it. */
-export interface Candidate extends Reservation {
+export interface AddressCandidate extends Reservation {
   readonly address: Ip
 }
 

@@ -4,7 +4,7 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { firstOfEachFamily } from "./families.ts"
-import { poolOf } from "./pool-index.ts"
+import { findPool } from "./pool-index.ts"
 import { sharingTermsOf } from "./request.ts"
 
 /** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
@@ -53,7 +53,7 @@ export class RetentionTable {
     const previous = this.#records.get(key)?.addresses ?? []
     if (sharingTermsOf(service).sharing === "")
       for (const address of addresses) if (!previous.includes(address)) this.#forget(address)
-    const orphaned = firstOfEachFamily(previous.filter((ip) => !addresses.includes(ip) && !poolOf(pools, [ip])))
+    const orphaned = firstOfEachFamily(previous.filter((ip) => !addresses.includes(ip) && !findPool(pools, [ip])))
     if (orphaned.length === 0) this.#replacements.delete(key)
     else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })
     this.#set(key, { addresses: [...orphaned, ...addresses] })

@@ -1,4 +1,9 @@
-import { type AllocationReason, describe, familyName, type Refusal } from "../../decisions/allocation/reasons.ts"
+import {
+  type AllocationReason,
+  describeAllocationReason,
+  familyName,
+  type AllocationRefusal,
+} from "../../decisions/allocation/reasons.ts"
 import { requestedPool } from "../../decisions/allocation/request.ts"
 import { quoted } from "../../common/plain-text.ts"
 import type { Finding, ServiceCheck } from "../diagnosis.ts"
@@ -93,8 +98,8 @@ function notGiven(known: Known, reasons: readonly AllocationReason[]): Finding {
       fix: [],
     }),
     effect,
-    measured: last === undefined ? "no address was assigned" : describe(last),
-    why: named ? [] : [...new Set(passedOver.map(describe))].slice(0, 8),
+    measured: last === undefined ? "no address was assigned" : describeAllocationReason(last),
+    why: named ? [] : [...new Set(passedOver.map(describeAllocationReason))].slice(0, 8),
   }
 }
 
@@ -158,7 +163,7 @@ const invalid = ({ service }: Known): Told => ({
 })
 
 /** It asks for something, and this stands against it. */
-function refused(known: Known, refusal: Refusal): Told {
+function refused(known: Known, refusal: AllocationRefusal): Told {
   const { home, service } = known
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
@@ -222,7 +227,7 @@ function refused(known: Known, refusal: Refusal): Told {
     case "address-conflict":
       return {
         cause: refusal.kind === "address-conflict" ? "address-taken" : "address-in-no-pool",
-        because: describe({ kind: "not-assigned", refusal }),
+        because: describeAllocationReason({ kind: "not-assigned", refusal }),
         fix: [{ text: "Request another address", run: edit }],
       }
     case "request-family":
@@ -252,7 +257,7 @@ function refused(known: Known, refusal: Refusal): Told {
 /** Tells a pool that is full from one that never had addresses of a required family. */
 function exhausted(
   { home, pools, service }: Known,
-  refusals: readonly Extract<Refusal, { kind: "pool-exhausted" }>[],
+  refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],
 ): Told {
   const lacking = refusals.map(({ pool, wanted }) => {
     const blocks = pools.find(({ name }) => name === pool)?.blocks

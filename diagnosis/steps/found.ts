@@ -23,7 +23,8 @@ export function checkFound(known: Known, { leader, resolvers }: ProbePlan): read
         .filter((one) => one.address === address)
         .map((one) => ({ ...one, node })),
     )
-    if (leader === undefined || !usesProtocol(known, address, "layer2")) return [...missing, ...resolutions.flatMap((one) => checkBgpOnly(known, one))]
+    if (leader === undefined || !usesProtocol(known, address, "layer2"))
+      return [...missing, ...resolutions.flatMap((one) => checkBgpOnly(known, one))]
     return [...missing, ...checkLayer2(known, leader, address, resolutions)]
   })
 }

@@ -71,7 +71,9 @@ export function checkIngress(known: Known, plan: ProbePlan): readonly ServiceChe
     const hasResolved = (node: string) =>
       seenBy(known, node, "answerers")?.some((one) => one.address === address && one.byBroadcast.replies.length > 0)
     return [
-      ...(leader === undefined || !usesProtocol(known, address, "layer2") ? [] : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
+      ...(leader === undefined || !usesProtocol(known, address, "layer2")
+        ? []
+        : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
       ...(usesProtocol(known, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) =>
         checkNode(
           "next-hop",

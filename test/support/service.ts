@@ -1,8 +1,8 @@
-import { wantFrom, withIntent } from "../../decisions/allocation/intent.ts"
+import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
 import type { ServiceOutcome } from "../../decisions/allocation/outcome.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 
-/** A LoadBalancer Service as Kubernetes hands it over, single-stack IPv4 unless told otherwise. */
+/** Returns a LoadBalancer Service, by default single-stack IPv4. */
 export function service(key: string, overrides: Partial<ServiceFacts> = {}): ServiceFacts {
   const [namespace = "", name = ""] = key.split("/")
   return {
@@ -35,8 +35,8 @@ export const holding = (...addresses: string[]): Pick<ServiceFacts, "ingress"> =
   ingress: addresses.map((ip) => ({ ip })),
 })
 
-/** The Service as the next look finds it, once the decision is written. */
+/** Returns the Service after the decision has been written. */
 export function asWritten(facts: ServiceFacts, decision: ServiceOutcome): ServiceFacts {
-  const want = wantFrom(facts, facts, decision, false)
-  return want === undefined ? facts : withIntent(facts, { want })
+  const desired = buildDesiredStatus(facts, facts, decision, false)
+  return desired === undefined ? facts : applyPendingWrite(facts, { desired })
 }

@@ -1,5 +1,5 @@
-import type { Told } from "../../actors/history/merge.ts"
-import { describeEntry, tellerOf } from "../../actors/history/words.ts"
+import type { SourcedEntry } from "../../actors/history/merge.ts"
+import { describeEntry, sourceNameOf } from "../../actors/history/describe.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { list, plural } from "../../diagnosis/words.ts"
 import type { TimelineEvent } from "./view-model.ts"
@@ -9,14 +9,14 @@ const groupWithinMs = 2_000
 const maxDetails = 50
 
 /** Everything else is neither. */
-const good = new Set<Told["what"]>([
+const good = new Set<SourcedEntry["what"]>([
   "address-given",
   "announcement-begun",
   "session-up",
   "path-up",
   "configuration-adopted",
 ])
-const bad = new Set<Told["what"]>([
+const bad = new Set<SourcedEntry["what"]>([
   "address-refused",
   "conflict",
   "split-brain",
@@ -26,10 +26,10 @@ const bad = new Set<Told["what"]>([
   "actor-crashed",
 ])
 
-type Group = [Told, ...Told[]]
+type Group = [SourcedEntry, ...SourcedEntry[]]
 
 /** Turns history entries into events, both oldest first. A fail-over is one event, however many addresses and nodes it involves. */
-export function toEvents(entries: readonly Told[]): readonly TimelineEvent[] {
+export function toEvents(entries: readonly SourcedEntry[]): readonly TimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()
   for (const entry of entries) {
@@ -65,11 +65,11 @@ function toEvent(group: Group): TimelineEvent {
   })
 }
 
-const describe = (entry: Told): string => `${tellerOf(entry)} ${describeEntry(entry)}`
+const describe = (entry: SourcedEntry): string => `${sourceNameOf(entry)} ${describeEntry(entry)}`
 
 function describeGroup(group: Group): string {
   const [first] = group
-  const names = [...new Set(group.map(tellerOf))].sort()
+  const names = [...new Set(group.map(sourceNameOf))].sort()
   const sources =
     names.length < 3 ? list(names) : plural(names.length, names.includes("controller") ? "daemon" : "node")
   const ips = [...new Set(group.flatMap((entry) => ("ips" in entry ? entry.ips : [])))]
@@ -78,7 +78,7 @@ function describeGroup(group: Group): string {
   const services = keys.length === 1 ? keys.join() : plural(keys.length, "Service")
   const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
   const peer = "peer" in first ? first.peer : ""
-  const texts: Partial<Record<Told["what"], string>> = {
+  const texts: Partial<Record<SourcedEntry["what"], string>> = {
     "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
     "given-back": `${sources} returned ${addresses}`,
     "handed-over": `${sources} handed over ${addresses}`,

@@ -1,4 +1,4 @@
-import type { Told } from "../../actors/history/merge.ts"
+import type { SourcedEntry } from "../../actors/history/merge.ts"
 import { blocksOf } from "../../config/pools.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
@@ -13,7 +13,7 @@ const shortestPastMs = 86_400_000
  */
 export function fullInMs(
   { ranges }: Pick<PoolModel, "ranges">,
-  told: readonly Told[],
+  told: readonly SourcedEntry[],
   nowMs: number,
 ): number | undefined {
   const pastMs = nowMs - (told[0]?.atMs ?? nowMs)
@@ -27,7 +27,7 @@ export function fullInMs(
 }
 
 /** How many more addresses are taken than at the beginning. */
-function growthOf({ text }: RangeModel, told: readonly Told[]): number {
+function growthOf({ text }: RangeModel, told: readonly SourcedEntry[]): number {
   const blocks = blocksOf(text)
   if (!blocks.ok) return 0
   let growth = 0

@@ -1,6 +1,6 @@
 import { isAbout } from "../../actors/history/entry.ts"
-import { merge, type Told } from "../../actors/history/merge.ts"
-import { momentAt } from "../../actors/history/moment.ts"
+import { mergeHistories, type SourcedEntry } from "../../actors/history/merge.ts"
+import { reconstructState } from "../../actors/history/historical-state.ts"
 import { toEvents } from "./events.ts"
 import { addressesToo, askOne, type HeardHistory, ofService } from "../../admin/history.ts"
 import type { Daemon, Found } from "../../admin/connect/daemons.ts"
@@ -11,7 +11,7 @@ import { pastViewModel } from "./past-view-model.ts"
 
 export interface FollowedHistory {
   /** The oldest first. */
-  readonly newest: (count: number) => readonly Told[]
+  readonly newest: (count: number) => readonly SourcedEntry[]
   /** `about`: an address, a Service, a node or a router. Empty: everything. */
   readonly about: (name: string) => Timeline
   /** The cluster as it was. */
@@ -39,7 +39,10 @@ const lookAgainMs = 30_000
 const lookSoonMs = 2_000
 
 /** Follows what all controllers and speakers write down. `heard` is told what happens from now on. */
-export function followHistory(find: () => Promise<Found>, heard: (news: readonly Told[]) => void): FollowedHistory {
+export function followHistory(
+  find: () => Promise<Found>,
+  heard: (news: readonly SourcedEntry[]) => void,
+): FollowedHistory {
   const beganMs = Date.now()
   const following = new Set<string>()
   /** By the name of a process, the `next` of its last answer. */
@@ -47,7 +50,7 @@ export function followHistory(find: () => Promise<Found>, heard: (news: readonly
   const silent = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
-  let told: readonly Told[] = []
+  let told: readonly SourcedEntry[] = []
   let news: HeardHistory[] = []
   let timer: NodeJS.Timeout | undefined
   /** Ends the questions as well: one that waits for an answer keeps the program running. */
@@ -92,7 +95,7 @@ export function followHistory(find: () => Promise<Found>, heard: (news: readonly
   }
 
   function take(): void {
-    const merged = merge(news)
+    const merged = mergeHistories(news)
     news = []
     told = [...told, ...merged].toSorted((a, b) => a.atMs - b.atMs).slice(-maxKept)
     heard(merged.filter(({ atMs }) => atMs > beganMs))
@@ -110,7 +113,7 @@ export function followHistory(find: () => Promise<Found>, heard: (news: readonly
         errors: [...missing, ...silent.values()],
       }
     },
-    model: (atMs, now) => pastViewModel(momentAt(told, atMs), atMs, now),
+    model: (atMs, now) => pastViewModel(reconstructState(told, atMs), atMs, now),
     sessions: () => sessionsIn(told),
     subnets,
     fullInMs: ({ pools, atMs }) =>
@@ -122,12 +125,12 @@ export function followHistory(find: () => Promise<Found>, heard: (news: readonly
   }
 }
 
-function toldAbout(name: string, told: readonly Told[]): readonly Told[] {
+function toldAbout(name: string, told: readonly SourcedEntry[]): readonly SourcedEntry[] {
   const names = addressesToo(name, told)
   return ofService(name, told).filter((entry) => entry.by === name || isAbout(entry, names))
 }
 
-function sessionsIn(told: readonly Told[]): readonly SessionHistory[] {
+function sessionsIn(told: readonly SourcedEntry[]): readonly SessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of told) {
     if (entry.what === "session-up" || entry.what === "session-down") {

@@ -1,9 +1,9 @@
-import type { Moment } from "../../actors/history/moment.ts"
+import type { HistoricalState } from "../../actors/history/historical-state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ViewModel, ServiceModel } from "./view-model.ts"
 
 /** The view model of a moment in the past. Nodes and routers are those of now: nobody writes down how they come and go. */
-export function pastViewModel({ addresses, sessions }: Moment, atMs: number, now: ViewModel): ViewModel {
+export function pastViewModel({ addresses, sessions }: HistoricalState, atMs: number, now: ViewModel): ViewModel {
   const services = new Map<string, ServiceModel>()
   const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
   for (const [ip, { services: keys, layer2, bgp }] of addresses)

@@ -1,4 +1,4 @@
-import type { Told } from "../../actors/history/merge.ts"
+import type { SourcedEntry } from "../../actors/history/merge.ts"
 
 const betweenStatusesMs = 1_000
 
@@ -25,7 +25,7 @@ export class Takeovers {
     return this.#answering
   }
 
-  happened(news: readonly Told[]): void {
+  happened(news: readonly SourcedEntry[]): void {
     for (const entry of news)
       if (entry.what === "taken-over")
         this.#set(entry.ips, { node: entry.by, ...(entry.because && { because: entry.because }) })

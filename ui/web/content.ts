@@ -3,7 +3,7 @@ import { speakerStatus } from "../../admin/connect/debug-client.ts"
 import { diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 import { parseManifests } from "../../admin/manifests/parse.ts"
-import { explainer } from "../../admin/planning/explain.ts"
+import { createExplainer } from "../../admin/planning/explain.ts"
 import { plan } from "../../admin/planning/plan.ts"
 import { type ClusterOptions, placeOf } from "../../admin/connect/cluster.ts"
 import { describeSession, sessionsIn } from "../../admin/status/bgp.ts"
@@ -36,7 +36,7 @@ interface FollowedContent extends Content {
 /** What the page shows of a cluster, kept up to date with the rights of whoever opened it. Nothing is written. */
 export async function contentOf(cluster: Cluster, options: ContentOptions): Promise<FollowedContent> {
   const { troupeNamespace: home, lbClass, experiments, ...named } = options
-  let explain: ReturnType<typeof explainer> | undefined
+  let explain: ReturnType<typeof createExplainer> | undefined
   const seen = followCluster(
     cluster,
     omitUndefined({ place: await placeOf(named), scope: options, home, lbClass }),
@@ -46,7 +46,10 @@ export async function contentOf(cluster: Cluster, options: ContentOptions): Prom
     },
   )
   const { objects, past } = seen
-  const rules = () => ({ home, loadBalancerClass: lbClass ?? loadBalancerClassIn(objects.values(), home) })
+  const rules = () => ({
+    installNamespace: home,
+    loadBalancerClass: lbClass ?? loadBalancerClassIn(objects.values(), home),
+  })
   const draw = (): ViewModel =>
     experiments === undefined ? seen.model() : { ...seen.model(), experiments: experiments.list() }
   const updates = startUpdates(draw)
@@ -57,7 +60,7 @@ export async function contentOf(cluster: Cluster, options: ContentOptions): Prom
     sessionHistories: past.sessions,
     fullInMs: () => past.fullInMs(draw()),
     explanation(service) {
-      explain ??= explainer(objects, rules())
+      explain ??= createExplainer(objects, rules())
       return explain(service)
     },
     async diagnosis(service, client) {
@@ -75,7 +78,7 @@ export async function contentOf(cluster: Cluster, options: ContentOptions): Prom
     },
     plan(text) {
       const { manifests, faults } = parseManifests([{ name: "the page", text }])
-      return faults.length > 0 ? { faults } : plan(objects, manifests, rules())
+      return faults.length > 0 ? { errors: faults } : plan(objects, manifests, rules())
     },
     async experiment(wanted) {
       if (experiments === undefined) throw new UserError("only in a lab can things be broken")

@@ -31,7 +31,7 @@ export interface Content {
   /** Breaks or mends something in a lab; gives a sentence. */
   readonly experiment: (wanted: Experiment) => Promise<string>
   /** What applying these manifests would change. */
-  readonly plan: (manifests: string) => Plan | { readonly faults: readonly FileFault[] }
+  readonly plan: (manifests: string) => Plan | { readonly errors: readonly FileFault[] }
 }
 
 export interface Dashboard {

@@ -14,7 +14,7 @@ import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("bird", "birdc")
 
-/** What the command prints as JSON. */
+/** Runs a command and parses its JSON output. */
 const troupe = <T>(...args: readonly string[]): Promise<T> =>
   new Promise((resolve, reject) =>
     execFile(process.execPath, ["bin/troupe.mjs", ...args, "--output", "json"], (error, out, err) =>
@@ -22,7 +22,7 @@ const troupe = <T>(...args: readonly string[]): Promise<T> =>
     ),
   )
 
-test("real speakers and a real router do what was explained and planned", async (t) => {
+test("real speakers and a real router behave as explain and plan predict", async (t) => {
   t.timeout(300_000)
   const lab = await startLab(layout(`plan${process.pid}`, 3), { said: (line) => t.log(line) })
   try {
@@ -54,7 +54,7 @@ test("real speakers and a real router do what was explained and planned", async 
       routed.live.map(({ bgp }) => bgp),
     )
 
-    // Half of the segment's addresses go, and two nodes announce no more.
+    // Halve the pool, and stop announcing from two nodes.
     const [gone = "", ...rest] = names
     const changed = configuration(lab.layout).flatMap((object): KubeObject[] => {
       const { kind, metadata } = object

@@ -1,8 +1,8 @@
-// A leader is killed three times in a lab; a client asks by ARP every 10 ms who has the address.
+// The leader is killed three times while a client sends an ARP request every 10 ms.
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
-import type { Told } from "../../../actors/history/merge.ts"
-import { momentAt } from "../../../actors/history/moment.ts"
+import type { SourcedEntry } from "../../../actors/history/merge.ts"
+import { reconstructState } from "../../../actors/history/historical-state.ts"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
 import { addService, applyConfiguration } from "../../../lab/actions.ts"
@@ -52,21 +52,21 @@ async function calm(lab: Lab): Promise<void> {
     }
     return true
   })
-  // Only a member that was heard for a while is missed at once.
+  // Fast failure detection needs a member that has been up for a while.
   await setTimeout(1500)
 }
 
-async function history(lab: Lab, ip: string): Promise<readonly Told[]> {
+async function history(lab: Lab, ip: string): Promise<readonly SourcedEntry[]> {
   const { out } = await troupe(["history", ip, "--lab", lab.layout.name, "-o", "json"]).ended
-  return JSON.parse(out) as Told[]
+  return JSON.parse(out) as SourcedEntry[]
 }
 
 /** Within 100 ms of each change that the client saw, the history has the same one. */
-function agrees(t: ExecutionContext, client: Prober, ip: string, told: readonly Told[]): void {
+function agrees(t: ExecutionContext, client: Prober, ip: string, told: readonly SourcedEntry[]): void {
   const wallMs = Date.now() - monotonicMs()
-  const answers = (atMs: number) => momentAt(told, atMs).addresses.get(ip)?.layer2
+  const answers = (atMs: number) => reconstructState(told, atMs).addresses.get(ip)?.layer2
   const moves = told.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
-  // When a leader comes back, both answer for some milliseconds: who stays counts.
+  // When a leader returns, both nodes answer for a few milliseconds. Only the lasting change counts.
   const lasting = client.changes.filter(({ atMs }, i) => (client.changes[i + 1]?.atMs ?? Infinity) - atMs > 200)
   const changes = lasting.filter(({ node }, i) => i > 0 && node !== lasting[i - 1]?.node)
   const offMs = changes.map(({ atMs, node }) => {

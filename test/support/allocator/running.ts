@@ -1,4 +1,4 @@
-import type { AllocatorMetrics, Explanation } from "../../../actors/allocator/messages.ts"
+import type { AllocatorMetrics, LatestAllocation } from "../../../actors/allocator/messages.ts"
 import { controllerActor, type ControllerMessage, type ControllerConfig } from "../../../actors/controller.ts"
 import { type HistoryFiles, historyActor, historyRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -10,39 +10,39 @@ import { recordingLog } from "../supervision/help.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 import { poolFactsOf, type PoolSpecs } from "../pools.ts"
 
-/** A controller over a cluster in memory, and what a user would look at. */
-export interface Running {
+/** A controller with an in-memory cluster, and accessors for its results. */
+export interface RunningController {
   readonly api: MemoryClusterApi
   readonly system: System
   readonly log: ReturnType<typeof recordingLog>
   readonly addresses: (key: string) => string
   readonly pools: (specs: PoolSpecs) => void
-  /** Waits for the allocator when it is not there just now. */
+  /** Retries while the allocator restarts. */
   readonly metrics: () => Promise<AllocatorMetrics>
-  readonly explain: (key: string) => Promise<Explanation | undefined>
-  /** Status objects that two Services share without leave; kept up to date with every write. */
-  readonly doubles: string[]
+  readonly explain: (key: string) => Promise<LatestAllocation | undefined>
+  /** Addresses that were assigned twice without a sharing key. Updated on every write. */
+  readonly duplicates: string[]
 }
 
 export interface RunOptions extends Pick<ControllerConfig, "retention" | "probeStore"> {
   readonly loadBalancerClass?: string
-  /** What the cluster holds before the controller starts. */
+  /** Populates the cluster before the controller starts. */
   readonly before?: (api: MemoryClusterApi) => void
   readonly environment?: Environment
-  /** Where it writes down what happens. Absent: nowhere. */
+  /** Absent: no history is recorded. */
   readonly history?: HistoryFiles
 }
 
-export function run(pools: PoolSpecs, options: RunOptions = {}): Running {
+export function startController(pools: PoolSpecs, options: RunOptions = {}): RunningController {
   const api = new MemoryClusterApi()
-  const doubles: string[] = []
-  api.onService = () => void doubles.push(...doublesIn(api))
+  const duplicates: string[] = []
+  api.onService = () => void duplicates.push(...findDuplicates(api))
   api.configure({ pools: poolFactsOf(pools) })
   options.before?.(api)
   const log = recordingLog()
   const system = startSystem({ name: "test", environment: options.environment ?? realEnvironment(), log })
   const { loadBalancerClass, history: files, retention, probeStore } = options
-  if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { mostEntries: 10_000, files } })
+  if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
   system.spawn({
     id: "controller",
     actor: controllerActor,
@@ -51,8 +51,8 @@ export function run(pools: PoolSpecs, options: RunOptions = {}): Running {
   const allocator = refTo<ControllerMessage>("/controller/allocator")
   const ask = async <R>(make: (replyTo: ActorRef<R>) => ControllerMessage): Promise<R> => {
     for (;;) {
-      const asked = await system.ask<ControllerMessage, R>(allocator, make, 5_000)
-      if (asked.ok) return asked.value
+      const reply = await system.ask<ControllerMessage, R>(allocator, make, 5_000)
+      if (reply.ok) return reply.value
       await new Promise((resolve) => setImmediate(resolve))
     }
   }
@@ -60,15 +60,15 @@ export function run(pools: PoolSpecs, options: RunOptions = {}): Running {
     api,
     system,
     log,
-    doubles,
+    duplicates,
     addresses: (key) => (api.services.get(key)?.ingress ?? []).map(({ ip }) => ip).join(" "),
     pools: (specs) => api.configure({ pools: poolFactsOf(specs) }),
     metrics: () => ask<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
-    explain: (key) => ask<Explanation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
+    explain: (key) => ask<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
   }
 }
 
-function doublesIn(api: MemoryClusterApi): string[] {
+function findDuplicates(api: MemoryClusterApi): string[] {
   const holders = new Map<string, string[]>()
   for (const { key, ingress, annotations } of api.services.values())
     for (const { ip } of ingress)
@@ -76,8 +76,8 @@ function doublesIn(api: MemoryClusterApi): string[] {
   return [...holders].filter(([, keys]) => keys.length > 1).map(([ip, keys]) => `${ip}: ${keys.join(" ")}`)
 }
 
-/** Writes and their answers take their time, and some fail or come too late. */
-export function troubleWrites(api: MemoryClusterApi, { random, timers }: Environment): void {
+/** Delays writes and their responses at random, and makes some fail. */
+export function injectWriteFailures(api: MemoryClusterApi, { random, timers }: Environment): void {
   const pause = () => new Promise<void>((resolve) => void timers.after(random.u32() % 40, resolve))
   api.beforeWrite = async () => {
     await pause()

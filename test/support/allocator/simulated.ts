@@ -7,7 +7,7 @@ import { disk } from "../history/disk.ts"
 import { MemoryConfigMap } from "../memory-config-map.ts"
 import type { PoolSpecs } from "../pools.ts"
 import { service } from "../service.ts"
-import { run } from "./running.ts"
+import { startController } from "./running.ts"
 import type { ControllerCommand } from "../../../actors/controller.ts"
 import { refTo } from "../../../supervision/system.ts"
 
@@ -19,7 +19,12 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   const simulator = simulate(1)
   const [store, probeStore, history] = [new MemoryConfigMap(), new MemoryConfigMap(), disk()]
   const environment = simulator.environment("controller")
-  const running = run(pools, { environment, history: history.files, retention: { durationMs, store }, probeStore })
+  const running = startController(pools, {
+    environment,
+    history: history.files,
+    retention: { durationMs, store },
+    probeStore,
+  })
   const { api, system } = running
   const advance = async (ms = 50) => {
     await Promise.resolve() // The watches deliver changes in a microtask.
@@ -29,7 +34,7 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   const addressOf = (name: string) => running.addresses(`ns/${name}`)
   t.teardown(async () => {
     await settle(system.stop())
-    assert.deepEqual(running.doubles, [])
+    assert.deepEqual(running.duplicates, [])
     assert.deepEqual(replay(history.recorded()).differences, [])
   })
   await advance()

@@ -1,5 +1,5 @@
 import { controllerActor } from "../../../actors/controller.ts"
-import type { AllocatorMessage, AllocatorMetrics, Explanation } from "../../../actors/allocator/messages.ts"
+import type { AllocatorMessage, AllocatorMetrics, LatestAllocation } from "../../../actors/allocator/messages.ts"
 import { objectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
 import { kubernetesClusterApi } from "../../../kubernetes/client/cluster-api.ts"
 import { type JsonObject, objectAt, textOf } from "../../../kubernetes/client/json.ts"
@@ -14,15 +14,15 @@ import { connectTo, hurried } from "../kubernetes/client/fake-api.ts"
 
 export const home = "metallb-system"
 
-/** The lab's API server with a dual-stack cluster, and a real controller when it is asked for. */
+/** The embedded API server as a dual-stack cluster, optionally with a real controller. */
 export interface PlannedCluster {
   readonly server: EmbeddedApi
-  /** What a reader of the API sees. */
+  /** Returns the objects in the API server. */
   readonly objects: () => ObjectSet
-  /** One object as `kubectl apply` writes it. The error is the server's. */
+  /** Applies an object as `kubectl apply` does. Errors come from the server. */
   readonly apply: (object: JsonObject) => Promise<string | undefined>
   readonly startController: () => void
-  /** Until the controller has seen everything and rests. */
+  /** Waits until the controller has processed all changes. */
   readonly settled: () => Promise<void>
   /** Addresses by Service. */
   readonly addresses: () => Readonly<Record<string, string>>
@@ -61,10 +61,10 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const system = startSystem({ name: "controller", environment: realEnvironment(), log })
   const allocator = refTo<AllocatorMessage>("/controller/allocator")
   const ask = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
-    // It is not there at once.
+    // The allocator may not have started yet.
     for (const deadline = performance.now() + 60_000; performance.now() < deadline; ) {
-      const asked = await system.ask<AllocatorMessage, R>(allocator, make, 10_000)
-      if (asked.ok) return asked.value
+      const reply = await system.ask<AllocatorMessage, R>(allocator, make, 10_000)
+      if (reply.ok) return reply.value
       await new Promise((resolve) => setImmediate(resolve))
     }
     throw new Error("the allocator does not answer")
@@ -72,7 +72,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const services = () => server.objects.list("v1", "Service")
   let round = 0
 
-  /** Everything that was written before this pool is known once the controller knows the pool. */
+  /** Once the controller has this marker pool, it has seen all earlier configuration changes. */
   async function configurationSeen(): Promise<void> {
     const name = `zz-${round++}`
     if (round > 1) server.objects.delete("metallb.io/v1beta1", "IPAddressPool", `zz-${round - 2}`, home)
@@ -88,14 +88,14 @@ export async function plannedCluster(): Promise<PlannedCluster> {
     })
   }
 
-  /** All Services are decided on as they are now, nothing is written any more, and nobody has had a turn for a while. */
+  /** Checks that all Services are reconciled at their current version and that the controller is idle. */
   async function resting(): Promise<string | undefined> {
-    const { turns, ready } = await ask<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
+    const { reconciles: turns, ready } = await ask<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
     if (!ready) return undefined
     for (const { metadata, spec, status } of services()) {
       const key = `${metadata.namespace}/${metadata.name}`
-      const known = await ask<Explanation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
-      // Of another type now, it is forgotten once it has nothing any more.
+      const known = await ask<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
+      // A former LoadBalancer is dropped once its status is cleared.
       if (known === undefined && objectAt(spec)["type"] !== "LoadBalancer" && ingressOf(status) === "") continue
       if (known?.verdict === undefined || known.service.resourceVersion !== metadata.resourceVersion) return undefined
       if (known.verdict.decision.ingress.join(" ") !== ingressOf(status)) return undefined
@@ -111,7 +111,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
         home,
       ),
     async apply(object) {
-      const said = {
+      const describeAll = {
         ...object,
         metadata: {
           ...objectAt(object, "metadata"),
@@ -126,7 +126,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
       const path = `${root}${namespace === undefined ? "" : `/namespaces/${textOf(namespace)}`}/${resource}/${textOf(name)}`
       const query = { fieldManager: "test", force: true }
       const contentType = "application/apply-patch+yaml"
-      const answer = await cluster.request({ verb: "patch", path, resource, query, body: said, contentType })
+      const answer = await cluster.request({ verb: "patch", path, resource, query, body: describeAll, contentType })
       return answer.ok ? undefined : answer.error.message
     },
     startController: () =>

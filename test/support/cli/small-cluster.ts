@@ -6,7 +6,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 /** Objects as an API server shows them, for plans and explanations. */
 
 export const home = "metallb-system"
-export const options = { home, loadBalancerClass: "" }
+export const options = { installNamespace: home, loadBalancerClass: "" }
 
 export const manifest = (object: JsonObject): Manifest => ({ file: "test", object, lineOf: () => 1 })
 export const set = (...objects: JsonObject[]): ObjectSet => objectSet(objects, home)

@@ -5,7 +5,7 @@ export const noContent: Content = {
   model: async () => undefined,
   explanation: () => undefined,
   diagnosis: async () => undefined,
-  plan: () => ({ faults: [] }),
+  plan: () => ({ errors: [] }),
   past: () => ({ events: [], count: 0, errors: [] }),
   modelAt: () => {
     throw new Error("there is none")

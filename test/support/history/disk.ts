@@ -1,23 +1,23 @@
-import type { Entry } from "../../../actors/history/entry.ts"
-import type { Fact } from "../../../actors/history/facts.ts"
+import type { HistoryEntry } from "../../../actors/history/entry.ts"
+import type { RecordedFact } from "../../../actors/history/facts.ts"
 import type { HistoryFiles } from "../../../actors/history/history.ts"
 
 export interface Disk {
   readonly files: HistoryFiles
-  readonly recorded: () => readonly (Entry | Fact)[]
+  readonly recorded: () => readonly (HistoryEntry | RecordedFact)[]
 }
 
-/** Keeps all that a process writes down, over all its lives. */
+/** In-memory history files that keep every line across restarts. */
 export function disk(): Disk {
   const lines: string[] = []
   return {
     files: {
       read: async () => ({ lines, characters: 0 }),
       append: (more) => void lines.push(...more),
-      beginWith: (more) => void lines.push(...more),
-      written: async () => undefined,
+      rotate: (more) => void lines.push(...more),
+      flush: async () => undefined,
       lost: 0,
     },
-    recorded: () => lines.map((line) => JSON.parse(line) as Entry | Fact),
+    recorded: () => lines.map((line) => JSON.parse(line) as HistoryEntry | RecordedFact),
   }
 }

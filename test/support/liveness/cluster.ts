@@ -135,7 +135,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
       system.spawn({
         id: "history",
         actor: historyActor,
-        config: { mostEntries: 10_000, files },
+        config: { maxEntries: 10_000, files },
         mailbox: historyMailbox,
       })
       system.send(historyRef, {

@@ -1,6 +1,6 @@
 import test from "ava"
 import { rank } from "../../../decisions/announcement/election.ts"
-import { explainer, explainService } from "../../../admin/planning/explain.ts"
+import { createExplainer, explainService } from "../../../admin/planning/explain.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
@@ -20,15 +20,15 @@ import {
 
 const explain = (...objects: JsonObject[]) => {
   const found = explainService(set(...objects), "default/web", options)
-  if (found === undefined) throw new Error("no such Service")
+  if (found === undefined) throw new Error("an unknown Service has no explanation")
   return found
 }
-const says = (explanation: ReturnType<typeof explain>) =>
-  Object.fromEntries(explanation.allocation.pools.map(({ pool, says }) => [pool, says]))
+const result = (explanation: ReturnType<typeof explain>) =>
+  Object.fromEntries(explanation.allocation.pools.map(({ pool, result }) => [pool, result]))
 
 test("no such Service", (t) => t.is(explainService(set(), "default/web", options), undefined))
 
-test("every pool says why it does or does not give", (t) => {
+test("every pool is listed with its result", (t) => {
   const explained = explain(
     ...machines,
     pool("manual", ["10.1.0.0/30"], { autoAssign: false }),
@@ -41,9 +41,9 @@ test("every pool says why it does or does not give", (t) => {
     service("web", { ip: "10.5.0.0", pool: "good" }),
   )
   t.like(explained, { addresses: ["10.5.0.0"], pool: "good", allocation: { state: "assigned" } })
-  t.deepEqual(explained.allocation.because, ['keeps 10.5.0.0 (pool good)'])
+  t.deepEqual(explained.allocation.because, ["keeps 10.5.0.0 (pool good)"])
   t.regex(explained.allocation.rule ?? "", /good/)
-  t.deepEqual(says(explained), {
+  t.deepEqual(result(explained), {
     full: "no available IPs in pool full",
     good: "would assign 10.5.0.0 (assigned automatically)",
     later: "skipped: pool good comes first",
@@ -53,7 +53,7 @@ test("every pool says why it does or does not give", (t) => {
   })
 })
 
-test("a Service that waits: why, and what it asks for", (t) => {
+test("a waiting Service shows its request and the reason", (t) => {
   const explained = explain(
     ...machines,
     pool("a", ["10.0.0.1/32"]),
@@ -61,35 +61,35 @@ test("a Service that waits: why, and what it asks for", (t) => {
     service("web", { annotations: { "metallb.io/loadBalancerIPs": "10.0.0.1", "metallb.io/address-pool": "a" } }),
   )
   t.like(explained, { addresses: [], allocation: { state: "waiting" } })
-  t.true(explained.asks.includes("addresses 10.0.0.1"))
-  t.true(explained.asks.includes("pool a"))
+  t.true(explained.request.includes("addresses 10.0.0.1"))
+  t.true(explained.request.includes("pool a"))
   t.regex(explained.allocation.because.join("\n"), /sharing key for "default\/web".*default\/holder/)
-  t.is(says(explained)["a"], "skipped: the Service requests specific addresses")
+  t.is(result(explained)["a"], "skipped: the Service requests specific addresses")
 })
 
-test("the pool that the Service names is full", (t) => {
+test("a full requested pool is reported", (t) => {
   const explained = explain(
     ...machines,
     pool("manual", ["10.0.0.1/32"], { autoAssign: false }),
     service("holder", { ip: "10.0.0.1", pool: "manual" }),
     service("web", { annotations: { "metallb.io/address-pool": "manual" } }),
   )
-  t.deepEqual(says(explained), { manual: "no available IPs in pool manual" })
+  t.deepEqual(result(explained), { manual: "no available IPs in pool manual" })
 })
 
-test("an address that it holds and would not get today", (t) => {
+test("an address that would no longer be chosen is shown as kept", (t) => {
   const explained = explain(
     ...machines,
     pool("a", ["10.0.0.0/30"]),
     pool("pinned", ["10.1.0.0/30"], { serviceAllocation: { priority: 1 } }),
     service("web", { ip: "10.0.0.2", pool: "a" }),
   )
-  t.is(says(explained)["pinned"], "would assign 10.1.0.0 (the pool's serviceAllocation selects this Service)")
-  t.is(says(explained)["a"], "skipped: pool pinned comes first")
+  t.is(result(explained)["pinned"], "would assign 10.1.0.0 (the pool's serviceAllocation selects this Service)")
+  t.is(result(explained)["a"], "skipped: pool pinned comes first")
   t.deepEqual(explained.addresses, ["10.0.0.2"])
 })
 
-test("who shares the address", (t) => {
+test("Services that share the address are listed", (t) => {
   const sharing = { "metallb.io/allow-shared-ip": "k" }
   const explained = explain(
     ...machines,
@@ -108,7 +108,7 @@ test("who shares the address", (t) => {
 const web = service("web", { ip: "10.0.0.1", pool: "a" })
 const order = rank(nodes, "10.0.0.1" as Ip, () => 0).map((ranked) => ranked.node)
 
-test("layer 2: the leader, its rivals, and who was no candidate", (t) => {
+test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
   const [first = "", second = ""] = order
   const label = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
   const { announcements } = explain(
@@ -151,7 +151,7 @@ test("BGP: local endpoints, peers, and a node without a speaker", (t) => {
   )
 })
 
-test("what ends it before any protocol is asked", (t) => {
+test("reasons that apply to both protocols are shown", (t) => {
   const none = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web", { spec: { type: "ClusterIP" } }))
   t.deepEqual(none.allocation.because, ["type is ClusterIP, not LoadBalancer"])
   t.deepEqual(none.announcements.nodes[0]?.layer2.because, ["its type is ClusterIP, not LoadBalancer"])
@@ -159,10 +159,10 @@ test("what ends it before any protocol is asked", (t) => {
   t.deepEqual(other.allocation.because, ["its load-balancer class is x/y, but the controller's is none"])
   const broken = explain(...machines, pool("a", ["nonsense"]), web)
   t.regex(broken.notes.join("\n"), /the pools are invalid.*nonsense/)
-  t.regex(broken.notes.join("\n"), /the speakers keep the one before it.*without IPAddressPool a/)
+  t.regex(broken.notes.join("\n"), /the last valid one stays active.*without IPAddressPool a/)
 })
 
-test("a part of the configuration is not valid: who announces is what is in force", (t) => {
+test("with a partly invalid configuration, the active announcements are shown", (t) => {
   const [leader = ""] = order
   const valid = [
     ...machines,
@@ -173,8 +173,8 @@ test("a part of the configuration is not valid: who announces is what is in forc
   ]
   const stray = explain(...valid, peer("tor", { peerAddress: "nonsense" }))
   t.is(stray.announcements.layer2, leader)
-  t.regex(stray.notes.join("\n"), /computed without BGPPeer tor/)
-  // Of a pool that is not valid any more only the speakers know what it was.
+  t.regex(stray.notes.join("\n"), /predicted without BGPPeer tor/)
+  // Only the speakers know the last valid version of an invalid pool.
   const [first = ""] = nodes
   const status = { node: first, serviceName: "web", serviceNamespace: "default" }
   const changed = explain(...valid.slice(0, -4), pool("a", ["nonsense"]), web, {
@@ -184,7 +184,7 @@ test("a part of the configuration is not valid: who announces is what is in forc
   t.is(changed.announcements.layer2, first)
 })
 
-test("a route without a session is announced to nobody", (t) => {
+test("a route without an established session is not announced", (t) => {
   const state = (node: string, bgpStatus: string, lastError = "") => ({
     apiVersion: "troupe.dev/v1beta1",
     kind: "BGPSessionState",
@@ -207,12 +207,12 @@ test("a route without a session is announced to nobody", (t) => {
   t.regex(n2?.because.join("; ") ?? "", /BGP session to tor is down \(state Active\): a wrong or missing password/)
 })
 
-test("what the controller has not written yet", (t) => {
+test("a pending status change is shown", (t) => {
   const late = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web"))
   t.deepEqual(late.allocation.due, ["it should have 10.0.0.0, but the controller has not updated it yet"])
 })
 
-test("many Services of one cluster: each explained as if alone, in whatever order", (t) => {
+test("explaining one Service does not affect the explanation of another", (t) => {
   const shared = { annotations: { "metallb.io/allow-shared-ip": "k" } }
   const dual = { clusterIPs: ["10.96.0.7", "fd00::7"], ipFamilies: ["IPv4", "IPv6"], ipFamilyPolicy: "PreferDualStack" }
   const objects = set(
@@ -223,7 +223,7 @@ test("many Services of one cluster: each explained as if alone, in whatever orde
     service("has", { ip: "10.0.0.0", pool: "a" }),
     service("shares", { ip: "10.0.0.1", pool: "a", ...shared }),
     service("shares-too", { ip: "10.0.0.1", pool: "a", ...shared, spec: { ports: [{ protocol: "TCP", port: 81 }] } }),
-    // One address is left, and three would take it.
+    // Three Services compete for the last address.
     service("first"),
     service("second"),
     service("dual", { spec: dual }),
@@ -233,7 +233,7 @@ test("many Services of one cluster: each explained as if alone, in whatever orde
   const keys = ["has", "shares", "shares-too", "first", "second", "dual", "stray", "unhappy"].map((n) => `default/${n}`)
   const alone = new Map(keys.map((key) => [key, explainService(objects, key, options)]))
   for (const order of [keys, keys.toReversed(), [...keys, ...keys]]) {
-    const explain = explainer(objects, options)
+    const explain = createExplainer(objects, options)
     for (const key of order) t.deepEqual(explain(key), alone.get(key), key)
   }
 })

@@ -35,7 +35,7 @@ const leader = (ip: string, among = nodes) =>
     () => 0,
   )[0]?.node
 
-test("applying what is there changes nothing", (t) => {
+test("applying the current objects changes nothing", (t) => {
   const planned = change(
     [...everything, resource("L2Advertisement", "l2")],
     wide,
@@ -49,14 +49,14 @@ test("applying what is there changes nothing", (t) => {
       { object: "L2Advertisement metallb-system/l2", change: "none" },
       { object: "Service default/web", change: "none" },
     ],
-    faults: [],
+    errors: [],
     services: [],
     unchanged: 1,
     notes: [],
   })
 })
 
-test("an advertisement begins to announce; who leads is what all speakers compute", (t) => {
+test("a new advertisement predicts the leader that the speakers elect", (t) => {
   const found = only(t, change(everything, resource("L2Advertisement", "l2")).services)
   t.deepEqual(found.addresses.before, found.addresses.after)
   t.like(found.announcements.layer2, { after: leader("10.0.0.1") })
@@ -69,7 +69,7 @@ test("a pool that shrinks moves the address, and with it the leader", (t) => {
   const found = only(t, change(present, pool("a", ["10.0.0.8/30"])).services)
   t.deepEqual([found.addresses.before, found.addresses.after, found.pool], [["10.0.0.1"], ["10.0.0.8"], "a"])
   t.regex(found.addresses.because[0] ?? "", /^cannot keep 10\.0\.0\.1: .* is not allowed in config$/)
-  t.regex(found.addresses.because[1] ?? "", /^Assigned IP \["10\.0\.0\.8"\] from pool a/)
+  t.regex(found.addresses.because[1] ?? "", /^gets 10\.0\.0\.8 \(pool a/)
   t.is(found.announcements.layer2.before, leader("10.0.0.1"))
   t.is(found.announcements.layer2.after, leader("10.0.0.8"))
 })
@@ -83,7 +83,7 @@ test("a label on the leader's node hands over to the next", (t) => {
   t.regex(found.announcements.layer2.because.join("\n"), new RegExp(`${first} is no candidate: it carries the label`))
 })
 
-test("BGP: from which nodes, to which peers, and why it stops", (t) => {
+test("BGP changes list nodes, peers and reasons", (t) => {
   const present = [
     ...everything.filter(({ kind }) => kind !== "Node"),
     node("n1", { rack: "1" }),
@@ -106,11 +106,11 @@ test("BGP: from which nodes, to which peers, and why it stops", (t) => {
   t.deepEqual(change([...present, advertisement({})], advertisement({ peers: ["tor", "spine"] })).services, [])
 })
 
-test("a configuration that is not valid moves nothing and says what is wrong", (t) => {
+test("an invalid configuration moves nothing and lists its errors", (t) => {
   const planned = change([...everything, resource("L2Advertisement", "l2")], pool("b", ["10.0.0.128/25"]))
   t.false(planned.valid)
   t.deepEqual(planned.services, [])
-  t.deepEqual(planned.faults, [
+  t.deepEqual(planned.errors, [
     {
       object: "IPAddressPool metallb-system/b",
       field: "addresses",
@@ -122,11 +122,11 @@ test("a configuration that is not valid moves nothing and says what is wrong", (
 test("an object that an API server refuses is not applied", (t) => {
   const planned = change(everything, resource("IPAddressPool", "a", { addresses: 7 }))
   t.deepEqual(planned.objects, [{ object: "IPAddressPool metallb-system/a", change: "refused" }])
-  t.like(planned.faults[0], { object: "IPAddressPool metallb-system/a", field: "spec.addresses" })
+  t.like(planned.errors[0], { object: "IPAddressPool metallb-system/a", field: "spec.addresses" })
   t.deepEqual([planned.valid, planned.services], [false, []])
 })
 
-test("addresses that change hands: step by step, and otherwise all at once", (t) => {
+test("a result that depends on the order of changes gets a note", (t) => {
   const present = [...machines, wide, pool("z", ["10.9.0.0/24"]), web]
   const planned = change(present, pool("a", ["10.0.0.128/25"]), pool("b", ["10.0.0.0/25"]))
   t.deepEqual(only(t, planned.services).addresses.after, ["10.0.0.128"])
@@ -135,7 +135,7 @@ test("addresses that change hands: step by step, and otherwise all at once", (t)
   ])
 })
 
-test("a new Service: its address, and who would announce it", (t) => {
+test("a new Service shows its address and announcing node", (t) => {
   const { metadata, spec } = service("new")
   const { clusterIPs: _, ipFamilies: __, ipFamilyPolicy: ___, ...written } = spec
   const manifest = { apiVersion: "v1", kind: "Service", metadata, spec: written }
@@ -147,7 +147,7 @@ test("a new Service: its address, and who would announce it", (t) => {
   t.is(planned.unchanged, 1)
 })
 
-test("who waits gets what comes free", (t) => {
+test("a waiting Service gets a released address", (t) => {
   const tight = pool("a", ["10.0.0.1/32"])
   const waiting = service("waits")
   const present = [...machines, tight, web, waiting]
@@ -161,7 +161,7 @@ test("who waits gets what comes free", (t) => {
   )
 })
 
-test("what cannot be known is said", (t) => {
+test("assumptions are listed as notes", (t) => {
   const broken = [...machines, wide, pool("b", ["10.0.0.0/30"]), web]
   t.regex(
     change(broken, peer("p")).notes.join("\n"),
@@ -175,7 +175,7 @@ test("what cannot be known is said", (t) => {
   ])
 })
 
-test("Services of another class are none of ours", (t) => {
+test("Services of another class are ignored", (t) => {
   const other = service("other", { spec: { loadBalancerClass: "example.com/other" } })
   const planned = change([...machines, wide, other, web], pool("a", ["10.0.0.8/30"]))
   t.deepEqual(
@@ -184,7 +184,7 @@ test("Services of another class are none of ours", (t) => {
   )
 })
 
-test("a taint that drains its leader moves the address, and says why", (t) => {
+test("a drain taint on the leader moves the address, with a reason", (t) => {
   const present = [...everything, resource("L2Advertisement", "l2")]
   const led = leader("10.0.0.1")
   const next = leader(
@@ -210,7 +210,7 @@ test("a taint that drains its leader moves the address, and says why", (t) => {
   t.deepEqual(change(present, cordoned).services, [])
 })
 
-test("a peer that is added changes nothing for those that were there", (t) => {
+test("adding a peer does not change the routes to existing peers", (t) => {
   const present = [...everything, peer("router"), resource("BGPAdvertisement", "bgp")]
   const { announcements } = only(t, change(present, peer("second")).services)
   t.deepEqual(announcements.bgp.stops, [])

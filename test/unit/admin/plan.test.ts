@@ -6,9 +6,9 @@ import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { home, plannedCluster } from "../../support/cli/planned-cluster.ts"
 
 const manifest = (object: JsonObject): Manifest => ({ file: "test", object, lineOf: () => 1 })
-const options = { home, loadBalancerClass: "" }
+const options = { installNamespace: home, loadBalancerClass: "" }
 
-/** A small environment, so that Services get in each other's way. */
+/** Few addresses, so that Services compete for them. */
 const lines = ["10.0.0.0/32", "10.0.0.1/32", "10.0.0.2-10.0.0.3", "fc00::/128", "fc00::1/128"]
 const pool = fc
   .record({
@@ -137,8 +137,8 @@ const plain: Drawn = {
 }
 const dual: JsonObject = { ipFamilyPolicy: "PreferDualStack" }
 
-/** It asks for the one address it has, and somebody waits for that address and its IPv6 neighbour. */
-const asksForItsOwn: typeof environment extends fc.Arbitrary<infer T> ? T : never = {
+/** One Service requests its only address, and another waits for that address and an IPv6 one. */
+const requestsOwnAddress: typeof environment extends fc.Arbitrary<infer T> ? T : never = {
   pools: [poolNamed({ name: "b", addresses: ["10.0.0.1/32", "fc00::1/128"] })],
   services: [
     serviceNamed({ ...plain, sharing: "k", local: true }),
@@ -150,7 +150,7 @@ const asksForItsOwn: typeof environment extends fc.Arbitrary<infer T> ? T : neve
 type Pool = typeof pool extends fc.Arbitrary<infer T> ? T : never
 type Change = typeof service extends fc.Arbitrary<infer T> ? T | Pool : never
 
-test("what is planned is what a real controller then does, and nothing else", async (t) => {
+test("a plan predicts exactly the changes of a real controller", async (t) => {
   let moved = 0
   let invalid = 0
   let compared = 0
@@ -159,7 +159,7 @@ test("what is planned is what a real controller then does, and nothing else", as
       const cluster = await plannedCluster()
       const applied: Change[] = []
       const inForce = new Map<string, Pool>(pools.map((one) => [one.metadata.name, one]))
-      /** Without the addresses that other pools have, unless it is to clash with them. */
+      /** Removes the addresses of other pools, unless an overlap is intended. */
       const drawn = (change: (typeof changes)[number]): Change | undefined => {
         if (!("pool" in change)) return change
         const { pool, clash } = change
@@ -177,12 +177,12 @@ test("what is planned is what a real controller then does, and nothing else", as
           if (change === undefined) continue
           const before = cluster.addresses()
           const planned = plan(cluster.objects(), [manifest(change)], options)
-          // What a server does not take (a primary family cannot change, say) is not written: nothing to compare.
+          // Skip changes that the API server rejects, such as a new primary family.
           if ((await cluster.apply(change)) !== undefined) continue
           compared++
           applied.push(change)
           if (!planned.valid) {
-            // Pools that overlap stay out of force, and then no later ones come through either: put it back.
+            // Revert an overlapping pool, which would block all later pool changes.
             invalid++
             t.deepEqual(planned.services, [])
             const { name } = change.metadata
@@ -204,7 +204,7 @@ test("what is planned is what a real controller then does, and nothing else", as
         await cluster.close()
       }
     }),
-    { numRuns: 30, examples: [[asksForItsOwn]] },
+    { numRuns: 30, examples: [[requestsOwnAddress]] },
   )
   t.log(`${compared} changes, ${moved} Services moved, ${invalid} times pools clashed`)
   t.true(compared > 0 && moved > 0)

@@ -25,7 +25,7 @@ for (const [file, addresses] of Object.entries(expectedAddresses)) {
       (document) => document.toJS() as JsonObject,
     )
     const manifests = objects.map((object) => ({ file, object, lineOf: () => 1 }))
-    t.deepEqual(plan(cluster.objects(), manifests, { home, loadBalancerClass: "" }).faults, [])
+    t.deepEqual(plan(cluster.objects(), manifests, { installNamespace: home, loadBalancerClass: "" }).errors, [])
     for (const object of objects) t.is(await cluster.apply(object), undefined)
     cluster.startController()
     await cluster.settled()

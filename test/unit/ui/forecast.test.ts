@@ -1,10 +1,10 @@
 import test from "ava"
-import type { Told } from "../../../actors/history/merge.ts"
+import type { SourcedEntry } from "../../../actors/history/merge.ts"
 import { fullInMs } from "../../../ui/model/forecast.ts"
 
 const dayMs = 86_400_000
 
-const told = (days: number, what: "address-given" | "address-freed", ip: string): Told => ({
+const told = (days: number, what: "address-given" | "address-freed", ip: string): SourcedEntry => ({
   atMs: days * dayMs,
   what,
   service: `default/of-${ip}`,

@@ -81,7 +81,7 @@ function Why({ explanation }: { readonly explanation: Explained }) {
       ${
         addresses.length === 0 &&
         html`<ul>
-          ${allocation.pools.map((one) => html`<li><b>${one.pool}</b>: ${one.says}</li>`)}
+          ${allocation.pools.map((one) => html`<li><b>${one.pool}</b>: ${one.result}</li>`)}
         </ul>`
       }
     </details>

@@ -7,7 +7,7 @@ import { request, RequestError } from "./api.ts"
 import { MapView } from "./map.ts"
 import { counted } from "./format.ts"
 
-type Answer = Plan | { readonly faults: readonly FileFault[] }
+type Answer = Plan | { readonly errors: readonly FileFault[] }
 
 /** What applying a manifest would change, before anybody applies it. */
 export function PlanView({ model }: { readonly model: ViewModel }) {
@@ -79,8 +79,8 @@ const signs = { create: "new", change: "changed", none: "as it is", refused: "re
 
 function Planned({ answer }: { readonly answer: Answer }) {
   if (!("valid" in answer))
-    return html`${answer.faults.map(({ line, text }) => html`<p class="warning">Line ${line}: ${text}</p>`)}`
-  const { valid, objects, faults, services, unchanged, notes } = answer
+    return html`${answer.errors.map(({ line, text }) => html`<p class="warning">Line ${line}: ${text}</p>`)}`
+  const { valid, objects, errors, services, unchanged, notes } = answer
   return html`
     <h3 class=${valid ? "" : "bad"}>
       ${
@@ -91,7 +91,7 @@ function Planned({ answer }: { readonly answer: Answer }) {
             : `${counted(services.length, "Service")} would change`
       }
     </h3>
-    ${faults.map(({ object, field, text }) => html`<p class="warning">${object}${field && `, ${field}`}: ${text}</p>`)}
+    ${errors.map(({ object, field, text }) => html`<p class="warning">${object}${field && `, ${field}`}: ${text}</p>`)}
     <ul class="objects">
       ${objects.map(({ object, change }) => html`<li><b>${object}</b> ${signs[change]}</li>`)}
     </ul>

@@ -6,27 +6,27 @@ import type { Random } from "../../../../supervision/environment.ts"
 import { simulate, type Simulator } from "../../../../supervision/simulator/environment.ts"
 import { until } from "../../../support/supervision/help.ts"
 import { disk } from "../../../support/history/disk.ts"
-import { run, type Running, troubleWrites } from "../../../support/allocator/running.ts"
+import { startController, type RunningController, injectWriteFailures } from "../../../support/allocator/running.ts"
 import { MemoryConfigMap } from "../../../support/memory-config-map.ts"
 
 const SEEDS = 100
 const pathsOf = (node: TreeNode): string[] => [node.path, ...node.children.flatMap(pathsOf)]
 
-/** Every status a Service ever had, in order. Between two different ones it changed hands. */
-function watchHands(running: Running): Map<string, string[]> {
-  const hands = new Map<string, string[]>()
+/** Records the sequence of distinct statuses of each Service. */
+function recordStatuses(running: RunningController): Map<string, string[]> {
+  const statuses = new Map<string, string[]>()
   const check = running.api.onService
   running.api.onService = (key, facts) => {
     check(key, facts)
-    if (facts === undefined) return void hands.delete(key)
+    if (facts === undefined) return void statuses.delete(key)
     const now = facts.ingress.map(({ ip }) => ip).join(" ")
-    const before = hands.get(key) ?? []
-    if (before.at(-1) !== now) hands.set(key, [...before, now])
+    const before = statuses.get(key) ?? []
+    if (before.at(-1) !== now) statuses.set(key, [...before, now])
   }
-  return hands
+  return statuses
 }
 
-/** The same addresses under other names: nobody has to move. */
+/** The same addresses in differently named pools, so no Service has to move. */
 const split = { a1: ["10.0.0.0/28"], a2: ["10.0.0.16/28"], b: ["10.0.1.0/27", "fc00::/123"], d: ["10.0.2.0/28"] }
 const pools = { a: ["10.0.0.0/27"], b: ["10.0.1.0/27", "fc00::/123"], c: ["10.0.2.0/28"] }
 
@@ -38,10 +38,10 @@ for (const victim of [
   "/controller/allocator/pools/a",
   "/controller/allocator/services/ns/s0",
 ])
-  test(`${victim} dies: everyone keeps what they have, and life goes on`, async (t) => {
-    const running = run(pools)
-    const { api, addresses, system, doubles, metrics } = running
-    const hands = watchHands(running)
+  test(`after a crash of ${victim}, Services keep their addresses and allocation continues`, async (t) => {
+    const running = startController(pools)
+    const { api, addresses, system, duplicates, metrics } = running
+    const statuses = recordStatuses(running)
     const keys = Array.from({ length: 12 }, (_, i) => `ns/s${i}`)
     for (const key of keys) api.putService(service(key))
     await until(() => keys.every((key) => addresses(key) !== ""))
@@ -55,14 +55,14 @@ for (const victim of [
     await until(async () => (await metrics()).pools.reduce((n, { inUse }) => n + inUse, 0n) === 15n)
     await system.stop()
     t.deepEqual(keys.map(addresses), before)
-    t.deepEqual(doubles, [])
-    for (const [key, all] of hands) t.true(all.length <= 2, `${key}: ${all.join(" → ")}`)
+    t.deepEqual(duplicates, [])
+    for (const [key, all] of statuses) t.true(all.length <= 2, `${key}: ${all.join(" → ")}`)
   })
 
 interface Chaos {
   readonly simulator: Simulator
   readonly random: Random
-  readonly running: Running
+  readonly running: RunningController
 }
 
 function pick<T>({ random }: Chaos, all: readonly T[]): T | undefined {
@@ -70,7 +70,7 @@ function pick<T>({ random }: Chaos, all: readonly T[]): T | undefined {
 }
 const chance = ({ random }: Chaos, share: number): boolean => random.u32() / 2 ** 32 < share
 
-async function oneThingHappens(chaos: Chaos, step: number, kills: Map<string, number>): Promise<void> {
+async function injectRandomEvent(chaos: Chaos, step: number, kills: Map<string, number>): Promise<void> {
   const { simulator, random } = chaos
   const { api, system } = chaos.running
   const keys = [...api.services.keys()]
@@ -83,7 +83,7 @@ async function oneThingHappens(chaos: Chaos, step: number, kills: Map<string, nu
   else if (choice < 60) chaos.running.pools(chance(chaos, 0.5) ? split : pools)
   else if (choice < 80) {
     const tree = await simulator.settle(system.snapshot(), { withinMs: 1_000 })
-    // Each only a few times: whoever dies over and over is waited for longer and longer, and that is right.
+    // Limit the crashes per actor, because the restart backoff grows.
     const path = pick(
       chaos,
       pathsOf(tree).filter((path) => path !== "/" && (kills.get(path) ?? 0) < 3),
@@ -91,58 +91,63 @@ async function oneThingHappens(chaos: Chaos, step: number, kills: Map<string, nu
     if (path === undefined) return
     kills.set(path, (kills.get(path) ?? 0) + 1)
     const killed = system.kill(path, "chaos")
-    // More arrive while it is away and when it comes back.
+    // Create more Services during the restart.
     for (let more = random.u32() % 6; more > 0; more--) {
       await simulator.runFor(random.u32() % 10)
       if (api.services.size < 40) api.putService(service(`ns/s${step}-${more}`))
     }
     await simulator.settle(killed, { withinMs: 1_000 })
   } else await simulator.runFor(random.u32() % 60)
-  // On to the next while this one is still being dealt with.
+  // Start the next step while this one is still being processed.
   let stepsLeft = random.u32() % 40
   await simulator.runUntil(() => stepsLeft-- <= 0, { withinMs: 30 }).catch(() => undefined)
 }
 
-const addressesIn = (api: Running["api"]) =>
+const addressesIn = (api: RunningController["api"]) =>
   new Set([...api.services.values()].flatMap(({ ingress }) => ingress.map(({ ip }) => ip)))
 
 for (let seed = 1; seed <= SEEDS; seed++)
-  test.serial(`actors die at random while Services come and go; seed ${seed}`, async (t) => {
-    const simulator = simulate(seed)
-    const environment = simulator.environment("controller")
-    const { files: history, recorded } = disk()
-    const retention = { durationMs: seed % 2 === 0 ? 0 : 3_600_000, store: new MemoryConfigMap() }
-    const running = run(pools, { environment, history, retention })
-    const { api, addresses, system, doubles, metrics } = running
-    const chaos: Chaos = { simulator, random: environment.random, running }
-    const hands = watchHands(running)
-    troubleWrites(api, environment)
-    const kills = new Map<string, number>()
-    for (let step = 0; step < 150; step++) await oneThingHappens(chaos, step, kills)
-    api.beforeWrite = () => undefined
-    const everyone = () => [...api.services.keys()].every((key) => addresses(key) !== "")
-    await simulator.runUntil(everyone, { withinMs: 120_000 })
-    await simulator.runFor(5_000)
-    const { pools: counted } = await simulator.settle(metrics(), { withinMs: 60_000 })
-    t.is(
-      counted.reduce((n, { inUse }) => n + inUse, 0n),
-      BigInt(addressesIn(api).size),
-    )
-    t.deepEqual(doubles, [], "an address was given twice")
-    // A dual-stack Service may be given its second address later; nobody ever loses or changes one.
-    for (const [key, all] of hands)
-      for (const [i, now] of all.entries()) t.true(now.startsWith(all[i - 1] ?? ""), `${key}: ${all.join(" → ")}`)
-    t.true(kills.size > 5)
-    const { same, differences, unknown } = replay(recorded())
-    t.deepEqual([differences, unknown], [[], 0], "decided again, it comes out differently")
-    t.true(same > 20, `${same} decisions`)
-    await simulator.settle(system.stop(), { withinMs: 60_000 })
-  })
+  test.serial(
+    `random actor crashes during Service churn never change or duplicate an address; seed ${seed}`,
+    async (t) => {
+      const simulator = simulate(seed)
+      const environment = simulator.environment("controller")
+      const { files: history, recorded } = disk()
+      const retention = { durationMs: seed % 2 === 0 ? 0 : 3_600_000, store: new MemoryConfigMap() }
+      const running = startController(pools, { environment, history, retention })
+      const { api, addresses, system, duplicates, metrics } = running
+      const chaos: Chaos = { simulator, random: environment.random, running }
+      const statuses = recordStatuses(running)
+      injectWriteFailures(api, environment)
+      const kills = new Map<string, number>()
+      for (let step = 0; step < 150; step++) await injectRandomEvent(chaos, step, kills)
+      api.beforeWrite = () => undefined
+      const everyone = () => [...api.services.keys()].every((key) => addresses(key) !== "")
+      await simulator.runUntil(everyone, { withinMs: 120_000 })
+      await simulator.runFor(5_000)
+      const { pools: counted } = await simulator.settle(metrics(), { withinMs: 60_000 })
+      t.is(
+        counted.reduce((n, { inUse }) => n + inUse, 0n),
+        BigInt(addressesIn(api).size),
+      )
+      t.deepEqual(duplicates, [], "an address was given twice")
+      // A dual-stack Service may get its second address later, but no Service loses one.
+      for (const [key, all] of statuses)
+        for (const [i, now] of all.entries()) t.true(now.startsWith(all[i - 1] ?? ""), `${key}: ${all.join(" → ")}`)
+      t.true(kills.size > 5)
+      const { same, differences, unknown } = replay(recorded())
+      t.deepEqual([differences, unknown], [[], 0], "decided again, it comes out differently")
+      t.true(same > 20, `${same} decisions`)
+      await simulator.settle(system.stop(), { withinMs: 60_000 })
+    },
+  )
 
-test("what a pool granted to a Service that died at once comes back", async (t) => {
+test("an address granted to a Service actor that then crashes is released", async (t) => {
   for (let steps = 1; steps <= 40; steps++) {
     const simulator = simulate(steps)
-    const { api, addresses, system, metrics } = run(pools, { environment: simulator.environment("controller") })
+    const { api, addresses, system, metrics } = startController(pools, {
+      environment: simulator.environment("controller"),
+    })
     await simulator.runFor(100)
     api.putService(service("ns/web", { annotations: { "metallb.io/address-pool": "a" } }))
     let left = steps
@@ -161,9 +166,12 @@ test("what a pool granted to a Service that died at once comes back", async (t) 
   }
 })
 
-test("while a pool is away, those who wait for it do not wake each other", async (t) => {
+test("waiting Services do not requeue each other while a pool restarts", async (t) => {
   const simulator = simulate(1)
-  const { api, addresses, system } = run({ a: ["10.0.0.0/32"] }, { environment: simulator.environment("controller") })
+  const { api, addresses, system } = startController(
+    { a: ["10.0.0.0/32"] },
+    { environment: simulator.environment("controller") },
+  )
   for (const key of ["ns/a", "ns/b", "ns/c"]) api.putService(service(key))
   await simulator.runFor(100)
   await simulator.settle(system.kill("/controller/allocator/pools/a"), { withinMs: 1_000 })

@@ -2,12 +2,12 @@ import test from "ava"
 import type { TreeNode } from "../../../../supervision/introspection.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
 import { until } from "../../../support/supervision/help.ts"
-import { run } from "../../../support/allocator/running.ts"
+import { startController } from "../../../support/allocator/running.ts"
 
 const one = { p: ["10.0.0.0/30"] }
 
 test("a Service gets an address, an annotation and an event, in one write", async (t) => {
-  const { api, addresses, system } = run(one)
+  const { api, addresses, system } = startController(one)
   api.putService(service("ns/web"))
   await until(() => addresses("ns/web") === "10.0.0.0")
   t.is(api.services.get("ns/web")?.annotations["metallb.io/ip-allocated-from-pool"], "p")
@@ -20,7 +20,7 @@ test("a Service gets an address, an annotation and an event, in one write", asyn
 })
 
 test("nothing is written when nothing changes", async (t) => {
-  const { api, metrics, system } = run(one, {
+  const { api, metrics, system } = startController(one, {
     before: (api) =>
       api.putService(
         service("ns/web", { ...holding("10.0.0.2"), annotations: { "metallb.io/ip-allocated-from-pool": "p" } }),
@@ -37,8 +37,8 @@ test("nothing is written when nothing changes", async (t) => {
   )
 })
 
-test("all that have addresses claim them before anyone is given a new one", async (t) => {
-  const { addresses, system } = run(one, {
+test("existing addresses are adopted before any new one is assigned", async (t) => {
+  const { addresses, system } = startController(one, {
     before: (api) => {
       api.putService(service("ns/a-new"))
       api.putService(service("ns/b-homeless", holding("192.0.2.1")))
@@ -54,14 +54,17 @@ test("all that have addresses claim them before anyone is given a new one", asyn
   t.pass()
 })
 
-test("who waits is served when an address comes free: by deletion, by type, by another class, by moving", async (t) => {
+test("a waiting Service gets an address released by a deletion or a change of type, class or pool", async (t) => {
   for (const free of [
-    (api: ReturnType<typeof run>["api"]) => api.deleteService("ns/first"),
-    (api: ReturnType<typeof run>["api"]) => api.changeService("ns/first", { type: "ClusterIP" }),
-    (api: ReturnType<typeof run>["api"]) => api.changeService("ns/first", { loadBalancerClass: "other" }),
-    (api: ReturnType<typeof run>["api"]) => api.changeService("ns/first", { loadBalancerIP: "10.0.1.1" }),
+    (api: ReturnType<typeof startController>["api"]) => api.deleteService("ns/first"),
+    (api: ReturnType<typeof startController>["api"]) => api.changeService("ns/first", { type: "ClusterIP" }),
+    (api: ReturnType<typeof startController>["api"]) => api.changeService("ns/first", { loadBalancerClass: "other" }),
+    (api: ReturnType<typeof startController>["api"]) => api.changeService("ns/first", { loadBalancerIP: "10.0.1.1" }),
   ]) {
-    const { api, addresses, system } = run({ p: ["10.0.0.0/32"], q: { addresses: ["10.0.1.1/32"], autoAssign: false } })
+    const { api, addresses, system } = startController({
+      p: ["10.0.0.0/32"],
+      q: { addresses: ["10.0.1.1/32"], autoAssign: false },
+    })
     api.putService(service("ns/first"))
     await until(() => addresses("ns/first") === "10.0.0.0")
     api.putService(service("ns/second"))
@@ -73,8 +76,8 @@ test("who waits is served when an address comes free: by deletion, by type, by a
   }
 })
 
-test("a larger pool serves who waits", async (t) => {
-  const { api, addresses, pools, system } = run({ p: ["10.0.0.0/32"] })
+test("extending a pool serves waiting Services", async (t) => {
+  const { api, addresses, pools, system } = startController({ p: ["10.0.0.0/32"] })
   for (const key of ["ns/a", "ns/b", "ns/c"]) api.putService(service(key))
   await until(() => api.events.filter(({ reason }) => reason === "AllocationFailed").length === 2)
   pools(one)
@@ -84,8 +87,8 @@ test("a larger pool serves who waits", async (t) => {
   t.pass()
 })
 
-test("a pool renamed, split or removed", async (t) => {
-  const { api, addresses, pools, log, system } = run({ p: ["10.0.0.0/29"] })
+test("Services follow a pool that is renamed, split or removed", async (t) => {
+  const { api, addresses, pools, log, system } = startController({ p: ["10.0.0.0/29"] })
   api.putService(service("ns/low"))
   api.putService(service("ns/high", { loadBalancerIP: "10.0.0.4" }))
   await until(() => addresses("ns/low") === "10.0.0.0" && addresses("ns/high") === "10.0.0.4")
@@ -104,13 +107,13 @@ test("a pool renamed, split or removed", async (t) => {
   await until(() => addresses("ns/low") === "" && addresses("ns/high") === "")
   t.is(from("ns/low"), undefined)
   const removed = "removed loadbalancer from service, services will be reprocessed"
-  const told = log.lines.filter(({ message }) => message === removed).map(({ fields }) => String(fields["service"]))
-  t.deepEqual(told.toSorted(), ["ns/high", "ns/low"])
+  const reported = log.lines.filter(({ message }) => message === removed).map(({ fields }) => String(fields["service"]))
+  t.deepEqual(reported.toSorted(), ["ns/high", "ns/low"])
   await system.stop()
 })
 
-test("an invalid configuration changes nothing, and says what is wrong with all of it", async (t) => {
-  const { api, addresses, pools, metrics, log, system } = run(one)
+test("an invalid configuration changes nothing, and all its errors are reported", async (t) => {
+  const { api, addresses, pools, metrics, log, system } = startController(one)
   api.putService(service("ns/web"))
   await until(() => addresses("ns/web") !== "")
   pools({ p: [], q: ["nonsense"] })
@@ -130,7 +133,7 @@ test("an invalid configuration changes nothing, and says what is wrong with all 
 })
 
 test("without a valid configuration no status is touched", async (t) => {
-  const { api, pools, addresses, metrics, system } = run(
+  const { api, pools, addresses, metrics, system } = startController(
     { p: [] },
     { before: (api) => api.putService(service("ns/web", holding("192.0.2.9"))) },
   )
@@ -144,13 +147,13 @@ test("without a valid configuration no status is touched", async (t) => {
   await system.stop()
 })
 
-test.serial("a conflicting write is decided again on fresh facts", async (t) => {
-  const { api, addresses, system } = run(one)
-  let meddle = true
+test.serial("a write conflict leads to a new decision on the current Service", async (t) => {
+  const { api, addresses, system } = startController(one)
+  let interfere = true
   api.beforeWrite = () => {
-    // Somebody changes the Service between our reading and our writing.
-    if (meddle) api.changeService("ns/web", { labels: { touched: "yes" } })
-    meddle = false
+    // Another client changes the Service between the read and the write.
+    if (interfere) api.changeService("ns/web", { labels: { touched: "yes" } })
+    interfere = false
     return undefined
   }
   api.putService(service("ns/web"))
@@ -163,8 +166,8 @@ test.serial("a conflicting write is decided again on fresh facts", async (t) => 
   t.deepEqual(api.services.get("ns/web")?.labels, { touched: "yes" })
 })
 
-test("a write that fails is repeated, and one Service's trouble holds up no other", async (t) => {
-  const { api, addresses, system } = run(one)
+test("a failed write is retried without blocking other Services", async (t) => {
+  const { api, addresses, system } = startController(one)
   let left = 2
   api.beforeWrite = ({ key }) =>
     key === "ns/bad" && left-- > 0 ? { kind: "failed", message: "the server is busy" } : undefined
@@ -179,10 +182,10 @@ test("a write that fails is repeated, and one Service's trouble holds up no othe
   )
 })
 
-test("the newest decision wins over one that is on its way", async (t) => {
-  const { api, addresses, system } = run(one)
-  let letGo = () => {}
-  const held = new Promise<void>((resolve) => (letGo = resolve))
+test("the latest decision replaces a write in flight", async (t) => {
+  const { api, addresses, system } = startController(one)
+  let release = () => {}
+  const held = new Promise<void>((resolve) => (release = resolve))
   let first = true
   let waiting = false
   api.beforeWrite = async () => {
@@ -196,14 +199,14 @@ test("the newest decision wins over one that is on its way", async (t) => {
   await until(() => waiting)
   api.changeService("ns/web", { loadBalancerIP: "10.0.0.3" })
   await until(() => api.events.some(({ message }) => message === 'Assigned IP ["10.0.0.3"]'))
-  letGo()
+  release()
   await until(() => addresses("ns/web") === "10.0.0.3")
   await system.stop()
   t.false(api.writes.some(({ outcome, ingress }) => outcome === "written" && ingress[0] !== "10.0.0.3"))
 })
 
-test("the API server gone: nothing moves, and afterwards everything goes on", async (t) => {
-  const { api, addresses, log, system, doubles } = run(one)
+test("an API server outage moves no address, and allocation resumes afterwards", async (t) => {
+  const { api, addresses, log, system, duplicates } = startController(one)
   api.putService(service("ns/web"))
   await until(() => addresses("ns/web") !== "")
   api.disconnect("ECONNREFUSED")
@@ -214,11 +217,11 @@ test("the API server gone: nothing moves, and afterwards everything goes on", as
   api.connect()
   await until(() => addresses("ns/late") === "10.0.0.1")
   await system.stop()
-  t.deepEqual(doubles, [])
+  t.deepEqual(duplicates, [])
 })
 
-test("only Services of our class", async (t) => {
-  const { api, addresses, system } = run(one, { loadBalancerClass: "ours" })
+test("only Services of the controller's class are managed", async (t) => {
+  const { api, addresses, system } = startController(one, { loadBalancerClass: "ours" })
   api.putService(service("ns/none"))
   api.putService(service("ns/theirs", { loadBalancerClass: "theirs" }))
   api.putService(service("ns/ours", { loadBalancerClass: "ours" }))
@@ -230,8 +233,8 @@ test("only Services of our class", async (t) => {
   )
 })
 
-test("metrics and explanations as plain data", async (t) => {
-  const { api, addresses, metrics, explain, system } = run({ p: ["10.0.0.0/30"], q: ["fc00::/64"] })
+test("the allocator reports metrics and explanations", async (t) => {
+  const { api, addresses, metrics, explain, system } = startController({ p: ["10.0.0.0/30"], q: ["fc00::/64"] })
   api.putService(service("ns/web"))
   api.putService(service("ns/odd", { loadBalancerIP: "192.0.2.1" }))
   await until(() => addresses("ns/web") !== "" && api.events.some(({ reason }) => reason === "AllocationFailed"))
@@ -251,8 +254,8 @@ test("metrics and explanations as plain data", async (t) => {
   await system.stop()
 })
 
-test("every actor has its place in the tree", async (t) => {
-  const { api, addresses, system } = run(one)
+test("the actor tree has one actor per pool and per Service", async (t) => {
+  const { api, addresses, system } = startController(one)
   api.putService(service("ns/web"))
   await until(() => addresses("ns/web") !== "")
   const paths: string[] = []
@@ -275,8 +278,8 @@ test("every actor has its place in the tree", async (t) => {
   await system.stop()
 })
 
-test("a condition says why, in the same write; who waits is told once what hinders each pool", async (t) => {
-  const { api, addresses, metrics, system } = run({
+test("the condition is written with the status, and lists once why each pool was skipped", async (t) => {
+  const { api, addresses, metrics, system } = startController({
     p: ["10.0.0.0/32"],
     q: { addresses: ["10.0.1.0/30"], autoAssign: false },
   })
@@ -295,10 +298,10 @@ test("a condition says why, in the same write; who waits is told once what hinde
     reason: "NoAddressAvailable",
     message: "no pool can serve it. p: no free IPv4 address; q: autoAssign is false",
   })
-  // It looks again, and has nothing new to say.
-  const { turns } = await metrics()
+  // A second reconcile writes nothing.
+  const { reconciles } = await metrics()
   api.changeService("ns/late", { labels: { a: "b" } })
-  await until(async () => (await metrics()).turns > turns)
+  await until(async () => (await metrics()).reconciles > reconciles)
   t.deepEqual(
     api.writes.map(({ key }) => key),
     ["ns/web", "ns/late"],
@@ -313,14 +316,14 @@ test("a condition says why, in the same write; who waits is told once what hinde
 })
 
 test("after a restart with unchanged Services nothing is written", async (t) => {
-  const first = run({ p: ["10.0.0.0/31"], q: ["fc00::/127"] })
+  const first = startController({ p: ["10.0.0.0/31"], q: ["fc00::/127"] })
   const keys = Array.from({ length: 6 }, (_, i) => `ns/s${i}`)
   for (const [i, key] of keys.entries()) first.api.putService(service(key, i % 2 === 0 ? dualStack : {}))
-  const told = () => keys.every((key) => first.api.services.get(key)?.conditions !== undefined)
-  await until(told)
+  const reported = () => keys.every((key) => first.api.services.get(key)?.conditions !== undefined)
+  await until(reported)
   await until(async () => (await first.metrics()).ready)
   await first.system.stop()
-  const second = run(
+  const second = startController(
     { p: ["10.0.0.0/31"], q: ["fc00::/127"] },
     {
       before: (api) => {
@@ -334,36 +337,36 @@ test("after a restart with unchanged Services nothing is written", async (t) => 
   t.deepEqual(second.api.events, [])
 })
 
-test("a changed pool concerns its own Services, and those who wait", async (t) => {
+test("a pool change reconciles only its own Services and waiting ones", async (t) => {
   const specs = (first: string) => ({
     p: [first],
     ...Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`q${i}`, [`10.1.${i}.0/24`]])),
   })
   const keys = Array.from({ length: 200 }, (_, i) => `ns/s${String(i).padStart(3, "0")}`)
-  const asking = (pool: string) => ({ annotations: { "metallb.io/address-pool": pool } })
-  const { api, addresses, pools, metrics, system } = run(specs("10.0.0.0/29"), {
+  const requesting = (pool: string) => ({ annotations: { "metallb.io/address-pool": pool } })
+  const { api, addresses, pools, metrics, system } = startController(specs("10.0.0.0/29"), {
     before: (api) => {
-      for (const [i, key] of keys.entries()) api.putService(service(key, asking(i < 8 ? "p" : `q${i % 20}`)))
-      api.putService(service("ns/waits", asking("p")))
+      for (const [i, key] of keys.entries()) api.putService(service(key, requesting(i < 8 ? "p" : `q${i % 20}`)))
+      api.putService(service("ns/waits", requesting("p")))
     },
   })
   await until(() => keys.every((key) => addresses(key) !== ""))
   await until(() => api.events.some(({ key }) => key === "ns/waits"))
-  // Each has claimed, decided, and seen its write.
-  await until(async () => (await metrics()).turns >= 3 * 201)
-  const { turns } = await metrics()
+  // Each Service was adopted, decided, and reconciled after its write.
+  await until(async () => (await metrics()).reconciles >= 3 * 201)
+  const { reconciles } = await metrics()
   const before = keys.map(addresses)
   pools(specs("10.0.0.0/28"))
   await until(() => addresses("ns/waits") === "10.0.0.8")
   await until(async () => (await metrics()).pools[0]?.inUse === 9n)
-  // 8 claim and look, one looks, writes, and sees its write; it may have looked once more for a claim.
-  t.true((await metrics()).turns - turns <= 20, `${(await metrics()).turns - turns} turns`)
+  // Eight Services are adopted and decided. One is decided, reconciled after its write, and possibly adopted.
+  t.true((await metrics()).reconciles - reconciles <= 20, `${(await metrics()).reconciles - reconciles} turns`)
   t.deepEqual(keys.map(addresses), before)
   await system.stop()
 })
 
-test("counters go into the status of pools, verdicts on the configuration are reported", async (t) => {
-  const { api, pools, system } = run({ p: ["10.0.0.0/30", "fc00::/64"] })
+test("pool counters and the configuration's validity are reported", async (t) => {
+  const { api, pools, system } = startController({ p: ["10.0.0.0/30", "fc00::/64"] })
   api.putService(service("ns/web"))
   await until(() => api.poolStatuses.get("p")?.assignedIPv4 === 1n)
   t.deepEqual(api.poolStatuses.get("p"), {
@@ -387,10 +390,10 @@ test("counters go into the status of pools, verdicts on the configuration are re
   await system.stop()
 })
 
-test("labels of a Namespace or of a Service decide anew who may use a pool", async (t) => {
+test("a label change on a Namespace or Service updates pool eligibility", async (t) => {
   const forRed = { namespaceSelectors: [{ matchLabels: { team: "red" } }] }
   const forBlue = { serviceSelectors: [{ matchLabels: { colour: "blue" } }] }
-  const { api, addresses, system } = run({
+  const { api, addresses, system } = startController({
     red: { addresses: ["10.0.0.0/30"], serviceAllocation: forRed },
     blue: { addresses: ["10.0.1.0/30"], serviceAllocation: forBlue },
   })
@@ -399,7 +402,7 @@ test("labels of a Namespace or of a Service decide anew who may use a pool", asy
   api.configure({ namespaces: [{ name: "ns", labels: { team: "red" } }] })
   await until(() => addresses("ns/web") === "10.0.0.0")
   api.changeService("ns/web", { labels: { colour: "blue" } })
-  // A better pool is no reason to move; not to be allowed any more is one.
+  // A Service moves when its pool no longer admits it, not when a better pool appears.
   const others = { name: "other", labels: { team: "red" } }
   api.configure({ namespaces: [{ name: "ns", labels: {} }, others] })
   await until(() => addresses("ns/web") === "10.0.1.0")
@@ -409,8 +412,8 @@ test("labels of a Namespace or of a Service decide anew who may use a pool", asy
   t.pass()
 })
 
-test("a Community that cannot be read holds pools back, and what advertisements and peers say does not", async (t) => {
-  const { api, addresses, pools, metrics, system } = run({ p: ["10.0.0.0/32"] })
+test("an invalid Community blocks pool changes, but invalid advertisements and peers do not", async (t) => {
+  const { api, addresses, pools, metrics, system } = startController({ p: ["10.0.0.0/32"] })
   api.putService(service("ns/a"))
   api.putService(service("ns/b"))
   await until(() => api.events.some(({ reason }) => reason === "AllocationFailed"))
@@ -422,13 +425,13 @@ test("a Community that cannot be read holds pools back, and what advertisements 
   api.configure({ communities: [{ name: "c", labels: {}, spec: { communities: [{ name: "n", value: "1:2:3" }] } }] })
   await until(async () => (await metrics()).configuration.stale)
   t.deepEqual(
-    (await metrics()).configuration.faults.map(({ text }) => text),
+    (await metrics()).configuration.errors.map(({ text }) => text),
     ['parsing community "n": invalid community format: 1:2:3'],
   )
   pools({ p: ["10.0.0.0/31"] })
-  const { turns } = await metrics()
+  const { reconciles } = await metrics()
   api.changeService("ns/a", { labels: { a: "b" } })
-  await until(async () => (await metrics()).turns > turns)
+  await until(async () => (await metrics()).reconciles > reconciles)
   t.is(waiting(), 1)
   api.configure({ communities: [] })
   await until(() => waiting() === 0)

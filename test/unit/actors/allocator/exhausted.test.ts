@@ -1,24 +1,28 @@
 import test from "ava"
 import fc from "fast-check"
-import { beginning } from "../../../../actors/allocator/allocator-state.ts"
-import { answerOf, forgetExhausted, learnExhausted } from "../../../../actors/allocator/exhausted.ts"
-import type { TurnOver } from "../../../../actors/allocator/messages.ts"
+import { createAllocatorState } from "../../../../actors/allocator/allocator-state.ts"
+import {
+  findCachedRefusal,
+  invalidateExhaustedPools,
+  cacheExhaustedPools,
+} from "../../../../actors/allocator/exhausted.ts"
+import type { ReconcileResult } from "../../../../actors/allocator/messages.ts"
 import { type SharingTerms, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
-import { cameFree, turnOver } from "../../../../actors/allocator/turns.ts"
-import { Allocation } from "../../../../admin/planning/allocation.ts"
+import { onAddressReleased, onReconciled } from "../../../../actors/allocator/reconcile.ts"
+import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import type { Family } from "../../../../protocols/ip.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { type PoolSpecs, poolFactsOf, poolsOf } from "../../../support/pools.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import { settled, until } from "../../../support/supervision/help.ts"
-import { run, type Running } from "../../../support/allocator/running.ts"
+import { startController, type RunningController } from "../../../support/allocator/running.ts"
 
 const terms = (key: string, sharing = ""): SharingTerms => ({ key, ports: ["TCP/80"], sharing, backend: "" })
 const state = (...exhausted: string[]) => ({
   directory: { definitions: new Map(), refs: new Map(), exhausted: new Set(exhausted) as ReadonlySet<string> },
-  turn: undefined as { key: string; what: "converge"; mayHaveChanged: boolean } | undefined,
+  running: undefined as { key: string; mode: "converge"; mayHaveChanged: boolean } | undefined,
 })
 const refusal = (pool: string, free: readonly Family[] = []): AllocationReason => ({
   kind: "pool-passed-over",
@@ -26,55 +30,68 @@ const refusal = (pool: string, free: readonly Family[] = []): AllocationReason =
   because: { kind: "pool-exhausted", pool, wanted: ["ipv4"], free },
 })
 
-test("the answer is what the pool says itself", (t) => {
+test("the cached refusal equals the pool's own", (t) => {
   for (const addresses of [["10.0.0.0/31"], ["10.0.0.0/31", "fc00::/127"]]) {
     const pool = poolsOf({ p: addresses }).get("p")
     if (pool === undefined) return t.fail()
-    const book = new PoolAllocator(pool)
+    const table = new PoolAllocator(pool)
     for (const family of ["ipv4", "ipv6"] as const)
-      for (const key of ["a", "b"]) book.take(terms(key + family), [family])
+      for (const key of ["a", "b"]) table.take(terms(key + family), [family])
     for (const families of [["ipv4"], ["ipv6"], ["ipv4", "ipv6"]] as const) {
       const request = { kind: "take", pool: "p", terms: terms("new"), families, keep: [] } as const
-      t.deepEqual(answerOf(new Set(["p"]), request), book.take(request.terms, families))
-      t.is(answerOf(new Set(["q"]), request), undefined)
+      t.deepEqual(findCachedRefusal(new Set(["p"]), request), table.take(request.terms, families))
+      t.is(findCachedRefusal(new Set(["q"]), request), undefined)
     }
   }
 })
 
-test("who would share an address, or asks for a certain one, asks the pool", (t) => {
+test("requests with a sharing key or a specific address bypass the cache", (t) => {
   const exhausted = new Set(["p"])
   const take = { kind: "take", pool: "p", families: ["ipv4"], keep: [] } as const
-  t.is(answerOf(exhausted, { ...take, terms: terms("new", "key") }), undefined)
-  t.is(answerOf(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }), undefined)
+  t.is(findCachedRefusal(exhausted, { ...take, terms: terms("new", "key") }), undefined)
+  t.is(findCachedRefusal(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }), undefined)
 })
 
-test("a pool counts as exhausted when it has nothing of any family, until something comes free in it", (t) => {
+test("a pool is cached as exhausted when all families are full, until it releases an address", (t) => {
   const now = state()
-  learnExhausted(now, [refusal("a"), refusal("b", ["ipv6"]), refusal("c")], false)
+  cacheExhaustedPools(now, [refusal("a"), refusal("b", ["ipv6"]), refusal("c")], false)
   t.deepEqual([...now.directory.exhausted], ["a", "c"])
-  forgetExhausted(now, "b")
+  invalidateExhaustedPools(now, "b")
   t.deepEqual([...now.directory.exhausted], ["a", "c"])
-  forgetExhausted(now, "a")
+  invalidateExhaustedPools(now, "a")
   t.deepEqual([...now.directory.exhausted], ["c"])
-  forgetExhausted(now)
+  invalidateExhaustedPools(now)
   t.deepEqual([...now.directory.exhausted], [])
 })
 
-test("what was told in a turn in whose course something came free is not learnt, and who waits looks again", (t) => {
+test("a release during a reconcile prevents caching and requeues the waiting Service", (t) => {
   const context = { environment: { clock: { wallMs: () => 0, monotonicMs: () => 0 } } } as unknown as Parameters<
-    typeof beginning
+    typeof createAllocatorState
   >[1]
   for (const meanwhile of [true, false]) {
-    const now = beginning({ writer: undefined as never, loadBalancerClass: "", namespace: "" }, context)
+    const now = createAllocatorState({ writer: undefined as never, loadBalancerClass: "", namespace: "" }, context)
     const facts = service("ns/web")
-    const entry = { facts, ref: undefined as never, last: undefined, begun: true, told: false, leaving: false }
+    const entry = {
+      facts,
+      ref: undefined as never,
+      last: undefined,
+      hasStarted: true,
+      isDirty: false,
+      isDeleted: false,
+    }
     now.services.set("ns/web", entry)
-    now.turn = { key: "ns/web", what: "converge", mayHaveChanged: false }
-    if (meanwhile) cameFree(now, "a")
-    const decision = { state: "waiting", waitingForRelease: true, ingress: [] }
+    now.running = { key: "ns/web", mode: "converge", mayHaveChanged: false }
+    if (meanwhile) onAddressReleased(now, "a")
+    const decision = { state: "waiting", isWaitingForRelease: true, ingress: [] }
     const verdict = { decision, because: [refusal("a"), { kind: "not-assigned", refusal: { kind: "none-available" } }] }
-    const outcome = { kind: "done", holding: undefined, certain: true, freed: false, verdict } as unknown as TurnOver
-    turnOver(now, { kind: "turn-over", key: "ns/web", outcome, timedOut: false }, context)
+    const outcome = {
+      kind: "done",
+      assignment: undefined,
+      isCertain: true,
+      hasReleasedAddress: false,
+      verdict,
+    } as unknown as ReconcileResult
+    onReconciled(now, { kind: "reconciled", key: "ns/web", outcome, timedOut: false }, context)
     t.deepEqual([...now.directory.exhausted], meanwhile ? [] : ["a"])
     t.deepEqual([...now.converging], meanwhile ? ["ns/web"] : [])
     t.deepEqual(
@@ -94,7 +111,7 @@ const pools: PoolSpecs = {
   f: ["10.0.4.255/32", "10.0.5.1/32", "fc00:3::/128"],
 }
 const name = fc.tuple(fc.constantFrom("red", "blue"), fc.nat({ max: 7 })).map(([ns, i]) => `${ns}/s${i}`)
-const wish: fc.Arbitrary<Partial<ServiceFacts>> = fc.oneof(
+const requestFields: fc.Arbitrary<Partial<ServiceFacts>> = fc.oneof(
   { weight: 6, arbitrary: fc.constant({}) },
   { weight: 2, arbitrary: fc.constant(dualStack) },
   fc.constant({ ...dualStack, ipFamilyPolicy: "RequireDualStack" }),
@@ -107,44 +124,44 @@ const wish: fc.Arbitrary<Partial<ServiceFacts>> = fc.oneof(
   })),
 )
 const step = fc.oneof(
-  { weight: 3, arbitrary: fc.record({ kind: fc.constant("put" as const), name, wish }) },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constant("put" as const), name, requestFields }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("delete" as const), name }) },
 )
 
-/** Everybody has been decided on as they are now, and nobody has had a turn since. */
-async function atRest({ api, metrics, explain }: Running): Promise<boolean> {
-  const { turns } = await metrics()
+/** Checks that all Services are reconciled at their current version and that the allocator is idle. */
+async function isIdle({ api, metrics, explain }: RunningController): Promise<boolean> {
+  const { reconciles } = await metrics()
   for (const [key, { resourceVersion }] of api.services)
     if ((await explain(key))?.service.resourceVersion !== resourceVersion) return false
   await settled()
-  return (await metrics()).turns === turns
+  return (await metrics()).reconciles === reconciles
 }
 
-test("nearly all pools full: the same addresses as when every pool is asked every time", async (t) => {
+test("the cache of exhausted pools does not change any assignment", async (t) => {
   const property = fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
-    const running = run(pools)
+    const running = startController(pools)
     const { api, system, addresses } = running
-    const asksAll = new Allocation({ loadBalancerClass: "", namespace: "metallb-system" })
-    asksAll.start([], { ...nothing, pools: poolFactsOf(pools) })
+    const uncached = new AllocationSimulator({ loadBalancerClass: "", namespace: "metallb-system" })
+    uncached.start([], { ...nothing, pools: poolFactsOf(pools) })
     const expected = new Map<string, string>()
-    for (const { name, ...what } of steps) {
+    for (const { name, ...mode } of steps) {
       const before = api.services.get(name)
-      if (what.kind === "delete") {
+      if (mode.kind === "delete") {
         api.deleteService(name)
-        if (before !== undefined) asksAll.updateService({ ...before, ingress: [], loadBalancerClass: "gone" })
+        if (before !== undefined) uncached.updateService({ ...before, ingress: [], loadBalancerClass: "gone" })
         expected.delete(name)
       } else {
-        api.putService(service(name, what.wish))
+        api.putService(service(name, mode.requestFields))
         const facts = api.services.get(name)
-        if (facts !== undefined) asksAll.updateService(facts)
+        if (facts !== undefined) uncached.updateService(facts)
       }
-      for (const { key, verdict } of asksAll.settle()) expected.set(key, verdict.decision.ingress.join(" "))
+      for (const { key, verdict } of uncached.settle()) expected.set(key, verdict.decision.ingress.join(" "))
       await until(
-        async () => (await atRest(running)) && api.services.keys().every((key) => addresses(key) === expected.get(key)),
+        async () => (await isIdle(running)) && api.services.keys().every((key) => addresses(key) === expected.get(key)),
       )
     }
     await system.stop()
-    t.deepEqual(running.doubles, [])
+    t.deepEqual(running.duplicates, [])
   })
   await fc.assert(property, { numRuns: 15 })
 })

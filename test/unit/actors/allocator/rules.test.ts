@@ -1,10 +1,10 @@
 import test from "ava"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { inOrder } from "../../../../actors/allocator/allocator-state.ts"
+import { sortForAdoption } from "../../../../actors/allocator/allocator-state.ts"
 import { capacityOf } from "../../../../decisions/allocation/capacity.ts"
-import { concernsUs } from "../../../../actors/allocator/allocator.ts"
+import { needsReconcile } from "../../../../actors/allocator/allocator.ts"
 import { addressAssigned } from "../../../../decisions/allocation/condition.ts"
-import { decide } from "../../../../decisions/allocation/decide.ts"
+import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { stackFamilyOf } from "../../../../decisions/allocation/families.ts"
 import { logLinesOf } from "../../../../actors/allocator/log-lines.ts"
 import { describeRefusal } from "../../../../decisions/allocation/reasons.ts"
@@ -17,7 +17,7 @@ import { nothing } from "../../../support/configuration.ts"
 import { poolFactsOf, type PoolSpecs, poolsOf } from "../../../support/pools.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
 
-/** MetalLB's rules for addresses as tables, chapter by chapter: a row is a rule and what comes of it. */
+/** MetalLB's allocation rules as tables. Each row has an input and the expected result. */
 
 const poolsWith = (specs: PoolSpecs, namespaces: readonly NamespaceFacts[]): ReadonlyMap<string, Pool> => {
   const result = compile({ ...nothing, pools: poolFactsOf(specs), namespaces })
@@ -25,7 +25,7 @@ const poolsWith = (specs: PoolSpecs, namespaces: readonly NamespaceFacts[]): Rea
   return result.value.pools
 }
 
-// What a Service brings: ports, sharing key, backend key.
+// Sharing terms: ports, sharing key, backend key.
 
 const selector = { b: "2", a: "1" }
 for (const [what, facts, want] of [
@@ -65,19 +65,19 @@ for (const [what, first, second, shares] of [
   ["both Local with different selectors", { ...local, selector }, { ...local, selector: { a: "1" }, ...on(81) }, false],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, Partial<ServiceFacts>, boolean])[])
   test(`sharing between Services: ${what}`, (t) => {
-    const book = new AllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
-    t.deepEqual(decide(service("ns/first", first), book).decision.ingress, ["10.0.0.1"])
-    t.deepEqual(decide(service("ns/second", second), book).decision.ingress, shares ? ["10.0.0.1"] : [])
+    const table = new AllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
+    t.deepEqual(decideAllocation(service("ns/first", first), table).decision.ingress, ["10.0.0.1"])
+    t.deepEqual(decideAllocation(service("ns/second", second), table).decision.ingress, shares ? ["10.0.0.1"] : [])
   })
 
-test("sharing never makes anybody look for an occupied address: the first that may be had is taken", (t) => {
-  const book = new AllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
+test("a Service with a sharing key takes the first usable address, shared or not", (t) => {
+  const table = new AllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
   const sharing = { annotations: { "metallb.io/allow-shared-ip": "k" } }
-  decide(service("ns/first", key), book)
-  t.deepEqual(decide(service("ns/second", { ...sharing, ...on(81) }), book).decision.ingress, ["10.0.0.0"])
+  decideAllocation(service("ns/first", key), table)
+  t.deepEqual(decideAllocation(service("ns/second", { ...sharing, ...on(81) }), table).decision.ingress, ["10.0.0.0"])
 })
 
-// Who may use a pool, and who gets it without asking.
+// Pool eligibility, on request and for automatic assignment.
 
 const red = [{ name: "ns", labels: { team: "red" } }]
 for (const [what, serviceAllocation, facts, asked, automatic] of [
@@ -133,14 +133,17 @@ for (const [what, serviceAllocation, facts, asked, automatic] of [
 ])[]) {
   test(`serviceAllocation, ${what}`, (t) => {
     const spec: IPAddressPoolSpec = omitUndefined({ addresses: ["10.0.9.0/24"], serviceAllocation })
-    const asks = { annotations: { "metallb.io/address-pool": "p" } }
-    const named = decide(service("ns/web", { ...facts, ...asks }), new AllocationTable(poolsWith({ p: spec }, red)))
+    const requests = { annotations: { "metallb.io/address-pool": "p" } }
+    const named = decideAllocation(
+      service("ns/web", { ...facts, ...requests }),
+      new AllocationTable(poolsWith({ p: spec }, red)),
+    )
     t.is(named.decision.state, asked ? "assigned" : "waiting")
-    // A pool for everybody that comes first by name.
+    // An unrestricted pool that sorts first by name.
     const pools = poolsWith({ a: ["10.0.0.0/24"], p: spec }, red)
-    const chosen = decide(service("ns/web", facts), new AllocationTable(pools)).decision
+    const chosen = decideAllocation(service("ns/web", facts), new AllocationTable(pools)).decision
     t.is(chosen.pool, automatic === "pinned" ? "p" : "a")
-    const alone = decide(service("ns/web", facts), new AllocationTable(poolsWith({ p: spec }, red))).decision
+    const alone = decideAllocation(service("ns/web", facts), new AllocationTable(poolsWith({ p: spec }, red))).decision
     t.is(alone.state, automatic === "never" ? "waiting" : "assigned")
   })
 }
@@ -160,19 +163,19 @@ for (const [what, priorities, want] of [
         serviceAllocation: omitUndefined({ namespaces: ["ns"], priority }),
       },
     ])
-    const book = new AllocationTable(poolsOf(Object.fromEntries(specs) as PoolSpecs))
-    t.is(decide(service("ns/web"), book).decision.pool, want)
+    const table = new AllocationTable(poolsOf(Object.fromEntries(specs) as PoolSpecs))
+    t.is(decideAllocation(service("ns/web"), table).decision.pool, want)
   })
 
-test("pinned pools that are full or of another family fall through to pools for everybody", (t) => {
+test("pinned pools that are full or lack the family fall through to unrestricted pools", (t) => {
   const pools = poolsOf({
     a: { addresses: ["10.0.1.0/32"], serviceAllocation: { namespaces: ["ns"] } },
     b: ["10.0.2.0/24", "fc00::/120"],
   })
-  const book = new AllocationTable(pools)
-  t.is(decide(service("ns/one"), book).decision.pool, "a")
-  t.is(decide(service("ns/two"), book).decision.pool, "b")
-  t.is(decide(service("ns/six", { clusterIPs: ["fd00::1"], ipFamilies: ["IPv6"] }), book).decision.pool, "b")
+  const table = new AllocationTable(pools)
+  t.is(decideAllocation(service("ns/one"), table).decision.pool, "a")
+  t.is(decideAllocation(service("ns/two"), table).decision.pool, "b")
+  t.is(decideAllocation(service("ns/six", { clusterIPs: ["fd00::1"], ipFamilies: ["IPv6"] }), table).decision.pool, "b")
 })
 
 // Families.
@@ -230,7 +233,7 @@ for (const [what, pools, facts, want] of [
   ],
 ] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ServiceFacts>, string])[])
   test(`families, automatic: ${what}`, (t) => {
-    const { decision } = decide(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
+    const { decision } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
     const failed = 'Failed to allocate IP for "ns/web": '
     const [event] = decision.events
     t.is(
@@ -251,8 +254,8 @@ for (const [what, pool, facts, want] of [
   ["two cluster IPs with SingleStack", [...v4, ...v6], single, "no available IPs in pool p for dual IPFamily"],
 ] as const satisfies readonly (readonly [string, readonly string[], Partial<ServiceFacts>, string])[])
   test(`families, of a requested pool: ${what}`, (t) => {
-    const asks = { ...facts, annotations: { "metallb.io/address-pool": "p" } }
-    const { decision } = decide(service("ns/web", asks), new AllocationTable(poolsOf({ p: pool })))
+    const requests = { ...facts, annotations: { "metallb.io/address-pool": "p" } }
+    const { decision } = decideAllocation(service("ns/web", requests), new AllocationTable(poolsOf({ p: pool })))
     const failed = 'Failed to allocate IP for "ns/web": '
     t.is(
       decision.pool === undefined
@@ -262,7 +265,7 @@ for (const [what, pool, facts, want] of [
     )
   })
 
-// What a Service asks for.
+// Requested addresses and pools.
 
 const both = "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP"
 const newIPs = (text: string) => ({ annotations: { "metallb.io/loadBalancerIPs": text } })
@@ -322,11 +325,7 @@ for (const [what, facts, want] of [
   ["one address, both families", { ...dualStack, ...newIPs("10.0.0.1") }, mismatch('"10.0.0.1"')],
   ["two addresses, one family", newIPs("10.0.0.1,fc00::1"), mismatch('"10.0.0.1" "fc00::1"')],
   ["the other family", { ...six, ...newIPs("10.0.0.1") }, mismatch('"10.0.0.1"')],
-  [
-    "an address in use",
-    newIPs("10.0.0.3"),
-    'can\'t change sharing key for "ns/web", address also in use by ns/first',
-  ],
+  ["an address in use", newIPs("10.0.0.3"), 'can\'t change sharing key for "ns/web", address also in use by ns/first'],
   ["a buggy one of a pool that avoids them", newIPs("10.0.2.0"), '["10.0.2.0"] is not allowed in config'],
   [
     "one of a pool for others",
@@ -343,9 +342,9 @@ for (const [what, facts, want] of [
       others: { addresses: ["10.0.3.0/24"], serviceAllocation: { namespaces: ["other"] } },
       manual: { addresses: ["10.0.4.0/24"], autoAssign: false },
     })
-    const book = new AllocationTable(pools)
-    decide(service("ns/first", { loadBalancerIP: "10.0.0.3" }), book)
-    const { decision } = decide(service("ns/web", facts), book)
+    const table = new AllocationTable(pools)
+    decideAllocation(service("ns/first", { loadBalancerIP: "10.0.0.3" }), table)
+    const { decision } = decideAllocation(service("ns/web", facts), table)
     const failed = 'Failed to allocate IP for "ns/web": '
     t.is(
       decision.ingress.length > 0
@@ -355,7 +354,7 @@ for (const [what, facts, want] of [
     )
   })
 
-// What a change of pools does to a Service that has an address.
+// The effect of pool changes on existing assignments.
 
 const gone = "cleared"
 for (const [what, before, after, facts, want] of [
@@ -403,14 +402,14 @@ for (const [what, before, after, facts, want] of [
   ["all removed", { p: v4 }, {}, holding("10.0.0.1"), gone],
 ] as const satisfies readonly (readonly [string, PoolSpecs, PoolSpecs, Partial<ServiceFacts>, string])[])
   test(`the pool is ${what}`, (t) => {
-    const book = new AllocationTable(poolsOf(before))
+    const table = new AllocationTable(poolsOf(before))
     const has = service("ns/web", { ...facts, annotations: { "metallb.io/ip-allocated-from-pool": "p" } })
     t.deepEqual(
-      decide(has, book).decision.ingress.slice(0, has.ingress.length),
+      decideAllocation(has, table).decision.ingress.slice(0, has.ingress.length),
       has.ingress.map(({ ip }) => ip),
     )
-    book.reconfigure(poolsOf(after))
-    const { decision } = decide(has, book)
+    table.reconfigure(poolsOf(after))
+    const { decision } = decideAllocation(has, table)
     t.is(decision.ingress.length === 0 ? gone : [decision.pool, ...decision.ingress].join(" "), want)
     const annotation = decision.annotations["metallb.io/ip-allocated-from-pool"]
     const [pool = ""] = want.split(" ")
@@ -418,7 +417,7 @@ for (const [what, before, after, facts, want] of [
     else t.is(annotation ?? "p", pool)
   })
 
-// Capacity at the edges of int64: exact up to 2⁶³ − 1, and never below nothing.
+// Capacity is exact up to 2⁶³ − 1 and never negative.
 
 for (const [addresses, avoidBuggyIPs, want] of [
   [["fc00::/66"], false, 2n ** 62n],
@@ -437,11 +436,11 @@ for (const [addresses, avoidBuggyIPs, want] of [
     t.is(ipv6 > 0n ? ipv6 : ipv4, want)
   })
 
-// The first pass: those with more addresses claim first.
+// Adoption order.
 
-test("two that claim one address: the one with more addresses keeps it, then the first by name", (t) => {
+test("of two Services with the same address, the one with more addresses keeps it, then the first by name", (t) => {
   const entry = (...addresses: string[]) => ({ facts: service("ns/x", holding(...addresses)), last: undefined })
-  const order = inOrder([
+  const order = sortForAdoption([
     ["ns/waits", entry()],
     ["ns/b", entry("10.0.0.1")],
     ["ns/a", entry("10.0.0.1")],
@@ -450,7 +449,7 @@ test("two that claim one address: the one with more addresses keeps it, then the
   t.deepEqual(order, ["ns/dual", "ns/a", "ns/b", "ns/waits"])
 })
 
-// Whose Services are looked at.
+// Which Services are reconciled.
 
 for (const [what, facts, want] of [
   ["a LoadBalancer", {}, true],
@@ -467,9 +466,9 @@ for (const [what, facts, want] of [
     true,
   ],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, boolean])[])
-  test(`looked at: ${what}`, (t) => t.is(concernsUs(service("ns/web", facts)), want))
+  test(`reconciled: ${what}`, (t) => t.is(needsReconcile(service("ns/web", facts)), want))
 
-// The log: MetalLB's keys and words, for each step of a decision.
+// Log messages and keys match MetalLB's.
 
 const cleared = (reason: string) => `event=clearAssignment reason=${reason}`
 const requestedPoolQ = { annotations: { "metallb.io/address-pool": "q" } }
@@ -559,8 +558,8 @@ for (const [what, pools, facts, want] of [
     ],
   ],
 ] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ServiceFacts>, readonly string[]])[])
-  test(`what the log says: ${what}`, (t) => {
-    const { decision, because } = decide(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
+  test(`log lines: ${what}`, (t) => {
+    const { decision, because } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
     const lines = logLinesOf(because, decision.events).map(({ level, message, fields }) =>
       [level, message, ...Object.entries(fields).map(([name, value]) => `${name}=${String(value)}`)].join(" "),
     )

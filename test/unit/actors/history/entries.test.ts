@@ -1,26 +1,26 @@
 import test from "ava"
 import { EntryList } from "../../../../actors/history/entry-list.ts"
-import type { Entry } from "../../../../actors/history/entry.ts"
+import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 
-const begun = (atMs: number, service: string, ip: string): Entry => ({
+const begun = (atMs: number, service: string, ip: string): HistoryEntry => ({
   atMs,
   what: "announcement-begun",
   service,
   ips: [ip],
   protocol: "layer2",
 })
-const ended = (atMs: number, service: string, ip: string): Entry => ({
+const ended = (atMs: number, service: string, ip: string): HistoryEntry => ({
   atMs,
   what: "announcement-ended",
   service,
   ips: [ip],
   protocol: "layer2",
 })
-const taken = (atMs: number): Entry => ({ atMs, what: "taken-over", ips: ["192.0.2.9"], from: "alpha" })
+const taken = (atMs: number): HistoryEntry => ({ atMs, what: "taken-over", ips: ["192.0.2.9"], from: "alpha" })
 const all = { about: [] }
-const times = (lines: readonly string[]) => lines.map((line) => (JSON.parse(line) as Entry).atMs)
+const times = (lines: readonly string[]) => lines.map((line) => (JSON.parse(line) as HistoryEntry).atMs)
 
-test("a full list forgets the oldest entries, but not an announcement that goes on", (t) => {
+test("a full list drops the oldest entries but keeps ongoing announcements", (t) => {
   const list = new EntryList(10, "a")
   list.add(begun(1, "default/web", "192.0.2.1"))
   list.add(begun(2, "default/shop", "192.0.2.2"))
@@ -33,7 +33,7 @@ test("a full list forgets the oldest entries, but not an announcement that goes 
   t.is(completeSinceMs, 21)
 })
 
-test("the facts of Services that have gone are forgotten, also if nobody decided about them at the end", (t) => {
+test("facts of deleted Services are dropped even without a final decision", (t) => {
   const list = new EntryList(10, "a")
   const fact = (atMs: number, service: string, endpoints: number) =>
     list.add({ atMs, what: "fact", about: `service ${service}`, is: { endpoints } })
@@ -42,7 +42,7 @@ test("the facts of Services that have gone are forgotten, also if nobody decided
   for (let i = 2; i <= 1000; i++) {
     fact(i, `default/job-${i}`, 1)
     list.add(begun(i, `default/job-${i}`, "192.0.2.2"))
-    // Its last endpoint goes first, and then the Service itself, which nobody announces any more.
+    // The last endpoint is deleted first, so the Service is no longer announced when it is deleted.
     fact(i, `default/job-${i}`, 0)
     list.add(ended(i, `default/job-${i}`, "192.0.2.2"))
   }
@@ -51,12 +51,12 @@ test("the facts of Services that have gone are forgotten, also if nobody decided
   t.true(lines.some((line) => line.includes('"service default/web"')))
 })
 
-test("what an actor tells again after its restart is written once, and anew after a restart of the process", (t) => {
+test("repeated entries are dropped after an actor restart, but recorded after a process restart", (t) => {
   const list = new EntryList(10, "a")
   t.truthy(list.add(begun(1, "default/web", "192.0.2.1")))
   t.falsy(list.add(begun(2, "default/web", "192.0.2.1")))
   t.truthy(list.add(begun(3, "default/web", "192.0.2.7")), "another address is news")
-  const refused = (atMs: number, because: string): Entry => ({ atMs, what: "configuration-refused", because })
+  const refused = (atMs: number, because: string): HistoryEntry => ({ atMs, what: "configuration-refused", because })
   t.truthy(list.add(refused(4, "pool a overlaps")))
   t.falsy(list.add(refused(4, "pool a overlaps")))
   t.truthy(list.add(refused(4, "pool b overlaps")), "another reason, too")
@@ -64,7 +64,7 @@ test("what an actor tells again after its restart is written once, and anew afte
   t.truthy(list.add(begun(5, "default/web", "192.0.2.7")))
 })
 
-test("a reader goes on where it was, also when another process with another list answers", (t) => {
+test("a cursor stays valid across a process restart", (t) => {
   const list = new EntryList(10, "a")
   list.add(taken(1))
   list.add(taken(2))
@@ -78,7 +78,7 @@ test("a reader goes on where it was, also when another process with another list
   t.deepEqual(times(restarted.read({ ...all, after: next }).lines), [4])
 })
 
-test("a Service is found by its name with and without its namespace, an address not by a part of it", (t) => {
+test("a Service matches with or without its namespace, and an address only in full", (t) => {
   const list = new EntryList(10, "a")
   list.add(begun(1, "default/web", "192.0.2.10"))
   const found = (name: string) => list.read({ about: [name] }).lines.length

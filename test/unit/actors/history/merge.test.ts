@@ -1,10 +1,10 @@
 import test from "ava"
-import type { Entry } from "../../../../actors/history/entry.ts"
-import { type Heard, merge } from "../../../../actors/history/merge.ts"
-import { momentAt } from "../../../../actors/history/moment.ts"
+import type { HistoryEntry } from "../../../../actors/history/entry.ts"
+import { type FetchedHistory, mergeHistories } from "../../../../actors/history/merge.ts"
+import { reconstructState } from "../../../../actors/history/historical-state.ts"
 
 const ips = ["192.0.2.1"]
-const leads = (atMs: number): Entry => ({
+const leads = (atMs: number): HistoryEntry => ({
   atMs,
   what: "announcement-begun",
   service: "default/web",
@@ -12,18 +12,21 @@ const leads = (atMs: number): Entry => ({
   protocol: "layer2",
 })
 
-/** Asked at 10,000 by a clock that is right; the answer took 20 ms. */
-const heard = (name: string, entries: readonly Entry[], aheadMs = 0): Heard => ({
-  askedMs: 10_000,
-  answeredMs: 10_020,
+/** A history requested at time 10,000 with a round trip of 20 ms. */
+const fetched = (name: string, entries: readonly HistoryEntry[], aheadMs = 0): FetchedHistory => ({
+  requestedAtMs: 10_000,
+  receivedAtMs: 10_020,
   history: { component: "speaker", name, nowMs: 10_010 + aheadMs, entries },
 })
 
-test("a clock that is an hour ahead is set right, one that may be right is left alone", (t) => {
+test("a clock offset of an hour is corrected, and one within the round trip is not", (t) => {
   const hourMs = 3_600_000
-  const told = merge([heard("alpha", [leads(5000 + hourMs)], hourMs), heard("bravo", [leads(4000), leads(6000)], 9)])
+  const merged = mergeHistories([
+    fetched("alpha", [leads(5000 + hourMs)], hourMs),
+    fetched("bravo", [leads(4000), leads(6000)], 9),
+  ])
   t.deepEqual(
-    told.map(({ by, atMs }) => [by, atMs]),
+    merged.map(({ by, atMs }) => [by, atMs]),
     [
       ["bravo", 4000],
       ["alpha", 5000],
@@ -32,29 +35,29 @@ test("a clock that is an hour ahead is set right, one that may be right is left 
   )
 })
 
-test("a node that leaves an address to another one comes after that one, though its clock is some milliseconds behind", (t) => {
-  const told = merge([
-    heard("bravo", [{ atMs: 2000, what: "given-back", ips, to: "alpha" }]),
-    heard("charlie", [leads(2001)]),
-    heard("alpha", [leads(2005)]),
+test("a hand-over sorts after the takeover despite clock skew", (t) => {
+  const merged = mergeHistories([
+    fetched("bravo", [{ atMs: 2000, what: "given-back", ips, to: "alpha" }]),
+    fetched("charlie", [leads(2001)]),
+    fetched("alpha", [leads(2005)]),
   ])
   t.deepEqual(
-    told.map(({ by }) => by),
+    merged.map(({ by }) => by),
     ["alpha", "bravo", "charlie"],
   )
 })
 
-test("who answered at each moment of a fail-over and of the way back", (t) => {
-  const told = merge([
-    heard("alpha", [leads(1000), { atMs: 5000, what: "started", version: "1" }, leads(5500)]),
-    heard("bravo", [
+test("the announcing node is reconstructed throughout a fail-over and fail-back", (t) => {
+  const merged = mergeHistories([
+    fetched("alpha", [leads(1000), { atMs: 5000, what: "started", version: "1" }, leads(5500)]),
+    fetched("bravo", [
       { atMs: 2000, what: "taken-over", ips, from: "alpha" },
       leads(4000),
-      { ...leads(5600), what: "announcement-ended", to: "alpha" } as Entry,
+      { ...leads(5600), what: "announcement-ended", to: "alpha" } as HistoryEntry,
       { atMs: 5510, what: "given-back", ips, to: "alpha" },
     ]),
   ])
-  const answers = (atMs: number) => momentAt(told, atMs).addresses.get("192.0.2.1")?.layer2
+  const answers = (atMs: number) => reconstructState(merged, atMs).addresses.get("192.0.2.1")?.layer2
   t.deepEqual([500, 1000, 2500, 4500, 5200, 5505, 6000].map(answers), [
     undefined,
     "alpha",
@@ -66,12 +69,12 @@ test("who answered at each moment of a fail-over and of the way back", (t) => {
   ])
 })
 
-test("a speaker that has just started announces nothing yet, whatever it did before", (t) => {
-  const bgp: Entry = { atMs: 1000, what: "announcement-begun", service: "default/web", ips, protocol: "bgp" }
-  const session: Entry = { atMs: 1100, what: "session-up", peer: "router", address: "192.0.2.254" }
-  const told = merge([heard("alpha", [bgp, session, { atMs: 3000, what: "started", version: "1" }])])
-  t.deepEqual(momentAt(told, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
-  t.deepEqual(momentAt(told, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
-  t.deepEqual(momentAt(told, 3000).addresses.get("192.0.2.1")?.bgp, [])
-  t.deepEqual(momentAt(told, 3000).sessions, [])
+test("a speaker's start ends its earlier announcements", (t) => {
+  const bgp: HistoryEntry = { atMs: 1000, what: "announcement-begun", service: "default/web", ips, protocol: "bgp" }
+  const session: HistoryEntry = { atMs: 1100, what: "session-up", peer: "router", address: "192.0.2.254" }
+  const merged = mergeHistories([fetched("alpha", [bgp, session, { atMs: 3000, what: "started", version: "1" }])])
+  t.deepEqual(reconstructState(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
+  t.deepEqual(reconstructState(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
+  t.deepEqual(reconstructState(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])
+  t.deepEqual(reconstructState(merged, 3000).sessions, [])
 })

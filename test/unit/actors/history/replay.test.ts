@@ -1,8 +1,8 @@
 import fs from "node:fs"
 import test from "ava"
 import { EntryList } from "../../../../actors/history/entry-list.ts"
-import type { Entry } from "../../../../actors/history/entry.ts"
-import type { Fact } from "../../../../actors/history/facts.ts"
+import type { HistoryEntry } from "../../../../actors/history/entry.ts"
+import type { RecordedFact } from "../../../../actors/history/facts.ts"
 import { replay } from "../../../../actors/history/replay.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
@@ -10,7 +10,7 @@ import { play } from "../../../support/simulated/play.ts"
 import { storyOf } from "../../../support/simulated/story.ts"
 import { type Disk, disk } from "../../../support/history/disk.ts"
 
-/** The history of each host in the story that this seed chooses. */
+/** Returns each host's history from the scenario with this seed. */
 async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
   const disks = new Map<string, Disk>()
   await play(storyOf(seed), (host) => {
@@ -21,16 +21,16 @@ async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
   return disks
 }
 
-/** What a history keeps that has room for few entries. */
-function newest(own: Disk): readonly (Entry | Fact)[] {
+/** Returns the lines that a small history keeps. */
+function newest(own: Disk): readonly (HistoryEntry | RecordedFact)[] {
   const list = new EntryList(20, "a")
   for (const one of own.recorded()) list.add(one)
-  return list.read({ about: [], facts: true }).lines.map((line) => JSON.parse(line) as Entry | Fact)
+  return list.read({ about: [], facts: true }).lines.map((line) => JSON.parse(line) as HistoryEntry | RecordedFact)
 }
 
 const seeds = Array.from({ length: Number(process.env["SEEDS"] ?? 5) }, (_, i) => i + 1)
 
-test("what simulated speakers have decided comes out the same when it is decided again", async (t) => {
+test("the decisions of simulated speakers replay with the same results", async (t) => {
   t.timeout(600_000)
   let same = 0
   for (const seed of seeds) {
@@ -45,7 +45,7 @@ test("what simulated speakers have decided comes out the same when it is decided
   t.true(same > 10 * seeds.length)
 })
 
-test("`troupe history replay` shows what would come out differently, and why", async (t) => {
+test("`troupe history replay` shows differing decisions with their reasons", async (t) => {
   const [[host, own] = ["", disk()]] = await recorded(1)
   const lines = own.recorded()
   const file = `${temporaryDirectory()}/speaker.jsonl`
@@ -57,9 +57,9 @@ test("`troupe history replay` shows what would come out differently, and why", a
   t.is(same.code, 0, same.out)
   t.regex(same.out, /^(\d+) of \1 decisions come out as they did\n$/)
 
-  // The label that excludes a node is added to the facts. So the decision comes out differently, as if another version had made it.
+  // Adding the exclude label to the facts changes the decision, as a different version might.
   const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
-  const excluded = (line: Fact): Fact => ({ ...line, is: { ...(line.is as object), labels } })
+  const excluded = (line: RecordedFact): RecordedFact => ({ ...line, is: { ...(line.is as object), labels } })
   write(lines.map((line) => (line.what === "fact" && line.about === `node ${host}` ? excluded(line) : line)))
   const other = await run(file)
   t.is(other.code, 2, other.out)

@@ -1,9 +1,9 @@
 import test from "ava"
 import fc from "fast-check"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { addressAssigned, conditionDiffers, ruleOf } from "../../../../decisions/allocation/condition.ts"
-import { decide } from "../../../../decisions/allocation/decide.ts"
-import type { How } from "../../../../decisions/allocation/reasons.ts"
+import { addressAssigned, needsConditionWrite, findAssignmentRule } from "../../../../decisions/allocation/condition.ts"
+import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
+import type { AssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type PoolSpecs, poolsOf } from "../../../support/pools.ts"
@@ -16,36 +16,36 @@ interface Case {
   readonly before?: readonly ServiceFacts[]
   readonly facts?: Partial<ServiceFacts>
   /** `status reason: message`; undefined: no condition. */
-  readonly told: string | undefined
+  readonly reported: string | undefined
 }
 
-const asks = (name: string, value: string) => ({ annotations: { [`metallb.io/${name}`]: value } })
+const requests = (name: string, value: string) => ({ annotations: { [`metallb.io/${name}`]: value } })
 
 const cases: Readonly<Record<string, Case>> = {
-  "from any pool": { told: "True AutomaticPool: 10.0.0.0 from pool p: assigned automatically" },
+  "from any pool": { reported: "True AutomaticPool: 10.0.0.0 from pool p: assigned automatically" },
   "from the requested pool": {
-    facts: asks("address-pool", "q"),
-    told: "True RequestedPool: 10.0.1.0 from pool q: the Service requests this pool",
+    facts: requests("address-pool", "q"),
+    reported: "True RequestedPool: 10.0.1.0 from pool q: the Service requests this pool",
   },
   "a requested address": {
-    facts: asks("loadBalancerIPs", "10.0.1.2"),
-    told: "True RequestedAddresses: 10.0.1.2 from pool q: requested by address",
+    facts: requests("loadBalancerIPs", "10.0.1.2"),
+    reported: "True RequestedAddresses: 10.0.1.2 from pool q: requested by address",
   },
   "from the pool that names it": {
     pools: { ...both, r: { addresses: ["10.0.2.0/30"], serviceAllocation: { namespaces: ["ns"], priority: 10 } } },
-    told: "True PinnedPool: 10.0.2.0 from pool r: the pool's serviceAllocation selects this Service",
+    reported: "True PinnedPool: 10.0.2.0 from pool r: the pool's serviceAllocation selects this Service",
   },
   "kept from a pool that is not given out any more": {
     pools: { p: { addresses: ["10.0.0.0/30"], autoAssign: false } },
     facts: { ...holding("10.0.0.2"), annotations: { "metallb.io/ip-allocated-from-pool": "p" } },
-    told: "True KeptAddress: 10.0.0.2 from pool p: kept from an earlier assignment",
+    reported: "True KeptAddress: 10.0.0.2 from pool p: kept from an earlier assignment",
   },
   "the second family is not to be had": {
     pools: { p: ["10.0.0.0/30"] },
     facts: { ...dualStack, ...holding("10.0.0.0") },
-    told: "True AutomaticPool: 10.0.0.0 from pool p: assigned automatically; no IPv6 range",
+    reported: "True AutomaticPool: 10.0.0.0 from pool p: assigned automatically; no IPv6 range",
   },
-  "no pools at all": { pools: {}, told: "False NoPools: there are no address pools" },
+  "no pools at all": { pools: {}, reported: "False NoPools: there are no address pools" },
   "no pool has one": {
     pools: {
       full: ["10.0.0.0/32"],
@@ -63,7 +63,7 @@ const cases: Readonly<Record<string, Case>> = {
       },
     },
     before: [service("ns/first"), service("ns/second")],
-    told:
+    reported:
       "False NoAddressAvailable: no pool can serve it. full, full-too: no free IPv4 address; labelled: not for its labels; " +
       "manual: autoAssign is false; nobody: its serviceAllocation matches no namespace; others: not for namespace ns; " +
       "six: no IPv4 range",
@@ -72,64 +72,64 @@ const cases: Readonly<Record<string, Case>> = {
     pools: { four: ["10.0.0.0/30"], six: ["fc00::/126"], full: ["10.0.9.0/32", "fc00:9::/128"] },
     before: [service("ns/first", { ...dualStack, ipFamilyPolicy: "RequireDualStack" })],
     facts: { ...dualStack, ipFamilyPolicy: "RequireDualStack" },
-    told:
+    reported:
       "False NoAddressAvailable: no pool can serve it. four: no IPv6 range; full: no free IPv4 address and " +
       "no free IPv6 address; six: no IPv4 range",
   },
   "the pool it asks for is full": {
     pools: { p: ["10.0.0.0/32"] },
     before: [service("ns/first")],
-    facts: asks("address-pool", "p"),
-    told: "False PoolExhausted: no available IPs in pool p",
+    facts: requests("address-pool", "p"),
+    reported: "False PoolExhausted: no available IPs in pool p",
   },
   "the pool it asks for is not there": {
-    facts: asks("address-pool", "nowhere"),
-    told: 'False UnknownPool: unknown pool "nowhere"',
+    facts: requests("address-pool", "nowhere"),
+    reported: 'False UnknownPool: unknown pool "nowhere"',
   },
   "the pool it asks for is for others": {
     pools: { p: { addresses: ["10.0.0.0/30"], serviceAllocation: { namespaces: ["x"] } } },
-    facts: asks("address-pool", "p"),
-    told: "False PoolIncompatible: pool p not compatible for ip assignment: it is for Services in namespace x",
+    facts: requests("address-pool", "p"),
+    reported: "False PoolIncompatible: pool p not compatible for ip assignment: it is for Services in namespace x",
   },
   "the address it asks for is in no pool": {
-    facts: asks("loadBalancerIPs", "192.0.2.1"),
-    told: 'False AddressNotInPool: ["192.0.2.1"] is not allowed in config',
+    facts: requests("loadBalancerIPs", "192.0.2.1"),
+    reported: 'False AddressNotInPool: ["192.0.2.1"] is not allowed in config',
   },
   "the address it asks for is taken": {
     before: [service("ns/first", { loadBalancerIP: "10.0.0.1" })],
     facts: { loadBalancerIP: "10.0.0.1" },
-    told: `False SharingConflict: can't change sharing key for "ns/web", address also in use by ns/first`,
+    reported: `False SharingConflict: can't change sharing key for "ns/web", address also in use by ns/first`,
   },
   "its port is taken": {
-    before: [service("ns/first", { loadBalancerIP: "10.0.0.1", ...asks("allow-shared-ip", "k") })],
-    facts: { loadBalancerIP: "10.0.0.1", ...asks("allow-shared-ip", "k") },
-    told: 'False PortTaken: port TCP/80 is already in use on "10.0.0.1" by ns/first',
+    before: [service("ns/first", { loadBalancerIP: "10.0.0.1", ...requests("allow-shared-ip", "k") })],
+    facts: { loadBalancerIP: "10.0.0.1", ...requests("allow-shared-ip", "k") },
+    reported: 'False PortTaken: port TCP/80 is already in use on "10.0.0.1" by ns/first',
   },
   "an unreadable request beside an address": {
     facts: { ...holding("10.0.0.1"), loadBalancerIP: "nonsense" },
-    told: 'False InvalidRequest: keeps 10.0.0.1 meanwhile; invalid spec.loadBalancerIP "nonsense"',
+    reported: 'False InvalidRequest: keeps 10.0.0.1 meanwhile; invalid spec.loadBalancerIP "nonsense"',
   },
-  "no LoadBalancer any more": { facts: { ...holding("10.0.0.1"), type: "ClusterIP" }, told: undefined },
+  "no LoadBalancer any more": { facts: { ...holding("10.0.0.1"), type: "ClusterIP" }, reported: undefined },
 }
 
-for (const [name, { pools = both, before = [], facts, told }] of Object.entries(cases))
+for (const [name, { pools = both, before = [], facts, reported }] of Object.entries(cases))
   test(name, (t) => {
-    const book = new AllocationTable(poolsOf(pools))
-    for (const other of before) decide(other, book)
+    const table = new AllocationTable(poolsOf(pools))
+    for (const other of before) decideAllocation(other, table)
     const web = service("ns/web", facts)
-    const { condition, ingress, pool } = decide(web, book).decision
-    t.is(condition && `${condition.status} ${condition.reason}: ${condition.message}`, told)
+    const { condition, ingress, pool } = decideAllocation(web, table).decision
+    t.is(condition && `${condition.status} ${condition.reason}: ${condition.message}`, reported)
 
-    // Once it is written it stays as it is, whoever looks.
+    // Further reconciles leave the written condition unchanged.
     const written = condition && { conditions: { [addressAssigned]: condition } }
     const annotations = { ...web.annotations, ...(pool && { "metallb.io/ip-allocated-from-pool": pool }) }
-    const again = decide({ ...web, ...holding(...ingress), annotations, ...written }, book).decision
+    const again = decideAllocation({ ...web, ...holding(...ingress), annotations, ...written }, table).decision
     t.deepEqual(again.condition, condition)
-    t.false(again.changed && web.type === "LoadBalancer")
+    t.false(again.hasChanged && web.type === "LoadBalancer")
   })
 
-test("the rule in the condition is the rule that chose", (t) => {
-  const rules: Partial<Record<How, string>> = {
+test("the condition names the rule that chose the pool", (t) => {
+  const rules: Partial<Record<AssignmentMethod, string>> = {
     "requested-addresses": "RequestedAddresses",
     "requested-pool": "RequestedPool",
     pinned: "PinnedPool",
@@ -145,34 +145,34 @@ test("the rule in the condition is the rule that chose", (t) => {
     { nil: undefined },
   )
   const spec = fc.record({ autoAssign: fc.boolean(), serviceAllocation: allocation })
-  const wish = fc.constantFrom({}, asks("address-pool", "p0"), asks("loadBalancerIPs", "10.0.1.1"))
+  const requestFields = fc.constantFrom({}, requests("address-pool", "p0"), requests("loadBalancerIPs", "10.0.1.1"))
   fc.assert(
-    fc.property(fc.array(spec, { maxLength: 3 }), wish, fc.boolean(), (specs, asked, labelled) => {
+    fc.property(fc.array(spec, { maxLength: 3 }), requestFields, fc.boolean(), (specs, overrides, labelled) => {
       const named = specs.map(({ autoAssign, serviceAllocation }, i) => [
         `p${i}`,
         omitUndefined({ addresses: [`10.0.${i}.0/30`], autoAssign, serviceAllocation }),
       ])
       const pools = poolsOf(Object.fromEntries(named) as PoolSpecs)
-      const web = service("ns/web", { ...asked, labels: labelled ? { a: "b" } : {} })
-      const { because, decision } = decide(web, new AllocationTable(pools))
+      const web = service("ns/web", { ...overrides, labels: labelled ? { a: "b" } : {} })
+      const { because, decision } = decideAllocation(web, new AllocationTable(pools))
       const assigned = because.find((reason) => reason.kind === "assigned")
       if (assigned === undefined) return decision.condition?.status === "False"
       const pool = pools.get(assigned.pool)
-      return pool !== undefined && ruleOf(web, pool) === rules[assigned.how]
+      return pool !== undefined && findAssignmentRule(web, pool) === rules[assigned.method]
     }),
   )
   t.pass()
 })
 
-test("who has an address and no condition yet is not written to for it; who lacks something is", (t) => {
+test("a missing condition causes a write only if the Service lacks an address", (t) => {
   const condition = { status: "True", reason: "AutomaticPool", message: "m" } as const
   const bare = service("ns/web")
-  t.false(conditionDiffers(bare, condition, false))
-  t.true(conditionDiffers(bare, condition, true))
-  t.true(conditionDiffers(bare, { ...condition, status: "False" }, false))
-  t.false(conditionDiffers(bare, undefined, false))
-  const told = service("ns/web", { conditions: { [addressAssigned]: condition } })
-  t.false(conditionDiffers(told, condition, true))
-  t.true(conditionDiffers(told, undefined, false))
-  t.true(conditionDiffers(told, { ...condition, message: "other" }, false))
+  t.false(needsConditionWrite(bare, condition, false))
+  t.true(needsConditionWrite(bare, condition, true))
+  t.true(needsConditionWrite(bare, { ...condition, status: "False" }, false))
+  t.false(needsConditionWrite(bare, undefined, false))
+  const reported = service("ns/web", { conditions: { [addressAssigned]: condition } })
+  t.false(needsConditionWrite(reported, condition, true))
+  t.true(needsConditionWrite(reported, undefined, false))
+  t.true(needsConditionWrite(reported, { ...condition, message: "other" }, false))
 })

@@ -1,7 +1,7 @@
 import test from "ava"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { decide } from "../../../../decisions/allocation/decide.ts"
-import { describe } from "../../../../decisions/allocation/reasons.ts"
+import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
+import { describeAllocationReason } from "../../../../decisions/allocation/reasons.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { type PoolSpecs, poolsOf } from "../../../support/pools.ts"
 import { asWritten, dualStack, holding, service } from "../../../support/service.ts"
@@ -331,10 +331,10 @@ for (const [
   { pools = both, before = [], facts, ingress, annotations = {}, events = [], state },
 ] of Object.entries(cases))
   test(name, (t) => {
-    const book = new AllocationTable(poolsOf(pools))
-    for (const other of before) decide(other, book)
+    const table = new AllocationTable(poolsOf(pools))
+    for (const other of before) decideAllocation(other, table)
     const web = service("ns/web", facts)
-    const { decision, because } = decide(web, book)
+    const { decision, because } = decideAllocation(web, table)
     t.deepEqual(decision.ingress, ingress)
     t.deepEqual(decision.annotations, annotations)
     t.deepEqual(
@@ -343,25 +343,25 @@ for (const [
     )
     t.is(decision.state, state ?? "assigned")
     t.true(because.length > 0)
-    for (const reason of because) t.not(describe(reason), "")
-    // What was decided is what the book holds, unless nothing could be judged.
-    if (decision.pool !== undefined) t.deepEqual(book.holding("ns/web")?.addresses, decision.ingress as never)
+    for (const reason of because) t.not(describeAllocationReason(reason), "")
+    // The table matches the decision, unless the Service's families are invalid.
+    if (decision.pool !== undefined) t.deepEqual(table.assignmentOf("ns/web")?.addresses, decision.ingress as never)
     const present = web.ingress.map(({ ip }) => ip)
-    // Who has what it wants and no condition yet gets none for its own sake.
-    const told = decision.condition !== undefined && (decision.state !== "assigned" || decision.waitingForRelease)
-    t.is(decision.changed, present.join() !== ingress.join() || Object.keys(annotations).length > 0 || told)
+    // A fully served Service is not written just to add the condition.
+    const reported = decision.condition !== undefined && (decision.state !== "assigned" || decision.isWaitingForRelease)
+    t.is(decision.hasChanged, present.join() !== ingress.join() || Object.keys(annotations).length > 0 || reported)
   })
 
 test("the reasons name every pool that was considered", (t) => {
-  const book = new AllocationTable(
+  const table = new AllocationTable(
     poolsOf({
       full: ["10.0.0.0/32"],
       manual: { addresses: ["10.0.1.0/24"], autoAssign: false },
       others: { addresses: ["10.0.2.0/24"], serviceAllocation: { namespaces: ["x"] } },
     }),
   )
-  decide(service("ns/first"), book)
-  t.deepEqual(decide(service("ns/web"), book).because.map(describe), [
+  decideAllocation(service("ns/first"), table)
+  t.deepEqual(decideAllocation(service("ns/web"), table).because.map(describeAllocationReason), [
     "pool manual has autoAssign false",
     "pool others not compatible for ip assignment: it is for Services in namespace x",
     "no available IPs in pool full",
@@ -371,12 +371,12 @@ test("the reasons name every pool that was considered", (t) => {
 
 test("deciding again changes nothing", (t) => {
   for (const [name, { pools = both, before = [], facts }] of Object.entries(cases)) {
-    const book = new AllocationTable(poolsOf(pools))
-    for (const other of before) decide(other, book)
+    const table = new AllocationTable(poolsOf(pools))
+    for (const other of before) decideAllocation(other, table)
     const web = service("ns/web", facts)
-    const first = decide(web, book).decision
-    const next = decide(asWritten(web, first), book).decision
+    const first = decideAllocation(web, table).decision
+    const next = decideAllocation(asWritten(web, first), table).decision
     t.deepEqual(next.ingress, first.ingress, name)
-    t.false(next.changed, name)
+    t.false(next.hasChanged, name)
   }
 })

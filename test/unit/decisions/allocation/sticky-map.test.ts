@@ -8,7 +8,7 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant("delete" as const), key }),
 )
 
-test("holds what a Map holds, whatever comes and goes", (t) => {
+test("behaves like a Map for any sequence of operations", (t) => {
   const property = fc.property(fc.array(step, { maxLength: 1_000, size: "max" }), (steps) => {
     const sticky = new StickyMap<string, string>()
     const map = new Map<string, string>()
@@ -29,7 +29,7 @@ test("holds what a Map holds, whatever comes and goes", (t) => {
   t.notThrows(() => fc.assert(property, { numRuns: 50 }))
 })
 
-test("all go, twice, and what comes afterwards is there", (t) => {
+test("accepts new keys after all keys were deleted twice", (t) => {
   const sticky = new StickyMap<number, string>()
   for (const round of ["first", "second"]) {
     for (let i = 0; i < 10_000; i++) sticky.set(i, round)

@@ -49,7 +49,12 @@ test("a node's address is announced by that node only", (t) => {
 })
 
 test("diagnose checks each address from two pools with the protocol of its pool", (t) => {
-  const combined = findServicePool(pair.map(ip), twoPools({ l2Advertisements: [l2()] }, { bgpAdvertisements: [bgp()] }), {})
-  const checked = (protocol: "layer2" | "bgp") => pair.filter((one) => combined && usesProtocol({ pool: combined }, one, protocol))
+  const combined = findServicePool(
+    pair.map(ip),
+    twoPools({ l2Advertisements: [l2()] }, { bgpAdvertisements: [bgp()] }),
+    {},
+  )
+  const checked = (protocol: "layer2" | "bgp") =>
+    pair.filter((one) => combined && usesProtocol({ pool: combined }, one, protocol))
   t.deepEqual([checked("layer2"), checked("bgp")], [["192.0.2.10"], ["2001:db8::5"]])
 })

@@ -3,16 +3,17 @@ import { simulate } from "../../../../supervision/simulator/environment.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import { until } from "../../../support/supervision/help.ts"
-import { run, type Running, troubleWrites } from "../../../support/allocator/running.ts"
+import { startController, type RunningController, injectWriteFailures } from "../../../support/allocator/running.ts"
 
 /*
- * A decision is told as it is made, and made again only when what it was made on has changed. While a write is under way
- * the next decision may be waiting behind it: whoever looks meanwhile must know of that one, or it tells it again.
+ * Each decision causes one Event. A reconcile must see a decision that is queued behind a write in flight, or it would
+ * repeat the Event.
  */
 
-const told = ({ events }: MemoryClusterApi) => events.map(({ key, reason, message }) => `${key} ${reason}: ${message}`)
+const reported = ({ events }: MemoryClusterApi) =>
+  events.map(({ key, reason, message }) => `${key} ${reason}: ${message}`)
 
-/** Answers to writes are held back until the result is called. */
+/** Delays write responses until the returned function is called. */
 function held(api: MemoryClusterApi): () => void {
   let answer = () => {}
   api.beforeAnswer = () => new Promise<void>((resolve) => (answer = resolve))
@@ -22,30 +23,33 @@ function held(api: MemoryClusterApi): () => void {
   }
 }
 
-/** It looks while the write in flight has not come back, and has its address when that has. */
-async function looksAgainThen({ api, addresses, metrics, system }: Running, answer: () => void): Promise<void> {
-  const { turns } = await metrics()
+/** Reconciles the Service during a write, then waits for its address. */
+async function reconcileDuringWrite(
+  { api, addresses, metrics, system }: RunningController,
+  answer: () => void,
+): Promise<void> {
+  const { reconciles } = await metrics()
   api.changeService("ns/web", { labels: { a: "b" } })
-  await until(async () => (await metrics()).turns > turns)
+  await until(async () => (await metrics()).reconciles > reconciles)
   answer()
   await until(() => addresses("ns/web") === "10.0.0.0")
   await system.stop()
 }
 
-test("the pool comes while the Service is told that there is none, and the watch is faster than the answer", async (t) => {
-  const running = run({})
+test("one Event is sent if a pool appears during a status write and the watch overtakes the response", async (t) => {
+  const running = startController({})
   const { api, pools } = running
   const answer = held(api)
   api.putService(service("ns/web"))
   await until(() => api.writes.length === 1)
   pools({ p: ["10.0.0.0/30"] })
   await until(() => api.events.length > 0)
-  await looksAgainThen(running, answer)
-  t.deepEqual(told(api), ['ns/web IPAllocated: Assigned IP ["10.0.0.0"]'])
+  await reconcileDuringWrite(running, answer)
+  t.deepEqual(reported(api), ['ns/web IPAllocated: Assigned IP ["10.0.0.0"]'])
 })
 
-test("a Service that is made anew while its predecessor's status is being written is told once", async (t) => {
-  const running = run({ p: ["10.0.0.0/30"] })
+test("one Event is sent if a Service is recreated during its predecessor's status write", async (t) => {
+  const running = startController({ p: ["10.0.0.0/30"] })
   const { api } = running
   const answer = held(api)
   api.putService(service("ns/web"))
@@ -53,8 +57,8 @@ test("a Service that is made anew while its predecessor's status is being writte
   api.deleteService("ns/web")
   api.putService(service("ns/web"))
   await until(() => api.events.length === 2)
-  await looksAgainThen(running, answer)
-  t.deepEqual(told(api), Array(2).fill('ns/web IPAllocated: Assigned IP ["10.0.0.0"]'))
+  await reconcileDuringWrite(running, answer)
+  t.deepEqual(reported(api), Array(2).fill('ns/web IPAllocated: Assigned IP ["10.0.0.0"]'))
 })
 
 const layouts = [
@@ -64,11 +68,11 @@ const layouts = [
 ]
 
 for (let seed = 1; seed <= 100; seed++)
-  test.serial(`nobody is told twice of one address, whatever becomes of the writes; seed ${seed}`, async (t) => {
+  test.serial(`delayed and failed writes never duplicate an Event; seed ${seed}`, async (t) => {
     const simulator = simulate(seed)
     const environment = simulator.environment("controller")
-    const { api, addresses, pools, system } = run({}, { environment })
-    troubleWrites(api, environment)
+    const { api, addresses, pools, system } = startController({}, { environment })
+    injectWriteFailures(api, environment)
     const below = (n: number) => environment.random.u32() % n
     for (let step = 0; step < 150; step++) {
       const keys = [...api.services.keys()]

@@ -1,20 +1,20 @@
-import type { Entry } from "./entry.ts"
-import type { Told } from "./merge.ts"
+import type { HistoryEntry } from "./entry.ts"
+import type { SourcedEntry } from "./merge.ts"
 
-/** The process that wrote the entry. A controller's Pod has a long name, and only one controller works at a time. */
-export const tellerOf = ({ component, by }: Pick<Told, "component" | "by">): string =>
+/** Returns the display name of an entry's source: the node name, or `controller`. */
+export const sourceNameOf = ({ component, by }: Pick<SourcedEntry, "component" | "by">): string =>
   component === "controller" ? "controller" : by
 
-/** What happened, as a sentence without its subject: that is the node or the controller which tells it. */
-export function describeEntry(entry: Entry): string {
+/** Describes an entry as a sentence whose omitted subject is the recording node or controller. */
+export function describeEntry(entry: HistoryEntry): string {
   // An allocation's reason starts with the addresses, which the action already names.
   const reason = entry.because?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
-  if (reason === "") return happened(entry)
+  if (reason === "") return describeAction(entry)
   const isDetail = /^(pool |leader: |on \S+$)/.test(reason)
-  return isDetail ? `${happened(entry)} (${reason})` : `${happened(entry)}: ${reason}`
+  return isDetail ? `${describeAction(entry)} (${reason})` : `${describeAction(entry)}: ${reason}`
 }
 
-function happened(entry: Entry): string {
+function describeAction(entry: HistoryEntry): string {
   switch (entry.what) {
     case "started":
       return `starts version ${entry.version}`

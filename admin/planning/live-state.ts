@@ -2,19 +2,20 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 
-/** What speakers say that they have in force. It goes before what is computed from the newest objects. */
-export interface Told {
-  /** Of one node: undefined when its speaker was not asked, or knows no such Service. */
+/** The state that running speakers report. It takes precedence over predictions from the API objects. */
+export interface LiveSpeakerState {
+  /** Returns undefined if the node's speaker was not queried or does not know the Service. */
   readonly verdict: (node: string, service: ServiceKey) => ServiceVerdict | undefined
-  /** Names of the BGPPeers that a node has. */
+  /** Returns the names of the node's BGPPeers. */
   readonly peers: (node: string) => readonly string[] | undefined
-  /** Nodes whose speaker was asked. */
+  /** Nodes whose speaker was queried. */
   readonly nodes: ReadonlySet<string>
-  /** Those that elections count with, as the speakers hear each other. */
+  /** The live gossip members. Undefined without gossip. */
   readonly speakers: ReadonlySet<string> | undefined
 }
 
-export function toldBy(statuses: readonly SpeakerStatus[]): Told | undefined {
+/** Indexes speaker statuses by node. Returns undefined if there are none. */
+export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeakerState | undefined {
   if (statuses.length === 0) return undefined
   const byNode = new Map(
     statuses.map(({ node, services, sessions }) => [

@@ -1,4 +1,4 @@
-import type { AllocationTable, BookRequest, PoolAnswer } from "../../decisions/allocation/allocation-table.ts"
+import type { AllocationTable, AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { boundsOf } from "../../protocols/ip-range.ts"
@@ -10,21 +10,21 @@ interface Entry {
   readonly addresses: readonly Ip[]
 }
 
-/** The address book written the slow, obvious way: a list of who holds what, and a walk over every address. */
-export class NaiveBook implements Pick<AllocationTable, "pools" | "ask"> {
+/** A reference implementation of `AllocationTable`: a list of assignments and a linear search. */
+export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle"> {
   pools: ReadonlyMap<string, Pool>
   entries: readonly Entry[] = []
   constructor(pools: ReadonlyMap<string, Pool>) {
     this.pools = pools
   }
 
-  ask(request: BookRequest): PoolAnswer {
+  handle(request: AllocationRequest): PoolResponse {
     if (request.kind === "release") {
       this.#forget(request.key)
       return { ok: true, value: [] }
     }
     const { pool: name, terms } = request
-    const refused: PoolAnswer = { ok: false, error: { kind: "none-available" } }
+    const refused: PoolResponse = { ok: false, error: { kind: "none-available" } }
     const pool = this.pools.get(name)
     if (pool === undefined) return refused
     const addresses =

@@ -1,8 +1,8 @@
 import test from "ava"
-import type { Entry } from "../../../../actors/history/entry.ts"
+import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { historyActor, historyRef } from "../../../../actors/history/history.ts"
-import type { HistoryCommand, Page } from "../../../../actors/history/messages.ts"
-import { describeEntry } from "../../../../actors/history/words.ts"
+import type { HistoryCommand, HistoryPage } from "../../../../actors/history/messages.ts"
+import { describeEntry } from "../../../../actors/history/describe.ts"
 import type { SessionReport } from "../../../../actors/session/messages.ts"
 import { poolNamed } from "../../../support/configuration.ts"
 import { plain, put, speaker } from "../../../support/speaker/harness.ts"
@@ -23,25 +23,25 @@ const session: SessionReport = {
   transport: { remote: { address: "10.0.0.254", port: 179 }, authentication: "none" },
 }
 
-test("a speaker's day, in words", async (t) => {
+test("a speaker's events are described in order", async (t) => {
   const it = await speaker({ history: historyRef })
   it.system.spawn({
     id: "history",
     actor: historyActor,
-    config: { mostEntries: 100 },
+    config: { maxEntries: 100 },
   })
   await it.members("alpha", "bravo", "charlie")
   await it.pass(2000)
-  const said = async (): Promise<readonly string[]> => {
-    const asked = it.system.ask<HistoryCommand, Page>(
+  const describeAll = async (): Promise<readonly string[]> => {
+    const reply = it.system.ask<HistoryCommand, HistoryPage>(
       historyRef,
-      (replyTo) => ({ kind: "read", question: { about: [] }, waitMs: 0, replyTo }),
+      (replyTo) => ({ kind: "read", query: { about: [] }, waitMs: 0, replyTo }),
       1000,
     )
     await it.quiet()
-    const page = await asked
+    const page = await reply
     if (!page.ok) throw new Error(page.error.kind)
-    return page.value.lines.map((line) => describeEntry(JSON.parse(line) as Entry))
+    return page.value.lines.map((line) => describeEntry(JSON.parse(line) as HistoryEntry))
   }
 
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
@@ -54,7 +54,7 @@ test("a speaker's day, in words", async (t) => {
     sessions: [{ ...session, state: "idle", sinceMs: 1_700_000_020_000, lastError: "hold timer expired" }],
   })
   await it.change((cluster) => cluster.deleteService("default/web"))
-  t.deepEqual(await said(), [
+  t.deepEqual(await describeAll(), [
     "advertises 192.0.2.1 for default/web over BGP: 192.0.2.1/32 through bgp",
     "establishes a BGP session to router (10.0.0.254)",
     "advertises 1 route to router (10.0.0.254)",

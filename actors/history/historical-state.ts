@@ -1,29 +1,29 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Told } from "./merge.ts"
+import type { SourcedEntry } from "./merge.ts"
 
-/** Who announced what at a moment. */
-export interface Moment {
-  /** In the order in which they were first heard of. */
+/** The announcements and BGP sessions at one point in time. */
+export interface HistoricalState {
+  /** By address, in order of first appearance. */
   readonly addresses: ReadonlyMap<string, AnnouncedAddress>
   readonly sessions: readonly { readonly node: string; readonly peer: string; readonly isUp: boolean }[]
 }
 
 export interface AnnouncedAddress {
   readonly services: readonly ServiceKey[]
-  /** The node that answers by ARP or NDP. Absent: none. */
+  /** The node that answers ARP or NDP, if any. */
   readonly layer2?: string
   /** Nodes that announce it by BGP. */
   readonly bgp: readonly string[]
 }
 
-/** From merged entries, the oldest first. What happened later than `atMs` does not count. */
-export function momentAt(told: readonly Told[], atMs: number): Moment {
+/** Reconstructs the state at `atMs` (Unix milliseconds) from merged entries, which must be sorted oldest first. */
+export function reconstructState(entries: readonly SourcedEntry[], atMs: number): HistoricalState {
   const addresses = new Map<string, AnnouncedAddress>()
-  const sessions = new Map<string, Moment["sessions"][number]>()
+  const sessions = new Map<string, HistoricalState["sessions"][number]>()
   const change = (ips: readonly string[], how: (one: AnnouncedAddress) => AnnouncedAddress) => {
     for (const ip of ips) addresses.set(ip, how(addresses.get(ip) ?? { services: [], bgp: [] }))
   }
-  for (const entry of told) {
+  for (const entry of entries) {
     if (entry.atMs > atMs) break
     const { by } = entry
     switch (entry.what) {
@@ -42,15 +42,15 @@ export function momentAt(told: readonly Told[], atMs: number): Moment {
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (one) => ({ ...one, bgp: without(one.bgp, by) }))
-        // With a new leader this node goes on answering until it hears that one.
-        else if (entry.to === undefined) change(entry.ips, (one) => notAnsweredBy(one, by))
+        // If there is a new leader, this node keeps answering until the hand-over.
+        else if (entry.to === undefined) change(entry.ips, (one) => replaceAnnouncer(one, by))
         break
       case "taken-over":
         change(entry.ips, (one) => ({ ...one, layer2: by }))
         break
       case "given-back":
       case "handed-over":
-        change(entry.ips, (one) => notAnsweredBy(one, by, entry.to))
+        change(entry.ips, (one) => replaceAnnouncer(one, by, entry.to))
         break
       case "session-up":
       case "session-down": {
@@ -61,7 +61,7 @@ export function momentAt(told: readonly Told[], atMs: number): Moment {
       case "started":
       case "stopped":
         if (entry.component === "controller") break
-        change([...addresses.keys()], (one) => notAnsweredBy({ ...one, bgp: without(one.bgp, by) }, by))
+        change([...addresses.keys()], (one) => replaceAnnouncer({ ...one, bgp: without(one.bgp, by) }, by))
         for (const [key, { node }] of sessions) if (node === by) sessions.delete(key)
         break
       case "address-refused":
@@ -82,8 +82,8 @@ export function momentAt(told: readonly Told[], atMs: number): Moment {
 const withOne = (all: readonly string[], one: string) => (all.includes(one) ? all : [...all, one])
 const without = (all: readonly string[], one: string) => all.filter((other) => other !== one)
 
-/** If it was this node that answered. `to`: who does now. */
-function notAnsweredBy(address: AnnouncedAddress, node: string, to?: string): AnnouncedAddress {
+/** Replaces `node` with `to` as the layer 2 announcer. Does nothing if another node announces the address. */
+function replaceAnnouncer(address: AnnouncedAddress, node: string, to?: string): AnnouncedAddress {
   if (address.layer2 !== node) return address
   const { layer2: _, ...rest } = address
   return to === undefined ? rest : { ...rest, layer2: to }

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { poolAnnotation } from "../../../decisions/allocation/request.ts"
-import { Allocation } from "../../../admin/planning/allocation.ts"
+import { AllocationSimulator } from "../../../admin/planning/allocation.ts"
 import { plan } from "../../../admin/planning/plan.ts"
 import type { ServiceFacts } from "../../../config/facts.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
@@ -12,8 +12,8 @@ import { manifest, options, pool, service, set } from "../../support/cli/small-c
 
 const textOf = (addresses: ServiceFacts["ingress"]) => addresses.map(({ ip }) => ip).join(" ")
 
-/** Who has addresses, and which. */
-const held = (allocation: Allocation) =>
+/** Describes the addresses of all Services. */
+const held = (allocation: AllocationSimulator) =>
   Object.fromEntries(
     [...allocation.keys()].sort().flatMap((key) => {
       const text = textOf(allocation.facts(key)?.ingress ?? [])
@@ -22,15 +22,15 @@ const held = (allocation: Allocation) =>
   )
 
 /*
- * A controller looks at a Service more often than a plan does: whenever something was written to it, its own status
- * included. A plan is right only if these looks change nothing, in whatever order they come.
+ * A controller also reconciles a Service after each write to it. A plan is correct only if these extra reconciles
+ * change nothing, in any order.
  */
-test("what is planned is at rest: nobody who looks again, and no controller that starts on it, changes anything", (t) => {
-  const home = { loadBalancerClass: "", namespace: options.home }
+test("a planned state is stable under further reconciles and a controller restart", (t) => {
+  const simulation = { loadBalancerClass: "", namespace: options.installNamespace }
   const step = fc.oneof({ weight: 4, arbitrary: arbitraryService }, { weight: 1, arbitrary: arbitraryPools })
   const isService = (one: ServiceFacts | PoolSpecs): one is ServiceFacts => typeof one["resourceVersion"] === "string"
   const run = (first: PoolSpecs, steps: readonly (ServiceFacts | PoolSpecs)[], order: readonly string[]) => {
-    const allocation = new Allocation(home)
+    const allocation = new AllocationSimulator(simulation)
     let configuration = { ...nothing, pools: poolFactsOf(first) }
     allocation.start([], configuration)
     for (const one of steps) {
@@ -52,11 +52,11 @@ test("what is planned is at rest: nobody who looks again, and no controller that
       for (const key of order) {
         const facts = allocation.facts(key)
         if (facts === undefined) continue
-        const { decision } = allocation.judge(facts)
+        const { decision } = allocation.preview(facts)
         t.is(decision.ingress.join(" "), before[key] ?? "", key)
         t.deepEqual(decision.annotations, {}, key)
       }
-      const restarted = new Allocation(home)
+      const restarted = new AllocationSimulator(simulation)
       restarted.start(
         [...allocation.keys()].flatMap((key) => allocation.facts(key) ?? []),
         configuration,
@@ -72,22 +72,22 @@ test("what is planned is at rest: nobody who looks again, and no controller that
 })
 
 const both = pool("a", ["10.0.0.1/32", "fc00::1/128"])
-const asks = (text: string): JsonObject => ({ "metallb.io/loadBalancerIPs": text })
+const requests = (text: string): JsonObject => ({ "metallb.io/loadBalancerIPs": text })
 const two = { clusterIPs: ["10.96.0.7", "fd00::7"], ipFamilies: ["IPv4", "IPv6"], ipFamilyPolicy: "PreferDualStack" }
 
-test("who asks for the one address it has keeps it, and gives nobody the chance to take it", (t) => {
-  const waiting = service("zoe", { annotations: asks("10.0.0.1,fc00::1"), spec: two })
+test("a Service that requests its only address never releases it", (t) => {
+  const waiting = service("zoe", { annotations: requests("10.0.0.1,fc00::1"), spec: two })
   const present = [both, service("web", { ip: "10.0.0.1", pool: "a" }), waiting]
-  const wanted = service("web", { ip: "10.0.0.1", pool: "a", annotations: asks("10.0.0.1"), spec: two })
+  const wanted = service("web", { ip: "10.0.0.1", pool: "a", annotations: requests("10.0.0.1"), spec: two })
   const planned = plan(set(...present), [manifest(wanted)], options)
   t.true(planned.valid)
   t.deepEqual(planned.objects, [{ object: "Service default/web", change: "change" }])
   t.deepEqual(planned.services, [])
 })
 
-test("a reason is given once, however often a Service that waits looks again", (t) => {
+test("a reason is listed once, even if a waiting Service is reconciled repeatedly", (t) => {
   const web = service("web", { ip: "10.0.0.1", pool: "a", annotations: { "metallb.io/allow-shared-ip": "k" } })
-  const late = service("late", { annotations: asks("10.0.0.1") })
+  const late = service("late", { annotations: requests("10.0.0.1") })
   const otherTerms = service("web", { ip: "10.0.0.1", pool: "a", annotations: { "metallb.io/allow-shared-ip": "j" } })
   const moves = service("web", { annotations: { "metallb.io/address-pool": "b" } })
   const present = [both, pool("b", ["10.0.1.1/32"]), web]
@@ -95,13 +95,13 @@ test("a reason is given once, however often a Service that waits looks again", (
   const found = planned.services.find(({ service }) => service === "default/late")
   t.deepEqual(found?.addresses.because, [
     'can\'t change sharing key for "default/late", address also in use by default/web',
-    'gets 10.0.0.1 (pool a, requested by address)',
+    "gets 10.0.0.1 (pool a, requested by address)",
   ])
 })
 
-test("a new Service that gets no address is named, with the reason; one that waits already is not", (t) => {
-  const waits = service("waits", { annotations: asks("10.9.9.8") })
-  const late = service("late", { annotations: asks("10.9.9.9") })
+test("a new Service without an address is listed with the reason, but one that already waits is not", (t) => {
+  const waits = service("waits", { annotations: requests("10.9.9.8") })
+  const late = service("late", { annotations: requests("10.9.9.9") })
   const [found, ...others] = plan(set(both, waits), [manifest(late)], options).services
   t.deepEqual(others, [])
   t.is(found?.service, "default/late")

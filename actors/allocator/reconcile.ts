@@ -1,0 +1,223 @@
+import type { ServiceKey } from "../../config/facts.ts"
+import type { WorkResult } from "../../common/work-meter.ts"
+import { type AllocatorState, enqueueService, sortForAdoption, type ServiceEntry } from "./allocator-state.ts"
+import { invalidateExhaustedPools, cacheExhaustedPools } from "./exhausted.ts"
+import type { AllocatorInternal, ReconcileRequest, ReconcileResult, AllocatorContext } from "./messages.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
+import { findPendingProbe } from "../../decisions/allocation/reasons.ts"
+import { parseIp } from "../../protocols/ip.ts"
+
+/*
+ * Services are reconciled one at a time, which makes allocation deterministic. After a start, a pool change or a pool
+ * crash, all existing addresses are adopted before any new one is assigned.
+ */
+
+const reconcileTimeoutMs = 60_000
+const retryMs = 100
+
+/**
+ * Queues the Services affected by these pools for adoption and then for a decision. Skips Services that are fully
+ * served by other pools.
+ */
+export function startResync(state: AllocatorState, changed: ReadonlySet<string> | "everything"): void {
+  const affected = state.services.entries().filter(([key, { last }]) => {
+    if (changed === "everything" || state.adopting.has(key) || state.running?.key === key) return true
+    return state.crashed.has(key) || state.stalled.has(key) || !isSettled(last, changed)
+  })
+  const keys = sortForAdoption(affected)
+  invalidateExhaustedPools(state)
+  state.phase = "adopting"
+  state.adopting = new Set(keys)
+  const queued = [...state.converging]
+  state.converging.clear()
+  for (const key of [...keys, ...queued]) enqueueService(state, key)
+  state.crashed.clear()
+  state.stalled.clear()
+}
+
+function isSettled(last: ReconcileResult | undefined, changed: ReadonlySet<string>): boolean {
+  const decision = last?.verdict?.decision
+  if (last?.kind !== "done" || !last.isCertain || decision === undefined) return false
+  if (decision.state === "not-wanted") return true
+  return (
+    decision.state === "assigned" &&
+    !decision.isWaitingForRelease &&
+    last.assignment !== undefined &&
+    changed.isDisjointFrom(last.assignment.byPool)
+  )
+}
+
+/** Starts the next queued reconcile, unless one is running or the allocator is not initialized. */
+export function reconcileNext(state: AllocatorState, context: AllocatorContext): void {
+  const { running, isSynced, snapshot, pools, arePoolsUp } = state
+  if (
+    running !== undefined ||
+    !isSynced ||
+    snapshot === undefined ||
+    !arePoolsUp ||
+    state.retentionSync?.isLoaded === false
+  )
+    return
+  if (state.phase === "adopting") {
+    const [key] = state.adopting
+    if (key !== undefined) return startReconcile(state, key, "adopt", context)
+    if ([...state.crashed.values()].includes("adopt")) return // Their addresses are not registered yet.
+    state.phase = "serving"
+    state.reservations.markAllChanged()
+    // The retained addresses, which affect the order, may have been loaded after these Services were queued.
+    for (const key of Array.from(state.converging)) enqueueService(state, key)
+    for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
+  }
+  for (const key of state.converging)
+    if (!deferForPool(state, key)) return startReconcile(state, key, "converge", context)
+  sendReservations(state, context)
+  if (state.crashed.size + state.stalled.size > 0 || state.isReady) return
+  state.isReady = true
+  context.log.info("initial sync complete", { services: state.services.size })
+}
+
+/** Takes a Service off the queue if the pool of its retained address may be about to be created. */
+function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
+  const { waitingForPool, reservations, directory } = state
+  const facts = state.services.get(key)?.facts
+  if (!waitingForPool || !facts || !reservations.isRetainedPoolMissing(facts, directory.definitions)) return false
+  state.converging.delete(key)
+  waitingForPool.add(key)
+  return true
+}
+
+function sendReservations({ reservations: all, directory }: AllocatorState, context: AllocatorContext): void {
+  for (const [name, reservations] of all.takeChanges(directory.definitions)) {
+    const pool = directory.refs.get(name)
+    if (pool !== undefined) context.send(pool, { kind: "reserve", reservations })
+  }
+}
+
+/** Lets the addresses that a Service may release now be assigned again without a probe. */
+export function exemptFromProbe({ probes, directory }: AllocatorState, { last }: ServiceEntry): void {
+  for (const [pool, addresses] of last?.assignment?.byPool ?? [])
+    if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
+}
+
+/** Brings the pools' reservations up to date, and returns the hints for the Service's decision. */
+function prepareDecision(state: AllocatorState, entry: ServiceEntry, context: AllocatorContext): AllocationHints {
+  const { reservations, probes } = state
+  const { facts } = entry
+  state.deciding.begin(facts.key)
+  exemptFromProbe(state, entry)
+  sendReservations(state, context)
+  const hints = reservations.hintsFor(facts)
+  return probes ? { ...hints, probing: probes.takeTimeout(facts.key) ? "timed-out" : "required" } : hints
+}
+
+function startReconcile(
+  state: AllocatorState,
+  key: ServiceKey,
+  mode: ReconcileRequest["mode"],
+  context: AllocatorContext,
+): void {
+  const queue = mode === "adopt" ? state.adopting : state.converging
+  queue.delete(key)
+  const entry = state.services.get(key)
+  if (entry === undefined) {
+    state.deciding.drop(key)
+    return reconcileNext(state, context)
+  }
+  const hints = mode === "converge" ? prepareDecision(state, entry, context) : {}
+  state.running = { key, mode, mayHaveChanged: false }
+  state.reconciles++
+  const { directory: pools } = state
+  const isFirst = !entry.hasStarted
+  entry.hasStarted = true
+  const reply = context.ask<ReconcileRequest, ReconcileResult>(
+    entry.ref,
+    (replyTo) => ({ kind: "reconcile", mode, service: entry.facts, pools, hints, isFirst, replyTo }),
+    reconcileTimeoutMs,
+  )
+  void reply.then((response) => {
+    const outcome = response.ok ? response.value : undefined
+    const timedOut = !response.ok && response.error.kind === "timeout"
+    context.send(context.self, { kind: "reconciled", key, outcome, timedOut })
+  })
+}
+
+/** Records the result of a reconcile, and requeues the Service if necessary. */
+export function onReconciled(
+  state: AllocatorState,
+  { key, outcome, timedOut }: Extract<AllocatorInternal, { kind: "reconciled" }>,
+  context: AllocatorContext,
+): void {
+  const { mode, mayHaveChanged } = state.running ?? { mode: "converge", mayHaveChanged: true }
+  state.running = undefined
+  if (mode === "converge") state.deciding.end(key, resultOf(outcome))
+  const entry = state.services.get(key)
+  if (entry === undefined) return
+  if (outcome === undefined) {
+    // The actor may have been granted or may have released an address before it crashed.
+    invalidateExhaustedPools(state)
+    if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
+    if (!timedOut) state.crashed.set(key, mode)
+    else if (mode === "adopt") state.adopting.add(key)
+    else enqueueService(state, key)
+    return
+  }
+  if (outcome.verdict !== undefined) recordVerdict(state, entry, outcome.verdict, context)
+  entry.last = { ...outcome, verdict: withoutSkippedPools(outcome.verdict) ?? entry.last?.verdict }
+  if (entry.last.verdict?.decision.isWaitingForRelease) {
+    state.waitingForRelease.add(key)
+    if (mayHaveChanged) enqueueService(state, key) // It missed a release during its reconcile.
+  } else state.waitingForRelease.delete(key)
+  // A failed adoption needs no retry, because the pool's restart triggers a resync.
+  if (mode === "converge" && outcome.kind === "retry") {
+    state.stalled.add(key)
+    context.timers.set("retry", retryMs, { kind: "retry" })
+  }
+  cacheExhaustedPools(state, outcome.verdict?.because ?? [], mayHaveChanged)
+  if (outcome.hasReleasedAddress) onAddressReleased(state)
+}
+
+function recordVerdict(
+  state: AllocatorState,
+  entry: ServiceEntry,
+  { decision, because }: AllocationVerdict,
+  context: AllocatorContext,
+): void {
+  const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
+  state.reservations.retention.update(
+    entry.facts,
+    addresses,
+    state.directory.definitions,
+    context.environment.clock.wallMs(),
+  )
+  const pendingProbe = findPendingProbe(because)
+  state.probes?.setWaiting(entry.facts.key, pendingProbe)
+  if (pendingProbe !== undefined) return
+  if (entry.isDirty && decision.state === "waiting") state.updateErrors++
+  entry.isDirty = false
+}
+
+/** Drops the reasons for skipped pools. Their number grows with pools times Services. */
+function withoutSkippedPools(verdict: AllocationVerdict | undefined): AllocationVerdict | undefined {
+  return verdict && { ...verdict, because: verdict.because.filter(({ kind }) => kind !== "pool-passed-over") }
+}
+
+/** Requeues Services that wait for an address. Omit `pool` if it is unknown. */
+export function onAddressReleased(state: AllocatorState, pool?: string): void {
+  invalidateExhaustedPools(state, pool)
+  for (const key of [...state.waitingForRelease].sort()) enqueueService(state, key)
+}
+
+/** Repeats the reconcile during which the Service's actor crashed, if any. */
+export function onServiceActorStarted(state: AllocatorState, key: ServiceKey): void {
+  const mode = state.crashed.get(key)
+  state.crashed.delete(key)
+  if (mode === "adopt") state.adopting.add(key)
+  if (mode === "converge") enqueueService(state, key)
+}
+
+/** Maps a reconcile result to the `result` label of controller-runtime's metrics. */
+function resultOf(outcome: ReconcileResult | undefined): WorkResult {
+  if (outcome === undefined) return "error"
+  return outcome.kind === "retry" ? "requeue_after" : "success"
+}

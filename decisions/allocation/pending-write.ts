@@ -1,0 +1,75 @@
+import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
+import { addressAssigned, needsConditionWrite } from "./condition.ts"
+import type { ServiceOutcome } from "./outcome.ts"
+import { poolAnnotation } from "./request.ts"
+
+/** A status write that the watch does not show yet. Decisions treat the Service as if the write had been applied. */
+export interface PendingWrite {
+  readonly uid: string
+  readonly desired: DesiredStatus
+  /** The API server has accepted the write. */
+  readonly written: boolean
+  /** Resource versions known to precede the write. */
+  readonly basedOn: readonly string[]
+  /** Statuses that the watch may still show: the one before the decision, and those of earlier writes. */
+  readonly baseIngresses: readonly (readonly string[])[]
+}
+
+/** Returns the unvalidated addresses in the status, without hostname entries. */
+export const ingressOf = ({ ingress }: ServiceFacts): readonly string[] =>
+  ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
+
+const same = (a: readonly string[], b: readonly string[]) => a.length === b.length && a.every((ip, i) => ip === b[i])
+
+/**
+ * Returns true if `facts` precede the write. After a successful write, any unknown resource version is newer. Before
+ * that, a new version with the old status means that another field was changed.
+ */
+export function isWritePending(pendingWrite: PendingWrite, facts: ServiceFacts): boolean {
+  if (pendingWrite.uid !== facts.uid) return false
+  if (pendingWrite.basedOn.includes(facts.resourceVersion)) return true
+  return !pendingWrite.written && pendingWrite.baseIngresses.some((base) => same(ingressOf(facts), base))
+}
+
+/** Returns the Service as it will be after the write. */
+export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<PendingWrite, "desired">): ServiceFacts {
+  const { conditions: present, ...others } = facts
+  const annotations = Object.entries({ ...facts.annotations, ...desired.annotations })
+  const conditions = Object.entries({ ...present, ...desired.conditions })
+  const kept = conditions.flatMap(([k, v]) => (v === undefined ? [] : [[k, v] as const]))
+  return {
+    ...others,
+    ...(kept.length > 0 && { conditions: Object.fromEntries(kept) }),
+    ingress: desired.ingress.map((ip) => ({ ip })),
+    annotations: Object.fromEntries(annotations.flatMap(([k, v]) => (v === undefined ? [] : [[k, v]]))),
+  }
+}
+
+/** Returns true if the resource version of `facts` is known to precede the write. */
+export const predatesWrite = (pendingWrite: PendingWrite | undefined, facts: ServiceFacts): boolean =>
+  pendingWrite?.basedOn.includes(facts.resourceVersion) === true
+
+/** Returns the status to write for an outcome, or undefined if the Service already has it. */
+export function buildDesiredStatus(
+  facts: ServiceFacts,
+  effective: ServiceFacts,
+  outcome: ServiceOutcome,
+  stale: boolean,
+): DesiredStatus | undefined {
+  const decided = Object.hasOwn(outcome.annotations, poolAnnotation)
+  const pool = decided ? outcome.annotations[poolAnnotation] : effective.annotations[poolAnnotation]
+  const { ingress, condition, isWaitingForRelease } = outcome
+  const unchanged =
+    pool === facts.annotations[poolAnnotation] &&
+    same(ingressOf(facts), ingress) &&
+    !needsConditionWrite(facts, condition, isWaitingForRelease)
+  if (unchanged && !stale) return undefined
+  return { ingress, annotations: { [poolAnnotation]: pool }, conditions: { [addressAssigned]: condition } }
+}
+
+/** The desired status and annotations of a Service. See `ServiceStatusWrite` for the fields. */
+export interface DesiredStatus {
+  readonly ingress: readonly string[]
+  readonly annotations: Readonly<Record<string, string | undefined>>
+  readonly conditions: Readonly<Record<string, ServiceCondition | undefined>>
+}
