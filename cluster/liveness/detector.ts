@@ -301,7 +301,6 @@ export class Detector {
       if (isSubject && this.#sent.tryAdd(nowMs, floodLimit))
         this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
-      this.#listener.onPeerChange(peer)
     }
     // A node that cannot test the peer's port relies on a monitor that can.
     const canAdopt = !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
@@ -317,6 +316,7 @@ export class Detector {
       this.#publishNodes()
       return this.#onChange(peer)
     }
+    if (verdict !== undefined) this.#listener.onPeerChange(peer)
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
     const isRetry = suspicion.pings < minMissedPings
