@@ -19,7 +19,7 @@ import type { BfdCommand } from "./bfd/messages.ts"
 import type { BgpThread, Needed, PeersCommand, PeersStatus } from "./peers/messages.ts"
 import { peersActor } from "./peers/peers.ts"
 import type { HistoryCommand } from "./history/messages.ts"
-import { nodeWatchActor, type NodeWatchMessage, type Ports } from "./node-watch/node-watch.ts"
+import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
 import type { Look, ProbeCommand } from "./probe/messages.ts"
 import { probeActor } from "./probe/probe.ts"
 import type { Secrets } from "./peers/sessions.ts"
@@ -50,7 +50,7 @@ export interface SpeakerConfig {
   /** Sees out of the network's way who else announces what this node does. Absent: there is none. */
   readonly witness?: { readonly store: WitnessStore; readonly onSplit: OnSplit }
   /** Where the kernels of other nodes are asked whether they are there; only with gossip. Absent: they are not asked. */
-  readonly nodeWatch?: Ports
+  readonly nodeWatch?: NodeProbePorts
   /** Label selector of the speaker Pods, whose addresses gossip joins. */
   readonly memberlistLabels?: string
   /** How long gossip that has just begun may take to hear of the other speakers before elections count with it. */

@@ -8,7 +8,7 @@
 import * as actions from "../lab/actions.ts"
 import { systemNamespace } from "../lab/objects.ts"
 import { router } from "../lab/router.ts"
-import type { Cluster } from "../dev-cluster/cluster.ts"
+import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { addService, installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
@@ -24,7 +24,7 @@ const settings: Readonly<Record<string, { readonly holdTime?: string; readonly b
 const options = takeOptions({ runs: 3, seconds: 60, peer: Object.keys(settings) })
 const results = new Results()
 
-async function setPeer(cluster: Cluster, peer: string): Promise<void> {
+async function setPeer(cluster: DevCluster, peer: string): Promise<void> {
   const { holdTime, bfdMs } = settings[peer] ?? {}
   const inSystem = (name: string) => ({ name, namespace: systemNamespace })
   if (bfdMs !== undefined) {
@@ -41,7 +41,7 @@ async function setPeer(cluster: Cluster, peer: string): Promise<void> {
   await cluster.apply([{ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata: inSystem("router"), spec }])
 }
 
-async function addWithPolicy(cluster: Cluster, pool: string, externalTrafficPolicy: string): Promise<string> {
+async function addWithPolicy(cluster: DevCluster, pool: string, externalTrafficPolicy: string): Promise<string> {
   const name = `${pool}-${externalTrafficPolicy.toLowerCase()}`
   const { ipv4 } = await addService(cluster, name, pool)
   await cluster.kubectl(["patch", "service", name, "--patch", JSON.stringify({ spec: { externalTrafficPolicy } })])
@@ -49,7 +49,7 @@ async function addWithPolicy(cluster: Cluster, pool: string, externalTrafficPoli
 }
 
 /** Gives a function that makes one run. The run gives a function that brings the node back. */
-async function prepare(cluster: Cluster, peer: string) {
+async function prepare(cluster: DevCluster, peer: string) {
   await installTroupe(cluster, "--set", "controller.deadNodes=fence")
   const web = await addWeb(cluster)
   await setPeer(cluster, peer)

@@ -9,7 +9,7 @@
 // No node boots while any cluster is measured.
 // Each run prints a line. The table comes at the end, and also when it is interrupted or fails before.
 import * as actions from "../lab/actions.ts"
-import type { Cluster } from "../dev-cluster/cluster.ts"
+import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
@@ -34,7 +34,7 @@ interface Case {
 
 /** A cluster, and the address of its Service. */
 interface Site {
-  readonly cluster: Cluster
+  readonly cluster: DevCluster
   readonly ip: string
 }
 
@@ -54,7 +54,7 @@ async function measure({ cluster, ip }: Site, { deadNodes, node, loses }: Case) 
   return () => restore(cluster, loss, ip)
 }
 
-async function measureAll(clusters: readonly Cluster[], deadNodes: string): Promise<void> {
+async function measureAll(clusters: readonly DevCluster[], deadNodes: string): Promise<void> {
   const sites = await Promise.all(
     clusters.map(async (cluster) => {
       await installTroupe(cluster, "--set", `controller.deadNodes=${deadNodes}`)

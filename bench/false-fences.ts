@@ -16,8 +16,8 @@ import { uniformInt } from "pure-rand/distribution/uniformInt"
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
 import { systemNamespace } from "../lab/objects.ts"
 import { until } from "../lab/wait.ts"
-import type { Cluster } from "../dev-cluster/cluster.ts"
-import { endsWithUs } from "../dev-cluster/process.ts"
+import type { DevCluster } from "../dev-cluster/cluster.ts"
+import { withParentDeathSignal } from "../dev-cluster/process.ts"
 import { type SteadyClient, steadyClient } from "../dev-cluster/steady-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import { type Chance, type Disturbance, disturbances, loseFrames, recovered } from "./false-fences/disturbances.ts"
@@ -51,7 +51,7 @@ function chanceOf(seed: number): Chance {
 }
 
 /** Prints the last logs and Events of controllers, speakers and Kubernetes, to find out why a node was taken for dead. */
-async function explain(cluster: Cluster): Promise<void> {
+async function explain(cluster: DevCluster): Promise<void> {
   const inSystem = ["--namespace", systemNamespace]
   const logs = ["--selector=app.kubernetes.io/name", "--all-containers", "--prefix", "--max-log-requests=50"]
   for (const question of [
@@ -64,10 +64,10 @@ async function explain(cluster: Cluster): Promise<void> {
     console.log(await cluster.kubectl(question).catch(String))
 }
 
-async function disturb(cluster: Cluster, client: SteadyClient, chance: Chance): Promise<void> {
+async function disturb(cluster: DevCluster, client: SteadyClient, chance: Chance): Promise<void> {
   const kind = chance.of(chosen)
   const isLossy = chance.between(1, 3) === 1
-  const [asked, failed, dead] = [client.asked.length, client.failed().length, await deaths(cluster)]
+  const [asked, failed, dead] = [client.results.length, client.failed().length, await deaths(cluster)]
   if (isLossy) await loseFrames(cluster, lossPercent)
   const { done, told } = await disturbances[kind](cluster, chance).then(
     (words) => ({ done: kind, told: words }),
@@ -80,7 +80,7 @@ async function disturb(cluster: Cluster, client: SteadyClient, chance: Chance): 
   const what = isLossy ? `${done}, ${lossPercent} % loss` : done
   const row = rows.get(what) ?? { times: 0, requests: 0, failed: 0, fenced: 0 }
   rows.set(what, row)
-  const requests = client.asked.length - asked
+  const requests = client.results.length - asked
   const lost = client.failed().length - failed
   row.times++
   row.requests += requests
@@ -93,12 +93,12 @@ async function disturb(cluster: Cluster, client: SteadyClient, chance: Chance): 
   if (newlyDead.length > 0) await explain(cluster)
 }
 
-async function disturbAll(cluster: Cluster): Promise<void> {
+async function disturbAll(cluster: DevCluster): Promise<void> {
   await installTroupe(cluster, "--set", "controller.deadNodes=fence")
   const fencedPods = watchFencedPods(cluster)
   const ip = await addWeb(cluster)
   for (let i = 0; i < options.busy; i++)
-    cluster.processes.start({ name: `busy-${i}`, ...endsWithUs("sh", ["-c", "while :; do :; done"]) })
+    cluster.processes.start({ name: `busy-${i}`, ...withParentDeathSignal("sh", ["-c", "while :; do :; done"]) })
   const client = steadyClient(cluster.layout.client.namespace, ip)
   const chance = chanceOf(options.seed)
   console.log(`seed ${options.seed}, for ${options.minutes} minutes`)
@@ -114,7 +114,7 @@ async function disturbAll(cluster: Cluster): Promise<void> {
   await loseNode(cluster, fencedPods)
 }
 
-async function loseNode(cluster: Cluster, fencedPods: () => number): Promise<void> {
+async function loseNode(cluster: DevCluster, fencedPods: () => number): Promise<void> {
   await setTimeout(reconnectedMs)
   await cluster.powerOff("node-1")
   const isSeen = async () => fencedPods() > 0 && (await deaths(cluster)).size > 0

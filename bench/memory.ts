@@ -11,7 +11,7 @@ import type { KubeObject } from "../lab/kube.ts"
 import { configuration, layer2Pool, service } from "../lab/objects.ts"
 import { serviceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
-import { type Cluster, startCluster } from "../dev-cluster/cluster.ts"
+import { type DevCluster, startCluster } from "../dev-cluster/cluster.ts"
 import { firstProcess } from "../dev-cluster/node.ts"
 import { addService, application, configure, installTroupe } from "../dev-cluster/troupe.ts"
 import { takeOptions } from "./support/arguments.ts"
@@ -32,7 +32,7 @@ const script = `for p in /proc/[0-9]*; do
   done
 done`
 
-async function daemons(cluster: Cluster): Promise<readonly Process[]> {
+async function daemons(cluster: DevCluster): Promise<readonly Process[]> {
   const found = await Promise.all(
     cluster.layout.nodes.map(async ({ name: node }) => {
       const ran = await cluster.inNode(node, "sh", ["-c", script])
@@ -46,7 +46,7 @@ async function daemons(cluster: Cluster): Promise<readonly Process[]> {
   return found.flat().sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-async function show(cluster: Cluster, title: string, started: readonly Process[] = []): Promise<void> {
+async function show(cluster: DevCluster, title: string, started: readonly Process[] = []): Promise<void> {
   const before = await daemons(cluster)
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000))
   const after = await daemons(cluster)
@@ -67,7 +67,7 @@ async function show(cluster: Cluster, title: string, started: readonly Process[]
 const manyAddresses = layer2Pool("many", ["198.18.0.0/16"])
 
 /** The same chart with MetalLB's programs in the image: the Pods differ in nothing else but the user, who must be root. */
-async function installMetalLB(cluster: Cluster, directory: string): Promise<void> {
+async function installMetalLB(cluster: DevCluster, directory: string): Promise<void> {
   const platform = platforms.find(({ architecture }) => (architecture === "arm64") === (process.arch === "arm64"))
   if (platform === undefined) throw new Error(`there is no image for ${process.arch}`)
   const program = (name: string) => ({

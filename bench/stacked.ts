@@ -6,7 +6,7 @@
 // `api-server`: the API server of all surviving speakers and controllers. The other roles are the leaders of etcd,
 // kube-controller-manager and Troupe's controller. Each run prints the roles that the node really had, and the controllers' log.
 import { setTimeout } from "node:timers/promises"
-import type { Cluster } from "../dev-cluster/cluster.ts"
+import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { routeApi, shellOn, stackedPackages } from "../dev-cluster/stacked.ts"
 import { addService, installTroupe } from "../dev-cluster/troupe.ts"
 import { arpAnswerer } from "../lab/actions.ts"
@@ -22,7 +22,7 @@ const options = takeOptions({ runs: 5, seconds: 60, roles: ["api-server", "etcd"
 const results = new Results()
 
 /** Picks a node, and gives it this role and no other. */
-async function prepare(cluster: Cluster, role: string) {
+async function prepare(cluster: DevCluster, role: string) {
   const { layout } = cluster
   const leaders = await until("the leaders", 60_000, () => findLeaders(cluster).catch(() => undefined), 1_000)
   const fits = (leader: keyof typeof leaders, { name }: Host) => (leaders[leader] === name) === (role === leader)
@@ -37,7 +37,7 @@ async function prepare(cluster: Cluster, role: string) {
   return { victim, survivors, unpins }
 }
 
-async function measure(cluster: Cluster, role: string, ipByNode: ReadonlyMap<string, string>) {
+async function measure(cluster: DevCluster, role: string, ipByNode: ReadonlyMap<string, string>) {
   const { victim, survivors, unpins } = await prepare(cluster, role)
   const ip = ipByNode.get(victim.name) ?? ""
   const lost = Promise.withResolvers<number>()
@@ -76,7 +76,7 @@ async function printFirstUpdate(node: Host, countBefore: string, lost: Promise<n
   console.log(`  ${Date.now() - lostMs} ms: the speaker of ${node.name} has received a watch event`)
 }
 
-async function printControllerLog(cluster: Cluster, { name }: Host, lostMs: number): Promise<void> {
+async function printControllerLog(cluster: DevCluster, { name }: Host, lostMs: number): Promise<void> {
   const { out } = await cluster.inNode(name, "sh", ["-c", "cat /var/log/pods/*/controller/*.log"])
   for (const [, time = "", line = ""] of out.matchAll(/^(\S+) \w+ F (\{.*\})$/gm)) {
     const { msg, reason = "" } = JSON.parse(line) as { msg: string; reason?: string }
@@ -96,7 +96,7 @@ async function retry<T>(step: () => Promise<T>, attempts = 4): Promise<T> {
   }
 }
 
-async function measureAll(cluster: Cluster): Promise<void> {
+async function measureAll(cluster: DevCluster): Promise<void> {
   await retry(() => installTroupe(cluster, "--set", "controller.deadNodes=fence"))
   const web = await retry(() => addWeb(cluster))
   const ipByNode = new Map([[await arpAnswerer(cluster, web), web]])

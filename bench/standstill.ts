@@ -8,7 +8,7 @@
 import { setTimeout } from "node:timers/promises"
 import { run } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
-import type { Cluster } from "../dev-cluster/cluster.ts"
+import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { steadyClient } from "../dev-cluster/steady-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import { deaths } from "./false-fences/deaths.ts"
@@ -25,7 +25,7 @@ const rows: object[] = []
 
 const inSeconds = (ms: number): number => Number((ms / 1000).toFixed(1))
 
-async function standStill(cluster: Cluster, node: string, seconds: number): Promise<void> {
+async function standStill(cluster: DevCluster, node: string, seconds: number): Promise<void> {
   const setLink = (is: "up" | "down") => run("ip", ["-n", cluster.layout.switch.namespace, "link", "set", node, is])
   await setLink("down")
   try {
@@ -35,13 +35,13 @@ async function standStill(cluster: Cluster, node: string, seconds: number): Prom
   }
 }
 
-async function measure(cluster: Cluster, ip: string, after: number, seconds: number): Promise<void> {
+async function measure(cluster: DevCluster, ip: string, after: number, seconds: number): Promise<void> {
   await setTimeout(settledMs)
   const node = cluster.layout.nodes.at(-1)?.name ?? ""
   const before = await deaths(cluster)
   const client = steadyClient(cluster.layout.client.namespace, ip)
   try {
-    const answers = () => client.asked.filter(({ answer }) => answer === node)
+    const answers = () => client.results.filter(({ answer }) => answer === node)
     await until(`answers of ${node}`, 30_000, async () => answers().length > 5)
     const fromMs = performance.now()
     await standStill(cluster, node, seconds)
@@ -62,7 +62,7 @@ async function measure(cluster: Cluster, ip: string, after: number, seconds: num
   }
 }
 
-async function measureAll(cluster: Cluster): Promise<void> {
+async function measureAll(cluster: DevCluster): Promise<void> {
   const install = (after: number) => {
     const late = `controller.extraArgs={--dead-node-after=${after}s}`
     return installTroupe(cluster, "--set", "controller.deadNodes=fence", "--set", late)

@@ -9,7 +9,7 @@ import { list } from "../admin/manifests/cluster.ts"
 import { namespaces, nodes } from "../kubernetes/client/collections.ts"
 import { configurationCollections } from "../kubernetes/client/facts/configuration.ts"
 import { listOf, objectAt, textOf } from "../kubernetes/client/json.ts"
-import { usualConfig } from "../kubernetes/client/usual-config.ts"
+import { findDefaultConfig } from "../kubernetes/client/default-config.ts"
 
 export type NameKind = ResourceType | "namespace" | "context" | "lab"
 
@@ -40,7 +40,7 @@ async function readNames(kind: NameKind, options: ClusterOptions & ServiceScope)
 }
 
 function contextNames({ kubeconfig }: ClusterOptions): readonly string[] {
-  const files = kubeconfig === undefined ? usualConfig() : [kubeconfig]
+  const files = kubeconfig === undefined ? findDefaultConfig() : [kubeconfig]
   if (files === undefined || files === "pod") return []
   return files
     .flatMap((file) => listOf(objectAt(parse(fs.readFileSync(file, "utf8")))["contexts"]))

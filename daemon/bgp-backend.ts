@@ -11,10 +11,10 @@ import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
 import { type FrrFilesHost, frrFilesHost } from "./frr/files-host.ts"
 import { reloaderFiles } from "./frr/reloader-files.ts"
-import { askFrr } from "./frr/vty.ts"
+import { queryFrr } from "./frr/vty.ts"
 import type { LogLevel } from "./logging.ts"
 
-/** Who speaks BGP for this speaker. */
+/** The BGP implementation that a speaker uses. */
 export type BgpBackend =
   | { readonly kind: "native" }
   | { readonly kind: "frr"; readonly secrets: "read-here" }
@@ -24,8 +24,11 @@ export type BgpBackend =
       readonly secrets: NonNullable<SpeakerConfig["frr"]>["secrets"]
     }
 
-/** `METALLB_BGP_TYPE` and the flags that belong to it, with MetalLB's errors. */
-export function bgpBackend(type = "native", flags: FlagValues, ownNamespace: string): BgpBackend {
+/**
+ * Selects the backend from `METALLB_BGP_TYPE` and the related flags.
+ * @throws {UserError} with MetalLB's message if they are invalid.
+ */
+export function selectBgpBackend(type = "native", flags: FlagValues, ownNamespace: string): BgpBackend {
   debounceMs(flags)
   const named = flags.text("frrk8s-namespace")
   const passthrough = flags.boolean("frrk8s-secret-passthrough")
@@ -51,24 +54,24 @@ export function bgpBackend(type = "native", flags: FlagValues, ownNamespace: str
   }
 }
 
-/** FRR is told from the main thread: this is no work that has to be punctual. */
+/** Runs the FRR actor on the main thread, because its work is not time-critical. */
 export const frrEntry = (host: FrrHost): ThreadEntry<BgpCommand> => ({
   kind: "inline",
   actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
   config: { host },
 })
 
-/** Short, because FRR's reload takes a second or more, and a burst of changes is told within a few milliseconds. */
-const usualDebounceMs = 100
+/** A burst of changes arrives within milliseconds, and a reload of FRR takes a second or more. */
+const defaultDebounceMs = 100
 
 function debounceMs(flags: FlagValues): number {
   const text = flags.text("bgp-debounce-timeout")
   if (text !== "" && !/^0*[1-9]\d{0,8}$/.test(text))
     throw new UserError("invalid BGP debounce timeout value, must be a positive integer value")
-  return text === "" ? usualDebounceMs : Number(text)
+  return text === "" ? defaultDebounceMs : Number(text)
 }
 
-/** What MetalLB's speaker calls its levels, in FRR's words. */
+/** Maps MetalLB's log levels to FRR's. */
 const frrLevels: Readonly<Record<LogLevel, string>> = {
   all: "debugging",
   debug: "debugging",
@@ -78,8 +81,8 @@ const frrLevels: Readonly<Record<LogLevel, string>> = {
   none: "emergencies",
 }
 
-/** An FRR in the same Pod, with MetalLB's variables for where its files are. */
-export function frrBeside(flags: FlagValues, logLevel: LogLevel, log: Log): FrrFilesHost {
+/** Connects to the FRR sidecar. MetalLB's environment variables override the file locations. */
+export function connectFrrSidecar(flags: FlagValues, logLevel: LogLevel, log: Log): FrrFilesHost {
   const { FRR_CONFIG_FILE, FRR_RELOADER_PID_FILE, FRR_LOGGING_LEVEL, FRR_VTY_DIRECTORY } = process.env
   const configuration = FRR_CONFIG_FILE || "/etc/frr_reloader/frr.conf"
   const files = reloaderFiles(path.dirname(configuration))
@@ -89,7 +92,7 @@ export function frrBeside(flags: FlagValues, logLevel: LogLevel, log: Log): FrrF
     hostname: hostname(),
     logLevel: FRR_LOGGING_LEVEL ?? frrLevels[logLevel],
     debounceMs: debounceMs(flags),
-    ask: (command) => askFrr(sockets, "bgpd", command),
+    ask: (command) => queryFrr(sockets, "bgpd", command),
     log,
     time: realTime,
   })

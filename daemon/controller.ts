@@ -2,7 +2,7 @@ import type { AllocatorMessage, AllocatorMetrics, WriterMessage, WriterMetrics }
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
-import { accessCheck } from "../kubernetes/client/access.ts"
+import { createAccessCheck } from "../kubernetes/client/access.ts"
 import { ChartResources } from "../kubernetes/client/chart-resources.ts"
 import { realTime } from "../kubernetes/client/time.ts"
 import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
@@ -11,18 +11,18 @@ import { realEnvironment } from "../supervision/real-environment.ts"
 import { refTo, startSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
-import type { Begun } from "./begin.ts"
+import type { DaemonContext } from "./context.ts"
 import {
-  type AtWork,
+  type ActiveControllerMetrics,
   controllerClientMetrics,
   controllerMetrics,
   controllerWork,
   leaderMetrics,
 } from "./metrics/controller.ts"
 import { startHistory } from "./history.ts"
-import { keepGossipKey } from "./gossip-key.ts"
+import { ensureGossipKey } from "./gossip-key.ts"
 import { deadNodeMetrics, deadNodeOptions } from "./dead-nodes.ts"
-import { fenced, leadership } from "./leadership.ts"
+import { restrictToLeader, createLeadership } from "./leadership.ts"
 import { commonMetrics, eventMetrics, scrape } from "./metrics/metrics.ts"
 import { runUntilStopped } from "./run.ts"
 import { json } from "./http/serve.ts"
@@ -35,20 +35,23 @@ import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 
 /** Reports of a dead node arrive through the API server, which may have run on that node. */
 const apiHealthCheckMs = 500
-const answerWithinMs = 2_000
-/** Longer than writes under way may take to end. */
+const replyTimeoutMs = 2_000
+/** Longer than pending writes can take. */
 const standByWithinMs = 20_000
 
-/** `troupe controller`: gives the exit code. */
-export async function controllerMain(begun: Begun): Promise<number> {
-  const { flags, log, namespace } = begun
+/**
+ * Runs the controller until it stops, and returns the exit code.
+ * @throws {UserError} if a flag or the kubeconfig is invalid.
+ */
+export async function controllerMain(context: DaemonContext): Promise<number> {
+  const { flags, log, namespace } = context
   const mode = webhookMode(flags)
   const deadNodes = deadNodeOptions(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
   const kubeconfig = flags.text("kubeconfig")
   const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
-  const gossipKey = keepGossipKey(cluster.value, begun)
+  const gossipKey = ensureGossipKey(cluster.value, context)
   const api = kubernetesClusterApi(cluster.value, { namespace, podName: flags.text("pod-name"), log })
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startSystem({
@@ -57,17 +60,25 @@ export async function controllerMain(begun: Begun): Promise<number> {
     log,
     crashed: (...crash) => history.crashed(...crash),
   })
-  const history = startHistory(system, begun, { component: "controller", name: flags.text("pod-name") || "controller" })
+  const history = startHistory(system, context, {
+    component: "controller",
+    name: flags.text("pod-name") || "controller",
+  })
   const loadBalancerClass = flags.text("lb-class")
-  const assigning = mode !== "onlywebhook"
-  const lead = leadership(cluster.value, begun)
+  const isAllocator = mode !== "onlywebhook"
+  const lead = createLeadership(cluster.value, context)
   let synced = false
-  if (assigning) {
-    // A standby follows the cluster too, so that it can take over without reading everything first.
+  if (isAllocator) {
+    // A standby keeps its cache warm, so that it can take over quickly.
     api.watch({ services: true, configuration: true }, { synced: () => (synced = true) })
     const leading = () => lead.role() === "leader"
     system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, leading } })
-    const config = { api: fenced(api, lead.leading), namespace, leading, ...(history.ref && { history: history.ref }) }
+    const config = {
+      api: restrictToLeader(api, lead.leading),
+      namespace,
+      leading,
+      ...(history.ref && { history: history.ref }),
+    }
     const retention = {
       durationMs: retentionMs,
       store: openConfigMapStore(cluster.value, namespace, retentionConfigMap, log),
@@ -79,7 +90,7 @@ export async function controllerMain(begun: Begun): Promise<number> {
       config: { ...config, retention, probeStore, ...(loadBalancerClass === "" ? {} : { loadBalancerClass }) },
     })
     const beginWork = async () => {
-      // The controller before may have given addresses of which this one has not heard yet.
+      // The previous leader may have assigned addresses that the watch has not delivered yet.
       if (synced) await api.readServicesAgain()
       if (lead.role() === "leader") system.send<ControllerCommand>(controller, { kind: "lead" })
     }
@@ -94,9 +105,9 @@ export async function controllerMain(begun: Begun): Promise<number> {
       },
     })
   }
-  // Whoever assigns addresses reports what is valid; this one answers for the object.
-  if (!assigning) api.keepConfigurationState()
-  const webhooks = startWebhooks(mode, cluster.value, begun)
+  // A webhook-only controller reports no condition, but maintains the ConfigurationState.
+  if (!isAllocator) api.keepConfigurationState()
+  const webhooks = startWebhooks(mode, cluster.value, context)
   const secretName = flags.text("resources-secret")
   const chartResources =
     secretName === ""
@@ -112,69 +123,73 @@ export async function controllerMain(begun: Begun): Promise<number> {
   const allocator = refTo<AllocatorMessage>("/controller/allocator")
   const writer = refTo<WriterMessage>("/controller/writer")
   const allocatorMetrics = async () => {
-    if (!assigning) return undefined
-    const asked = await system.ask<AllocatorMessage, AllocatorMetrics>(
+    if (!isAllocator) return undefined
+    const reply = await system.ask<AllocatorMessage, AllocatorMetrics>(
       allocator,
       (replyTo) => ({ kind: "metrics", replyTo }),
-      answerWithinMs,
+      replyTimeoutMs,
     )
-    return asked.ok ? asked.value : undefined
+    return reply.ok ? reply.value : undefined
   }
-  const askAtWork = async (): Promise<AtWork | undefined> => {
+  const readLeaderMetrics = async (): Promise<ActiveControllerMetrics | undefined> => {
     const own = await allocatorMetrics()
     if (own === undefined) return undefined
-    const asked = await system.ask<WriterMessage, WriterMetrics>(
+    const reply = await system.ask<WriterMessage, WriterMetrics>(
       writer,
       (replyTo) => ({ kind: "metrics", replyTo }),
-      answerWithinMs,
+      replyTimeoutMs,
     )
-    return asked.ok ? { allocator: own, writer: asked.value } : undefined
+    return reply.ok ? { allocator: own, writer: reply.value } : undefined
   }
-  const askDeadNodes = async (node?: string): Promise<DeadNodesStatus | undefined> => {
-    if (!assigning) return undefined
-    const asked = await system.ask<DeadNodesCommand, DeadNodesStatus>(
+  const readDeadNodes = async (node?: string): Promise<DeadNodesStatus | undefined> => {
+    if (!isAllocator) return undefined
+    const reply = await system.ask<DeadNodesCommand, DeadNodesStatus>(
       refTo("/dead-nodes"),
       (replyTo) => omitUndefined({ kind: "status", replyTo, node }),
-      answerWithinMs,
+      replyTimeoutMs,
     )
-    return asked.ok ? asked.value : undefined
+    return reply.ok ? reply.value : undefined
   }
   let ready = false
   try {
     return await runUntilStopped({
-      begun,
+      context,
       system,
       notReady: async () => {
         // A standby that takes over stays ready, so that it keeps serving webhooks.
-        ready ||= !assigning || (lead.role() === "standby" ? synced : ((await allocatorMetrics())?.ready ?? false))
+        ready ||= !isAllocator || (lead.role() === "standby" ? synced : ((await allocatorMetrics())?.ready ?? false))
         if (ready) return lead.notReady()
-        return synced ? "not every Service has been looked at yet" : "the API server has not told everything yet"
+        return synced
+          ? "the initial sync of Services is not complete"
+          : "waiting for the initial sync with the API server"
       },
-      readyText: () => (assigning && lead.role() === "standby" ? "standby" : "ok"),
+      readyText: () => (isAllocator && lead.role() === "standby" ? "standby" : "ok"),
       metrics: () =>
         scrape(async (to) => {
           commonMetrics(to, system, cluster.value)
-          begun.ports.metrics(to)
+          context.ports.metrics(to)
           await history.metrics(to)
-          const atWork = await askAtWork()
-          controllerClientMetrics(to, atWork)
-          if (atWork) controllerMetrics(to, atWork.allocator)
+          const leaderState = await readLeaderMetrics()
+          controllerClientMetrics(to, leaderState)
+          if (leaderState) controllerMetrics(to, leaderState.allocator)
           const writes = api.writeCounts()
           workMetrics(to, [
-            ...(atWork ? controllerWork(atWork) : []),
+            ...(leaderState ? controllerWork(leaderState) : []),
             workOf("PoolStatusController", writes.ipaddresspools),
             workOf("ConfigurationStateController", writes.configurationstates),
             ...(webhooks?.work() ?? []),
           ])
           eventMetrics(to, api.eventCounts())
-          if (assigning) leaderMetrics(to, lead)
-          deadNodeMetrics(to, await askDeadNodes())
+          if (isAllocator) leaderMetrics(to, lead)
+          deadNodeMetrics(to, await readDeadNodes())
           webhooks?.metrics(to)
         }),
-      access: accessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
+      access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
       handlers: [
         async ({ path, query }) =>
-          path === "/debug/dead-nodes" ? json((await askDeadNodes(query.get("node") ?? undefined)) ?? null) : undefined,
+          path === "/debug/dead-nodes"
+            ? json((await readDeadNodes(query.get("node") ?? undefined)) ?? null)
+            : undefined,
         history.handler,
       ],
       async beforeStop() {

@@ -5,26 +5,26 @@ import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
 import type { Exporter } from "./metrics/exporter.ts"
 
+/**
+ * Parses the `--dead-node-*` flags.
+ * @throws {UserError} if one is invalid.
+ */
 export function deadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "fence" | "limits"> {
-  const what = flags.text("dead-node-endpoints")
-  if (what !== "report" && what !== "fence")
-    throw new UserError(`dead-node-endpoints: ${JSON.stringify(what)} is neither report nor fence`)
+  const mode = flags.text("dead-node-endpoints")
+  if (mode !== "report" && mode !== "fence")
+    throw new UserError(`dead-node-endpoints: ${JSON.stringify(mode)} is neither report nor fence`)
   const after = flags.text("dead-node-after")
   const afterMs = parseDurationMs(after)
   if (afterMs === undefined || afterMs < 0)
-    throw new UserError(`dead-node-after: ${JSON.stringify(after)} is no duration like 5s`)
-  return { fence: what === "fence", limits: { afterMs, atOnce: flags.number("dead-node-limit") } }
+    throw new UserError(`dead-node-after: ${JSON.stringify(after)} is not a duration such as 5s`)
+  return { fence: mode === "fence", limits: { afterMs, atOnce: flags.number("dead-node-limit") } }
 }
 
+/** Exports the dead-node metrics, unless `status` is undefined. */
 export function deadNodeMetrics(to: Exporter, status: DeadNodesStatus | undefined): void {
   if (status === undefined) return
   const dead = status.nodes.filter(({ dead }) => dead).length
-  to.gauge("troupe_dead_nodes", "Nodes that count as dead by what the speakers of other nodes say", [], [[[], dead]])
-  to.counter("troupe_node_deaths_total", "Nodes that were taken for dead", [], [[[], status.deaths]])
-  to.counter(
-    "troupe_node_returns_total",
-    "Nodes that were taken for dead and answered again",
-    [],
-    [[[], status.returns]],
-  )
+  to.gauge("troupe_dead_nodes", "Nodes currently declared dead, based on reports from other speakers", [], [[[], dead]])
+  to.counter("troupe_node_deaths_total", "Nodes that were declared dead", [], [[[], status.deaths]])
+  to.counter("troupe_node_returns_total", "Nodes that were declared dead and recovered", [], [[[], status.returns]])
 }

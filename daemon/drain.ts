@@ -1,5 +1,5 @@
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
-import { type Answer, type Handler, json, text } from "./http/serve.ts"
+import { type HandlerResponse, type HttpHandler, json, text } from "./http/serve.ts"
 
 export interface Drainable {
   readonly status: () => Promise<DrainStatus | undefined>
@@ -7,39 +7,39 @@ export interface Drainable {
 }
 
 /**
- * `/debug/drain`: GET says how it stands, POST drains this node, DELETE takes that back; each answers with the status. POST
- * refuses what would leave an address to nobody, unless `force=true`. Only on the debug socket: it moves addresses.
+ * Serves `/debug/drain` on the debug socket. POST drains this node, DELETE undoes that, and all methods return the
+ * status. POST fails if an address would be left unannounced, unless `force=true`.
  */
 export const drainHandler =
-  ({ status, drain }: Drainable): Handler =>
+  ({ status, drain }: Drainable): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/drain") return undefined
     if (method !== "GET" && method !== "POST" && method !== "DELETE") return text("use GET, POST or DELETE", 405)
     const before = await status()
-    if (before === undefined) return late
+    if (before === undefined) return timeoutResponse
     if (method === "GET") return json(before)
     const alone = before.services.filter(({ alone, state }) => alone && state === "announced")
     if (method === "POST" && alone.length > 0 && query.get("force") !== "true") return text(refusal(alone), 409)
     drain(method === "POST")
     const after = await status()
-    return after === undefined ? late : json(after)
+    return after === undefined ? timeoutResponse : json(after)
   }
 
-/** The same question, for whoever may ask how the speaker does: nothing is changed. */
+/** Serves the read-only `GET /debug/drain`. */
 export const drainStatusHandler =
-  (status: Drainable["status"]): Handler =>
+  (status: Drainable["status"]): HttpHandler =>
   async ({ method, path }) => {
     if (path !== "/debug/drain" || method !== "GET") return undefined
     const now = await status()
-    return now === undefined ? late : json(now)
+    return now === undefined ? timeoutResponse : json(now)
   }
 
-const late: Answer = text("the speaker did not answer in time", 503)
+const timeoutResponse: HandlerResponse = text("the speaker did not answer in time", 503)
 
-const mostNamed = 5
+const maxListed = 5
 
 function refusal(alone: DrainStatus["services"]): string {
-  const names = alone.slice(0, mostNamed).map(({ service, protocol }) => `${service} (${protocol})`)
-  const more = alone.length > mostNamed ? ` and ${alone.length - mostNamed} more` : ""
+  const names = alone.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
+  const more = alone.length > maxListed ? ` and ${alone.length - maxListed} more` : ""
   return `nobody else would announce ${names.join(", ")}${more}; --force drains all the same`
 }

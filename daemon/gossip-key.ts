@@ -1,6 +1,6 @@
 import type { Cluster } from "../kubernetes/client/cluster.ts"
 import { ensureMemberlistSecret } from "../kubernetes/client/memberlist-secret.ts"
-import type { Begun } from "./begin.ts"
+import type { DaemonContext } from "./context.ts"
 
 const retryMs = 10_000
 
@@ -8,27 +8,24 @@ export interface GossipKey {
   readonly stop: () => void
 }
 
-/**
- * With `--ml-secret-name`: sees to it that the Secret is there which encrypts the speakers' gossip. Speakers wait for it;
- * to assign addresses does not. So a failure is said, and tried again.
- */
-export function keepGossipKey(
+/** Creates the Secret named by `--ml-secret-name` if it is missing. Failures are logged and retried in the background. */
+export function ensureGossipKey(
   cluster: Cluster,
-  { flags, namespace, log }: Pick<Begun, "flags" | "namespace" | "log">,
+  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
 ): GossipKey {
   const name = flags.text("ml-secret-name")
   const deployment = flags.text("deployment")
   let retry: NodeJS.Timeout | undefined
   let stopped = name === ""
-  let complaint = ""
+  let lastLoggedError = ""
 
   async function ensure(): Promise<void> {
     const made = await ensureMemberlistSecret(cluster, { namespace, name, deployment })
     if (stopped) return
     if (!made.ok) {
-      if (made.error !== complaint)
+      if (made.error !== lastLoggedError)
         log.error("failed to create memberlist secret", { op: "CreateMlSecret", error: made.error })
-      complaint = made.error
+      lastLoggedError = made.error
       retry = setTimeout(() => void ensure(), retryMs)
     } else if (made.value === "created") log.info("secret successfully created", { op: "CreateMlSecret", name })
     else log.debug("secret already exists, nothing to do", { op: "CreateMlSecret", name })

@@ -6,7 +6,7 @@ import { startFeed } from "../kubernetes/client/feed.ts"
 import { realTime as time } from "../kubernetes/client/time.ts"
 import { objectAt, textOf } from "../kubernetes/client/json.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import type { Begun } from "./begin.ts"
+import type { DaemonContext } from "./context.ts"
 import { KeyRotation } from "./keyring.ts"
 
 const retryMs = 2_000
@@ -18,9 +18,9 @@ const rotationMessages = {
 }
 
 export interface GossipSecret {
-  /** The key as the Secret has it, to the byte. */
+  /** The initial key, byte for byte as in the Secret. */
   readonly key: Promise<Uint8Array>
-  /** Why there is no key yet, in words. */
+  /** Returns the reason why there is no key yet, or undefined. */
   readonly missing: () => string | undefined
   /** Watches the key from now on, and calls `onChange` at each step of a rotation. */
   readonly follow: (onChange: (keyring: Keyring) => void) => void
@@ -28,13 +28,12 @@ export interface GossipSecret {
 }
 
 /**
- * With `--ml-secret-key-path`: the key that encrypts gossip. A new cluster has none until the controller has made the
- * Secret, and kubelet mounts it up to a minute later. So while there is no file the Secret is read from the API server,
- * again and again. Undefined: gossip is not encrypted.
+ * Loads the gossip key from `--ml-secret-key-path`. While the file is missing, polls the Secret, because kubelet mounts
+ * a new Secret up to a minute late. Returns undefined if gossip is not encrypted.
  */
-export function gossipSecret(
+export function loadGossipSecret(
   cluster: Cluster,
-  { flags, namespace, log }: Pick<Begun, "flags" | "namespace" | "log">,
+  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
   retryAfterMs = retryMs,
 ): GossipSecret | undefined {
   const directory = flags.text("ml-secret-key-path")
@@ -42,33 +41,33 @@ export function gossipSecret(
   const file = `${directory}/secretkey`
   const name = flags.text("ml-secret-name")
   const ending = new AbortController()
-  let complaint: string | undefined
+  let lastLoggedError: string | undefined
   let retry: NodeJS.Timeout | undefined
 
-  async function look(found: (key: Uint8Array) => void): Promise<void> {
+  async function load(found: (key: Uint8Array) => void): Promise<void> {
     const mounted = readMounted(file)
     const key = mounted.ok ? mounted : await readSecret()
     if (ending.signal.aborted) return
     if (key.ok) {
-      if (complaint !== undefined) log.info("the gossip key is there", { op: "gossipKey" })
-      complaint = undefined
+      if (lastLoggedError !== undefined) log.info("loaded the gossip key", { op: "gossipKey" })
+      lastLoggedError = undefined
       return found(key.value)
     }
     const reason = [mounted, key].flatMap((one) => (one.ok ? [] : [one.error])).join("; ")
-    if (reason !== complaint)
+    if (reason !== lastLoggedError)
       log.warn("waiting for the gossip key; this node announces nothing by layer 2 without it", {
         op: "gossipKey",
         reason,
       })
-    complaint = reason
-    retry = setTimeout(() => void look(found), retryAfterMs)
+    lastLoggedError = reason
+    retry = setTimeout(() => void load(found), retryAfterMs)
   }
 
   async function readSecret(): Promise<Result<Uint8Array, string>> {
     const { path, resource } = secrets(namespace)
-    const answer = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal: ending.signal })
-    if (!answer.ok) return err(`the Secret ${namespace}/${name} cannot be read: ${answer.error.message}`)
-    const key = keyOf(answer.value)
+    const response = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal: ending.signal })
+    if (!response.ok) return err(`the Secret ${namespace}/${name} cannot be read: ${response.error.message}`)
+    const key = keyOf(response.value)
     return key.length === 0 ? err(`the Secret ${namespace}/${name} has no secretkey`) : ok(key)
   }
 
@@ -97,11 +96,11 @@ export function gossipSecret(
     })
   }
 
-  const key = new Promise<Uint8Array>((found) => void look(found))
+  const key = new Promise<Uint8Array>((found) => void load(found))
   return {
     key,
     follow: (onChange) => void key.then((initial) => follow(initial, onChange)),
-    missing: () => (complaint === undefined ? undefined : `no gossip key: ${complaint}`),
+    missing: () => (lastLoggedError === undefined ? undefined : `no gossip key: ${lastLoggedError}`),
     stop() {
       ending.abort()
       clearTimeout(retry)

@@ -4,18 +4,18 @@ import type { HistoryFiles } from "../actors/history/history.ts"
 import type { Log } from "../supervision/actor.ts"
 import { reasonOf } from "../common/output.ts"
 
-/** When so many characters wait for a slow disk, further lines are lost. */
-const mostWaiting = 4 * 1024 * 1024
-/** Node cannot put more than twice as much into one text. */
-const longestText = 256 * 1024 * 1024
+/** New lines are dropped while this many characters are queued. */
+const maxQueuedCharacters = 4 * 1024 * 1024
+/** Half of Node's maximum string length. */
+const maxReadBytes = 256 * 1024 * 1024
 
 /**
- * Two files in a directory: the one that is written, and the one before it. A disk that is full or slow costs entries, which
- * are counted, and nothing else: nobody waits for it.
+ * Stores the history in a current and a rotated file. Writes never block. Entries that a full or slow disk cannot take
+ * are dropped and counted.
  */
 export class EntryFiles implements HistoryFiles {
   readonly #file: string
-  readonly #mostBytes: number
+  readonly #maxBytes: number
   readonly #log: Log
   #waiting: { readonly text: string; readonly count: number; readonly isNew: boolean }[] = []
   #waitingCharacters = 0
@@ -24,18 +24,18 @@ export class EntryFiles implements HistoryFiles {
   #isFailing = false
   lost = 0
 
-  constructor(file: string, mostBytes: number, log: Log) {
+  constructor(file: string, maxBytes: number, log: Log) {
     this.#file = file
-    this.#mostBytes = mostBytes
+    this.#maxBytes = maxBytes
     this.#log = log
   }
 
   async read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }> {
     await this.flush()
-    await fs.mkdir(path.dirname(this.#file)).catch(() => undefined) // it is there, or writing will say what is wrong
-    const before = await this.#end(this.#before)
-    const present = await this.#end(this.#file)
-    // Together the two may be longer than a text can be.
+    await fs.mkdir(path.dirname(this.#file)).catch(() => undefined) // a later write reports any error
+    const before = await this.#readTail(this.#before)
+    const present = await this.#readTail(this.#file)
+    // The two files together may exceed the maximum string length.
     const lines = [before, present].flatMap((text) => text.split("\n").filter((line) => line !== ""))
     return { lines, characters: present.length }
   }
@@ -57,15 +57,15 @@ export class EntryFiles implements HistoryFiles {
   }
 
   /**
-   * A file begins with the entries that still hold. In a cluster with very many Services these alone are longer than a usual
-   * file, so much more is read. But a file that somebody else has put there may be of any length.
+   * Reads the end of a file. The limit is generous, because a file starts with a snapshot that grows with the number of
+   * Services.
    */
-  async #end(file: string): Promise<string> {
+  async #readTail(file: string): Promise<string> {
     try {
       const handle = await fs.open(file)
       try {
         const { size } = await handle.stat()
-        const length = Math.min(size, 8 * this.#mostBytes, longestText)
+        const length = Math.min(size, 8 * this.#maxBytes, maxReadBytes)
         const { buffer, bytesRead } = await handle.read(Buffer.alloc(length), 0, length, size - length)
         return buffer.toString("utf8", 0, bytesRead)
       } finally {
@@ -79,7 +79,7 @@ export class EntryFiles implements HistoryFiles {
 
   #write(lines: readonly string[], isNew: boolean): void {
     const text = lines.map((line) => `${line}\n`).join("")
-    if (this.#waitingCharacters > mostWaiting) {
+    if (this.#waitingCharacters > maxQueuedCharacters) {
       this.lost += lines.length
       return
     }
@@ -91,7 +91,7 @@ export class EntryFiles implements HistoryFiles {
   }
 
   async #writeAll(): Promise<void> {
-    // All that is told within this turn of the event loop is one write.
+    // Batches all entries of this event loop iteration.
     await new Promise(setImmediate)
     while (this.#waiting.length > 0) {
       const next = this.#waiting.findIndex(({ isNew }, i) => isNew && i > 0)
@@ -100,7 +100,7 @@ export class EntryFiles implements HistoryFiles {
       this.#waitingCharacters -= text.length
       try {
         if (some[0]?.isNew === true) await fs.rename(this.#file, this.#before).catch(unlessMissing)
-        // An earlier life may have been killed in the middle of a line.
+        // The previous process may have been killed in the middle of a line.
         await fs.appendFile(this.#file, this.#hasWritten ? text : `\n${text}`, { mode: 0o600 })
         this.#hasWritten = true
         if (this.#isFailing) this.#log.info("the history is written to its file again", { file: this.#file })
@@ -112,10 +112,10 @@ export class EntryFiles implements HistoryFiles {
     }
   }
 
-  /** Once for as long as it is so. */
+  /** Logs only the first of consecutive failures. */
   #failed(op: "read" | "write", thrown: unknown): void {
     if (!this.#isFailing)
-      this.#log.warn(`cannot ${op} the file of the history; memory still has it`, {
+      this.#log.warn(`cannot ${op} the history file; entries are kept in memory`, {
         file: this.#file,
         error: reasonOf(thrown),
       })

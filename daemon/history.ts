@@ -8,40 +8,47 @@ import pkg from "../package.json" with { type: "json" }
 import type { ActorRef } from "../supervision/reference.ts"
 import type { System } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
-import type { Begun } from "./begin.ts"
+import type { DaemonContext } from "./context.ts"
 import type { Exporter } from "./metrics/exporter.ts"
 import { EntryFiles } from "./history-files.ts"
-import { type Answer, type Handler, text } from "./http/serve.ts"
+import { type HandlerResponse, type HttpHandler, text } from "./http/serve.ts"
 
-const answerWithinMs = 2_000
-const longestWaitSeconds = 20
-/** A Pod that ends has little time. */
+const replyTimeoutMs = 2_000
+const maxWaitSeconds = 20
+/** Short, because of the Pod's termination grace period. */
 const stoppingWithinMs = 200
 
-/** What a daemon has to do with its history. */
+/** The daemon's interface to the history actor. */
 export interface DaemonHistory {
-  /** For those who tell what happened. Absent: nobody writes it down. */
+  /** The history actor. Absent if the history is disabled. */
   readonly ref?: ActorRef<HistoryCommand>
-  readonly handler: Handler
+  readonly handler: HttpHandler
   readonly metrics: (to: Exporter) => Promise<void>
   readonly crashed: (actor: string, because: string) => void
-  /** The last thing to do before the actors stop. */
+  /** Records the shutdown. Call it just before the actors stop. */
   readonly stopping: () => Promise<void>
 }
 
 interface Self {
   readonly component: "controller" | "speaker"
-  /** Of the node, or of the controller's Pod. */
+  /** The node's name, or the name of the controller's Pod. */
   readonly name: string
 }
 
-/** Starts writing down what happens. */
-export function startHistory(system: System, { flags, log }: Pick<Begun, "flags" | "log">, self: Self): DaemonHistory {
+/**
+ * Starts the history actor.
+ * @throws {UserError} if `--history-entries` is too large.
+ */
+export function startHistory(
+  system: System,
+  { flags, log }: Pick<DaemonContext, "flags" | "log">,
+  self: Self,
+): DaemonHistory {
   const { component, name } = self
   const mostEntries = flags.number("history-entries")
   if (mostEntries > 1_000_000) throw new UserError(`history-entries: ${mostEntries} is more than 1000000`)
   if (mostEntries === 0) {
-    const off: Handler = ({ path }) => (path === "/debug/history" ? text("--history-entries is 0", 404) : undefined)
+    const off: HttpHandler = ({ path }) => (path === "/debug/history" ? text("--history-entries is 0", 404) : undefined)
     return { handler: off, metrics: async () => undefined, crashed: () => undefined, stopping: async () => undefined }
   }
   const directory = flags.text("history-dir")
@@ -54,40 +61,40 @@ export function startHistory(system: System, { flags, log }: Pick<Begun, "flags"
     files,
   })
   system.spawn({ id: "history", actor: historyActor, config, mailbox: historyMailbox })
-  // Told here, since the actor may start again while the process goes on.
+  // Recorded here, because the actor can restart within one process.
   const started = { atMs: Date.now(), what: "started", version: pkg.version } as const
   system.send(historyRef, { kind: "entry", entry: started })
 
-  async function answer(query: URLSearchParams): Promise<Answer> {
-    const asked = questionIn(query, name)
-    if (typeof asked === "string") return text(asked, 400)
-    const { waitMs, ...question } = asked
+  async function respond(query: URLSearchParams): Promise<HandlerResponse> {
+    const parsed = parseQuery(query, name)
+    if (typeof parsed === "string") return text(parsed, 400)
+    const { waitMs, ...question } = parsed
     const make = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({
       kind: "read",
       query: question,
       waitMs,
       replyTo,
     })
-    const page = await system.ask<HistoryCommand, HistoryPage>(historyRef, make, waitMs + answerWithinMs)
+    const page = await system.ask<HistoryCommand, HistoryPage>(historyRef, make, waitMs + replyTimeoutMs)
     if (!page.ok) return text("the history did not answer in time", 503)
     const { lines, ...rest } = page.value
     const about = JSON.stringify({ component, name, nowMs: Date.now(), subnets: subnets(), ...rest })
-    // The lines are JSON already: ten thousand of them need not be read and written again.
+    // The lines are already JSON, so they are not parsed again.
     return { status: 200, type: "application/json", body: `${about.slice(0, -1)},"entries":[${lines.join(",")}]}\n` }
   }
 
   return {
     ref: historyRef,
-    handler: ({ path, query }) => (path === "/debug/history" ? answer(query) : undefined),
+    handler: ({ path, query }) => (path === "/debug/history" ? respond(query) : undefined),
     async metrics(to) {
       const make = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
-      const counts = await system.ask<HistoryCommand, HistoryMetrics>(historyRef, make, answerWithinMs)
+      const counts = await system.ask<HistoryCommand, HistoryMetrics>(historyRef, make, replyTimeoutMs)
       if (!counts.ok) return
       const { entries, characters, written, lost } = counts.value
       to.gauge("troupe_history_entries", "Entries of the history that are in memory", [], [[[], entries]])
-      to.gauge("troupe_history_bytes", "Memory that their text takes", [], [[[], characters]])
-      to.counter("troupe_history_written_total", "Things that happened and were written down", [], [[[], written]])
-      to.counter("troupe_history_lost_total", "Those that could not be written to a file", [], [[[], lost]])
+      to.gauge("troupe_history_bytes", "Size of the history entries in memory", [], [[[], characters]])
+      to.counter("troupe_history_written_total", "History entries recorded", [], [[[], written]])
+      to.counter("troupe_history_lost_total", "History entries that could not be written to the file", [], [[[], lost]])
     },
     crashed(actor, because) {
       const entry = { atMs: Date.now(), what: "actor-crashed", actor, because } as const
@@ -101,22 +108,22 @@ export function startHistory(system: System, { flags, log }: Pick<Begun, "flags"
 }
 
 /** A host with many Pods may have hundreds of interfaces. */
-const mostSubnets = 50
+const maxSubnets = 50
 
 /** The subnets of this host's interfaces. Two nodes that share a subnet are on the same network segment. */
 function subnets(): readonly string[] {
   const all = Object.values(os.networkInterfaces()).flatMap((one = []) => one)
   const own = all.flatMap(({ cidr, internal }) => (internal || cidr === null ? [] : (parsePrefix(cidr)?.text ?? [])))
-  return [...new Set(own)].slice(0, mostSubnets)
+  return [...new Set(own)].slice(0, maxSubnets)
 }
 
-/** A question about this node gets all its entries. A text: what is wrong with the question. */
-function questionIn(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
+/** Parses the query, or returns an error message. A query about this node selects all entries. */
+function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
   if (since !== undefined && !/^\d{1,15}$/.test(since)) return "since: give Unix milliseconds"
   if (after !== undefined && !/^\w+\.\d+\.\d+$/.test(after)) return "after: give the `next` of an answer before"
   const waitSeconds = Number(wait ?? 0)
-  if (!(waitSeconds >= 0 && waitSeconds <= longestWaitSeconds)) return `wait: give 0 to ${longestWaitSeconds} seconds`
+  if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait: give 0 to ${maxWaitSeconds} seconds`
   const about = query.getAll("about")
   return {
     about: about.includes(self) ? [] : about,

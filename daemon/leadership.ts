@@ -8,24 +8,24 @@ import { mayHoldLease } from "../kubernetes/client/lease-access.ts"
 import { pause, realTime } from "../kubernetes/client/time.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import type { Begun } from "./begin.ts"
+import type { DaemonContext } from "./context.ts"
 
 const leaseName = "troupe-controller"
-const askAgainMs = 2_000
-/** A controller that may not use the Lease asks less and less often whether it may do so now. This is the longest pause. */
-const rarelyMs = 60_000
+const accessRetryMs = 2_000
+/** Maximum interval between checks whether the Lease is allowed now. */
+const maxAccessRetryMs = 60_000
 
 export interface Leadership {
   readonly role: () => "leader" | "standby"
-  /** The name of the Lease that decides; undefined where none does. */
+  /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
-  /** At this moment, by our own clock: also false in a process that was paused and does not know it yet. */
+  /** Checks the clock, so it is also false in a process that has just resumed from a long pause. */
   readonly leading: () => boolean
   /** Returns why this controller cannot become the leader, or undefined if it can. */
   readonly notReady: () => string | undefined
-  /** Begins to stand for it. */
+  /** Starts the campaign. */
   readonly start: (on: LeadershipHandlers) => void
-  /** Ends the work, then gives the lease up, so that another takes over at once. */
+  /** Stops the work and releases the Lease, so that a standby takes over at once. */
   readonly stop: () => Promise<void>
 }
 
@@ -35,55 +35,59 @@ interface LeadershipHandlers {
 }
 
 /**
- * Whether this controller is the one at work. With `--leader-elect` the Lease `troupe-controller` of our namespace decides;
- * where the role does not let us have one, as MetalLB's does not, this one works alone and says so, until the role lets it.
+ * Manages leadership with the Lease `troupe-controller`. If RBAC denies the Lease at the start, as MetalLB's role does,
+ * the controller runs without election until the right is granted.
+ * @throws {UserError} if the lease duration is invalid.
  */
-export function leadership(cluster: Cluster, { flags, namespace, log }: Pick<Begun, "flags" | "namespace" | "log">) {
+export function createLeadership(
+  cluster: Cluster,
+  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
+) {
   const electing = flags.boolean("leader-elect")
   const leaseDurationMs = durationOf(flags.text("leader-elect-lease-duration"))
   const identity = `${flags.text("pod-name") || os.hostname()}_${randomBytes(4).toString("hex")}`
   const ending = new AbortController()
   let role: "leader" | "standby" = "standby"
-  let alone = false
+  let isStandalone = false
   let election: Election | undefined
-  let standing: Promise<void> | undefined
+  let campaigning: Promise<void> | undefined
   let endWork: () => Promise<void> = async () => undefined
 
-  function take(on: LeadershipHandlers, why: string, fields: Readonly<Record<string, unknown>>): void {
+  function becomeLeader(on: LeadershipHandlers, message: string, fields: Readonly<Record<string, unknown>>): void {
     role = "leader"
     endWork = on.stopped
-    log.info(why, { op: "leaderElection", identity, ...fields })
+    log.info(message, { op: "leaderElection", identity, ...fields })
     on.started()
   }
 
-  async function stand(on: LeadershipHandlers): Promise<void> {
+  async function campaign(on: LeadershipHandlers): Promise<void> {
     if (!electing) {
-      alone = true
-      return take(on, "leader election is off: this controller is at work", {})
+      isStandalone = true
+      return becomeLeader(on, "leader election is disabled; this controller is active", {})
     }
-    const allowed = await permission(cluster, namespace, ending.signal, log)
+    const allowed = await checkLeaseAccess(cluster, namespace, ending.signal, log)
     if (ending.signal.aborted) return
     if (!allowed.yes) {
-      alone = true
+      isStandalone = true
       log.warn(
         `may not use the Lease ${namespace}/${leaseName}: this controller works alone. Run one replica, or grant get, ` +
           "create and update on leases of coordination.k8s.io in this namespace",
         { op: "leaderElection", reason: allowed.reason },
       )
-      take(on, "this controller is at work", {})
-      if (!(await permissionAfterAll(cluster, namespace, ending.signal, log))) return
-      log.info("may use the Lease now: it decides who is at work", { op: "leaderElection", identity })
-      alone = false
+      becomeLeader(on, "this controller is active", {})
+      if (!(await waitForLeaseAccess(cluster, namespace, ending.signal, log))) return
+      log.info("access to the Lease was granted; starting leader election", { op: "leaderElection", identity })
+      isStandalone = false
       role = "standby"
       await on.stopped()
       if (ending.signal.aborted) return
     }
     const lease = { namespace, name: leaseName, identity, ...timings(leaseDurationMs) }
-    const begun = elect(
+    const started = elect(
       cluster,
       lease,
       {
-        started: (term) => take(on, "this controller leads", { term }),
+        started: (term) => becomeLeader(on, "this controller leads", { term }),
         async stopped(reason) {
           role = "standby"
           log.warn("leadership lost", { op: "leaderElection", identity, reason })
@@ -92,33 +96,33 @@ export function leadership(cluster: Cluster, { flags, namespace, log }: Pick<Beg
       },
       log,
     )
-    if (!begun.ok) throw new UserError(begun.error)
-    election = begun.value
+    if (!started.ok) throw new UserError(started.error)
+    election = started.value
     log.info("standing by", { op: "leaderElection", identity, lease: `${namespace}/${leaseName}` })
   }
 
   return {
     role: () => role,
     lease: () => (election === undefined ? undefined : leaseName),
-    leading: () => alone || (election?.leading() ?? false),
+    leading: () => isStandalone || (election?.leading() ?? false),
     notReady: () =>
       election?.isForbidden()
         ? `this controller cannot lead without the rights to get, create and update the Lease ${namespace}/${leaseName}`
         : undefined,
     start(on: LeadershipHandlers): void {
-      standing = stand(on)
+      campaigning = campaign(on)
     },
     async stop(): Promise<void> {
       ending.abort()
-      await standing
-      if (alone) await endWork()
+      await campaigning
+      if (isStandalone) await endWork()
       await election?.stop()
     },
   } satisfies Leadership
 }
 
-/** Lets nothing through that another controller might have decided otherwise by now. */
-export function fenced(api: ClusterApi, leading: () => boolean): ClusterApi {
+/** Wraps the API so that the controller's writes are dropped unless it is the leader. */
+export function restrictToLeader(api: ClusterApi, leading: () => boolean): ClusterApi {
   return {
     watch: (wanted, on) => api.watch(wanted, on),
     writeServiceStatus: async (write) =>
@@ -142,8 +146,8 @@ export function fenced(api: ClusterApi, leading: () => boolean): ClusterApi {
     },
     reportServices: (report) => api.reportServices(report),
     reportSilentNodes: (report) => api.reportSilentNodes(report),
-    desiredPodReadiness(node, wish) {
-      if (leading()) api.desiredPodReadiness(node, wish)
+    desiredPodReadiness(node, readiness) {
+      if (leading()) api.desiredPodReadiness(node, readiness)
     },
     kubeletRenewed: (node) => api.kubeletRenewed(node),
     checkConnection: () => api.checkConnection(),
@@ -151,25 +155,25 @@ export function fenced(api: ClusterApi, leading: () => boolean): ClusterApi {
   }
 }
 
-/** Asks until the API server has answered. */
-async function permission(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
-  for (let complained = false; ; complained = true) {
-    const answer = await mayHoldLease(cluster, { namespace, name: leaseName }, signal)
-    if (answer.ok) return answer.value
+/** Checks access to the Lease. Retries until the API server responds. */
+async function checkLeaseAccess(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
+  for (let hasLogged = false; ; hasLogged = true) {
+    const response = await mayHoldLease(cluster, { namespace, name: leaseName }, signal)
+    if (response.ok) return response.value
     if (signal.aborted) return { yes: false, reason: "stopped" } as const
-    if (!complained) log.warn("cannot ask for the lease", { op: "leaderElection", reason: answer.error })
-    await pause(realTime, askAgainMs, signal)
+    if (!hasLogged) log.warn("cannot check access to the Lease", { op: "leaderElection", reason: response.error })
+    await pause(realTime, accessRetryMs, signal)
   }
 }
 
 /**
- * An API server that has just started forbids everything until it has read the roles. Two controllers that took its word for
- * good would both be at work, and give one address to two Services. False: we are to stop.
+ * Waits until the Lease is allowed, and returns false if aborted. A starting API server denies everything briefly.
+ * Without this check, two controllers could stay active and assign an address twice.
  */
-async function permissionAfterAll(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
-  for (let waitMs = askAgainMs; !signal.aborted; waitMs = Math.min(2 * waitMs, rarelyMs)) {
+async function waitForLeaseAccess(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
+  for (let waitMs = accessRetryMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxAccessRetryMs)) {
     await pause(realTime, waitMs, signal)
-    if (!signal.aborted && (await permission(cluster, namespace, signal, log)).yes) return !signal.aborted
+    if (!signal.aborted && (await checkLeaseAccess(cluster, namespace, signal, log)).yes) return !signal.aborted
   }
   return false
 }
@@ -184,6 +188,6 @@ const timings = (leaseDurationMs: number) => ({
 function durationOf(text: string): number {
   const ms = parseDurationMs(text)
   if (ms === undefined || ms < 1_000 || ms > 3_600_000)
-    throw new UserError(`--leader-elect-lease-duration: ${JSON.stringify(text)} is no duration between 1s and 1h`)
+    throw new UserError(`--leader-elect-lease-duration: ${JSON.stringify(text)} is not a duration between 1s and 1h`)
   return ms
 }

@@ -3,19 +3,20 @@ import { plainText, shortened } from "../common/plain-text.ts"
 import type { Log } from "../supervision/actor.ts"
 import { findLogCaller } from "./log-caller.ts"
 
-/** Each with how much it tells. */
+/** Severity thresholds. */
 const levels = { all: 0, debug: 0, info: 1, warn: 2, error: 3, none: 4 } as const
+/** A value of `--log-level`. */
 export type LogLevel = keyof typeof levels
 
 export const isLogLevel = (text: string): text is LogLevel => Object.hasOwn(levels, text)
 
-/** Of one text in a line, and of one list. What others wrote may be of any length. */
-const longestText = 2_000
-const longestList = 200
+/** Strings and lists are truncated, because they can come from untrusted input. */
+const maxTextLength = 2_000
+const maxListLength = 200
 
 /**
- * One JSON object a line, in MetalLB's keys: `level`, `ts`, `caller`, then what the event has, and `msg`. Written
- * synchronously, so that the last line before an exit is not lost; each thread has a log of its own.
+ * Creates a logger that writes JSON lines with MetalLB's keys (`level`, `ts`, `caller`, `msg`). Writes are synchronous,
+ * so the last line before an exit is not lost.
  */
 export function jsonLog(level: LogLevel, fd = 1): Log {
   const line =
@@ -29,45 +30,48 @@ export function jsonLog(level: LogLevel, fd = 1): Log {
   return { debugs, debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") }
 }
 
-/** The same with no text and no list longer than a person reads. */
-function cut<T>(value: T): T
-function cut(value: unknown): unknown {
-  if (typeof value === "string") return shortened(value, longestText)
+/** Truncates long strings and lists, recursively. */
+function truncate<T>(value: T): T
+function truncate(value: unknown): unknown {
+  if (typeof value === "string") return shortened(value, maxTextLength)
   if (Array.isArray(value)) {
-    const left = value.length - longestList
-    return [...value.slice(0, longestList).map((item: unknown) => cut(item)), ...(left > 0 ? [`… ${left} more`] : [])]
+    const left = value.length - maxListLength
+    return [
+      ...value.slice(0, maxListLength).map((item: unknown) => truncate(item)),
+      ...(left > 0 ? [`… ${left} more`] : []),
+    ]
   }
-  // Others, as an Error, know themselves how they are written.
+  // Class instances, such as errors, are serialized later.
   if (value === null || typeof value !== "object" || Object.getPrototypeOf(value) !== Object.prototype) return value
-  return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, cut(member)]))
+  return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, truncate(member)]))
 }
 
 function jsonText(line: object): string {
   const plain = (_: string, value: unknown) => {
-    if (value instanceof Error) return shortened(value.message, longestText)
+    if (value instanceof Error) return shortened(value.message, maxTextLength)
     return typeof value === "bigint" ? String(value) : value
   }
   try {
-    return JSON.stringify(cut(line), plain)
+    return JSON.stringify(truncate(line), plain)
   } catch (error) {
-    // Something in it contains itself. The rest is worth its line.
+    // A field is circular. The string fields are still logged.
     const texts = Object.entries(line).filter(([, value]) => typeof value === "string")
-    return JSON.stringify({ ...cut(Object.fromEntries(texts)), unreadable: String(error).split("\n")[0] })
+    return JSON.stringify({ ...truncate(Object.fromEntries(texts)), unreadable: String(error).split("\n")[0] })
   }
 }
 
 const clock = new Int32Array(new SharedArrayBuffer(4))
-/** A reader that stands still for longer loses lines: a daemon has more to do than to write its log. */
-const waits = { ms: 5, most: 20 }
+/** A line is dropped if the reader is blocked for longer. */
+const waits = { ms: 5, max: 20 }
 
-/** All of the line or, where nobody reads any more, none of what is left. */
+/** Writes a line, and drops the rest if the pipe stays full or is closed. */
 function write(fd: number, text: string): void {
   let rest = Buffer.from(text)
-  for (let waited = 0; rest.length > 0 && waited < waits.most; ) {
+  for (let waited = 0; rest.length > 0 && waited < waits.max; ) {
     try {
       rest = rest.subarray(fs.writeSync(fd, rest))
     } catch (error) {
-      // A full pipe is said to be so where it does not block.
+      // A full non-blocking pipe returns EAGAIN.
       if ((error as NodeJS.ErrnoException).code !== "EAGAIN") return
       Atomics.wait(clock, 0, 0, waits.ms)
       waited++

@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../common/result.ts"
 
 export const memberlistFile = "/etc/metallb/memberlist/config.json"
 
-/** MetalLB's key → ours. `HandoffQueueDepth` and `QueueCheckInterval` are about queues that we do not have. */
+/** Maps MetalLB's keys to our settings. Troupe has no queues for `HandoffQueueDepth` and `QueueCheckInterval`. */
 const keys: Readonly<Record<string, { readonly field: keyof Settings | undefined; readonly kind: Kind }>> = {
   TCPTimeout: { field: "tcpTimeoutMs", kind: "duration" },
   PushPullInterval: { field: "pushPullIntervalMs", kind: "duration" },
@@ -29,31 +29,30 @@ const keys: Readonly<Record<string, { readonly field: keyof Settings | undefined
 type Kind = "duration" | "number" | "boolean"
 
 /**
- * MetalLB's memberlist configuration: its keys, in any case, over the LAN profile. Every key is meant to be there. A
- * missing duration is an error as with MetalLB; so are a missing number or boolean, which MetalLB takes for 0 and false,
- * and a gossip of nobody is not what anyone wanted. The error names the key.
+ * Parses MetalLB's memberlist configuration over the LAN profile. Keys are case-insensitive, and all are required.
+ * MetalLB would read a missing number as 0, which can disable gossip. The error names the key.
  */
-export function memberlistSettings(text: string): Result<Settings, string> {
-  let given: unknown
+export function parseMemberlistSettings(text: string): Result<Settings, string> {
+  let parsed: unknown
   try {
-    given = JSON.parse(text)
+    parsed = JSON.parse(text)
   } catch {
     return err("this is no JSON")
   }
-  if (typeof given !== "object" || given === null || Array.isArray(given)) return err("this is no JSON object")
-  const byName = new Map(Object.entries(given).map(([key, value]) => [key.toLowerCase(), value as unknown]))
+  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return err("not a JSON object")
+  const byName = new Map(Object.entries(parsed).map(([key, value]) => [key.toLowerCase(), value as unknown]))
   const settings: Record<string, number | boolean> = { ...settingsOf("lan") }
   for (const [key, { field, kind }] of Object.entries(keys)) {
     const value = byName.get(key.toLowerCase())
     if (value === undefined) return err(`${key} is missing`)
     const read = readers[kind](value)
-    if (read === undefined) return err(`${key}: ${JSON.stringify(value)} is ${wanted[kind]}`)
+    if (read === undefined) return err(`${key}: ${JSON.stringify(value)} is ${typeErrors[kind]}`)
     if (field !== undefined) settings[field] = read
   }
   return ok(settings as unknown as Settings)
 }
 
-const wanted: Readonly<Record<Kind, string>> = {
+const typeErrors: Readonly<Record<Kind, string>> = {
   duration: 'no duration such as "500ms"',
   number: "no whole number",
   boolean: "neither true nor false",

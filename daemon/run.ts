@@ -3,59 +3,59 @@ import { returnUnusedMemory } from "../io/unused-memory.ts"
 import type { AccessCheck } from "../kubernetes/client/access.ts"
 import type { System } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
-import type { Begun } from "./begin.ts"
+import type { DaemonContext } from "./context.ts"
 import { actorsHandler, killHandler } from "./http/debug.ts"
 import { healthHandler } from "./http/health.ts"
 import { metricsHandler, openMetrics } from "./http/metrics-port.ts"
 import { profilingAddress, startProfiling } from "./http/profiling.ts"
-import { type Handler, serve } from "./http/serve.ts"
-import type { Why } from "./signals.ts"
+import { type HttpHandler, serve } from "./http/serve.ts"
+import type { ShutdownCause } from "./signals.ts"
 
-export interface Running {
-  readonly begun: Begun
+export interface RunOptions {
+  readonly context: DaemonContext
   readonly system: System
   readonly notReady: () => string | undefined | Promise<string | undefined>
-  /** What `/readyz` says when it is; `ok` unless given. */
+  /** The body of a successful `/readyz`. Default `ok`. */
   readonly readyText?: () => string
   readonly metrics: () => Promise<string>
-  /** Who may see them. */
+  /** Authorizes requests to the metrics port. */
   readonly access: AccessCheck
-  /** More questions that the debug socket answers, and the health port for those on this host. */
-  readonly handlers: readonly Handler[]
+  /** Handlers of the debug socket, and of the health port for local clients. */
+  readonly handlers: readonly HttpHandler[]
   /** Run before `handlers` on the health port, which every local user can reach. The debug socket is for its owner only. */
-  readonly guards?: readonly Handler[]
-  /** Those that change something: the debug socket alone. */
-  readonly socketHandlers?: readonly Handler[]
-  /** What is to be done before the actors stop: say good-bye to peers. */
+  readonly guards?: readonly HttpHandler[]
+  /** Handlers that change state. Only the debug socket serves them. */
+  readonly socketHandlers?: readonly HttpHandler[]
+  /** Runs before the actors stop, to shut down gracefully toward peers. */
   readonly beforeStop: () => Promise<void>
 }
 
-/** Opens the other ports, then runs until a signal or until the tree gives up; gives the exit code. */
-export async function runUntilStopped(running: Running): Promise<number> {
-  const { begun, system } = running
-  const { log } = begun
-  if (process.platform === "linux" && begun.simulation === undefined) returnUnusedMemory()
+/** Opens the remaining ports, and runs until a signal arrives or the root supervisor fails. Returns the exit code. */
+export async function runUntilStopped(running: RunOptions): Promise<number> {
+  const { context, system } = running
+  const { log } = context
+  if (process.platform === "linux" && context.simulation === undefined) returnUnusedMemory()
   try {
     openPorts(running)
-    const why = await Promise.race([begun.signalled, gaveUp(system)])
-    if (why.gaveUp) log.error("the tree of actors gave up", { op: "shutdown", error: why.reason })
-    log.info("starting shutdown", { op: "shutdown", reason: why.reason })
-    begun.answer([healthHandler(() => "it is shutting down")])
-    if (!why.gaveUp) await running.beforeStop()
-    return why.gaveUp ? 1 : 0
+    const shutdown = await Promise.race([context.signalled, waitForFailure(system)])
+    if (shutdown.gaveUp) log.error("the root supervisor failed", { op: "shutdown", error: shutdown.reason })
+    log.info("starting shutdown", { op: "shutdown", reason: shutdown.reason })
+    context.answer([healthHandler(() => "it is shutting down")])
+    if (!shutdown.gaveUp) await running.beforeStop()
+    return shutdown.gaveUp ? 1 : 0
   } finally {
     // Simulated actors end with their host, and can no longer answer.
-    if (begun.simulation === undefined) await system.stop()
+    if (context.simulation === undefined) await system.stop()
   }
 }
 
-/** All of them are for those who watch. The work of the daemon has begun, and waits for none. */
-function openPorts({ begun, system, ...running }: Running): void {
-  const { flags, log, tls, ports } = begun
+/** Opens the metrics, debug and profiling ports in the background. */
+function openPorts({ context, system, ...running }: RunOptions): void {
+  const { flags, log, tls, ports } = context
   const health = healthHandler(running.notReady, running.readyText)
-  const about = [...running.handlers, actorsHandler(system)]
+  const debugHandlers = [...running.handlers, actorsHandler(system)]
   const metrics = metricsHandler(running.metrics)
-  begun.answer([health, ...[...(running.guards ?? []), ...about, metrics].map(localOnly)])
+  context.answer([health, ...[...(running.guards ?? []), ...debugHandlers, metrics].map(localOnly)])
 
   const port = flags.number("port")
   if (port !== 0) {
@@ -70,7 +70,7 @@ function openPorts({ begun, system, ...running }: Running): void {
   const socket = flags.text("debug-socket")
   if (socket !== "") {
     const changing = [...(running.socketHandlers ?? []), killHandler(system, flags.boolean("debug-kill"))]
-    ports.keepOpen("debug", () => serve({ socket }, [health, ...about, metrics, ...changing]))
+    ports.keepOpen("debug", () => serve({ socket }, [health, ...debugHandlers, metrics, ...changing]))
   }
   const profiled = flags.text("pprof-bind-address")
   if (profiled !== "") {
@@ -102,16 +102,13 @@ function whenStarted(action: () => void): void {
   }, startCheckMs).unref()
 }
 
-/**
- * Who reaches our loopback address is on this host, or may forward ports to us. Nobody else learns the names of Services,
- * pools and peers.
- */
+/** Restricts a handler to local processes and port forwarding, because it reveals Services, pools and peers. */
 const localOnly =
-  (handler: Handler): Handler =>
-  (asked) =>
-    asked.local ? handler(asked) : undefined
+  (handler: HttpHandler): HttpHandler =>
+  (request) =>
+    request.local ? handler(request) : undefined
 
-async function gaveUp(system: System): Promise<Why> {
+async function waitForFailure(system: System): Promise<ShutdownCause> {
   const exit = await system.exited
   return { reason: `${exit.path}: ${exit.error ?? exit.reason}`, gaveUp: true }
 }

@@ -1,20 +1,21 @@
 import type { Log } from "../supervision/actor.ts"
 import type { FlagValues } from "./flags/parse.ts"
 
-export interface Why {
+/** The cause of a shutdown. */
+export interface ShutdownCause {
   readonly reason: string
-  /** The daemon itself could not go on. */
+  /** True if the daemon failed, and false if it was asked to stop. */
   readonly gaveUp: boolean
 }
 
-/** A shutdown ends sooner. One that does not hangs, and the next signal ends the process. */
-const longestShutdownMs = 15_000
+/** After this time, another signal ends the process at once. */
+const shutdownTimeoutMs = 15_000
 
 /**
- * The first signal begins the shutdown. Later ones change nothing while it lasts: Ctrl-C, systemd and whoever signals a
- * process group may send two, and the second must not cut the hand-over short.
+ * Resolves on the first termination signal. Repeated signals are ignored for 15 s, so that they do not interrupt the
+ * handover.
  */
-export function signalled(log: Log, flags: Pick<FlagValues, "boolean">): Promise<Why> {
+export function waitForSignal(log: Log, flags: Pick<FlagValues, "boolean">): Promise<ShutdownCause> {
   return new Promise((resolve) => {
     let firstMs: number | undefined
     for (const signal of ["SIGINT", "SIGQUIT", "SIGTERM"] as const) {
@@ -22,7 +23,7 @@ export function signalled(log: Log, flags: Pick<FlagValues, "boolean">): Promise
         if (firstMs === undefined) {
           firstMs = performance.now()
           resolve({ reason: signal, gaveUp: false })
-        } else if (performance.now() - firstMs > longestShutdownMs) {
+        } else if (performance.now() - firstMs > shutdownTimeoutMs) {
           log.error("the shutdown hangs; this process ends now", { op: "shutdown", reason: signal })
           process.exit(1)
         }

@@ -3,44 +3,48 @@ import { parse } from "yaml"
 import { compilePattern } from "../actors/layer2/selection.ts"
 import type { Settings } from "../cluster/swim/settings.ts"
 import { UserError } from "../common/user-error.ts"
-import { memberlistFile, memberlistSettings } from "./memberlist-file.ts"
+import { memberlistFile, parseMemberlistSettings } from "./memberlist-file.ts"
 
 export const excludeFile = "/etc/metallb/excludel2.yaml"
 
 /**
- * The interfaces that layer 2 leaves alone, as one regular expression over their names, from the file that MetalLB's
- * manifests mount. No file: nothing is excluded.
+ * Reads MetalLB's list of interfaces to exclude from layer 2, as one regular expression. Returns undefined if there is
+ * none.
+ * @throws {UserError} if the file is invalid.
  */
 export function excludedInterfaces(file = excludeFile): string | undefined {
-  const text = readIfThere(file)
+  const text = readIfExists(file)
   if (text === undefined) return undefined
-  const wrong = (why: string) =>
-    new UserError(`failed to parse announcedInterfacesToExclude from configMap: ${file}: ${why}`)
+  const invalid = (reason: string) =>
+    new UserError(`failed to parse announcedInterfacesToExclude from configMap: ${file}: ${reason}`)
   let list: unknown
   try {
     list =
       (parse(text.toString("utf8")) as { announcedInterfacesToExclude?: unknown } | null)
         ?.announcedInterfacesToExclude ?? []
   } catch {
-    throw wrong("this is no YAML")
+    throw invalid("invalid YAML")
   }
-  if (!Array.isArray(list) || !list.every((one) => typeof one === "string")) throw wrong("this is no list of texts")
+  if (!Array.isArray(list) || !list.every((one) => typeof one === "string")) throw invalid("not a list of strings")
   const pattern = list.length === 0 ? undefined : list.map((one) => `(${one})`).join("|")
   const compiled = compilePattern("excludeInterfaces", pattern)
-  if (!compiled.ok) throw wrong(compiled.error.message)
+  if (!compiled.ok) throw invalid(compiled.error.message)
   return pattern
 }
 
-/** How gossip is tuned, when MetalLB's file is mounted; then the profile of the flags has no effect. */
+/**
+ * Reads MetalLB's memberlist file, which overrides `--ml-wan-config`. Returns undefined if it is missing.
+ * @throws {UserError} if the file is invalid.
+ */
 export function memberlistFromFile(file = memberlistFile): Settings | undefined {
-  const text = readIfThere(file)
+  const text = readIfExists(file)
   if (text === undefined) return undefined
-  const settings = memberlistSettings(text.toString("utf8"))
+  const settings = parseMemberlistSettings(text.toString("utf8"))
   if (!settings.ok) throw new UserError(`failed to load memberlist config: ${file}: ${settings.error}`)
   return settings.value
 }
 
-function readIfThere(file: string): Buffer | undefined {
+function readIfExists(file: string): Buffer | undefined {
   try {
     return fs.readFileSync(file)
   } catch (error) {

@@ -10,7 +10,7 @@ import { resolveConfig } from "../cluster/gossip-config.ts"
 import { markVersion } from "../cluster/speaker-mark.ts"
 import { descriptorTable } from "../io/descriptors.ts"
 import { collectWithoutHelpers } from "../io/priority.ts"
-import { accessCheck } from "../kubernetes/client/access.ts"
+import { createAccessCheck } from "../kubernetes/client/access.ts"
 import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
@@ -30,12 +30,12 @@ import { awaitFrrSessions } from "./frr/readiness.ts"
 import { stepDownCounter, stepDownsOf } from "./threads/real-time.ts"
 import { threadModule } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
-import type { Begun } from "./begin.ts"
-import { type BgpBackend, bgpBackend, frrBeside, frrEntry } from "./bgp-backend.ts"
-import { tooLittleMemory } from "./memory-limit.ts"
+import type { DaemonContext } from "./context.ts"
+import { type BgpBackend, selectBgpBackend, connectFrrSidecar, frrEntry } from "./bgp-backend.ts"
+import { checkMemoryLimit } from "./memory-limit.ts"
 import { commonMetrics, eventMetrics, scrape } from "./metrics/metrics.ts"
 import { drainHandler, drainStatusHandler } from "./drain.ts"
-import { ProbeDoor } from "./probe.ts"
+import { ProbeEndpoint } from "./probe.ts"
 import { openWitness } from "./witness/open.ts"
 import { runUntilStopped } from "./run.ts"
 import { json, text } from "./http/serve.ts"
@@ -43,7 +43,7 @@ import { requireDebugToken } from "./http/debug-access.ts"
 import { captureHandler } from "./capture.ts"
 import { startHistory } from "./history.ts"
 import { gossipMetrics } from "./metrics/gossip.ts"
-import { gossipSecret } from "./gossip-secret.ts"
+import { loadGossipSecret } from "./gossip-secret.ts"
 import { excludedInterfaces, memberlistFromFile } from "./speaker-files.ts"
 import { speakerMetrics, speakerWork } from "./metrics/speaker.ts"
 import { workMetrics, workOf } from "./metrics/work.ts"
@@ -55,24 +55,27 @@ import { conflictDetectorActor } from "../actors/address-probe/conflict-detector
 
 /** For an API server on a node that this speaker does not probe. A silent node triggers a check at once. */
 const apiHealthCheckMs = 2_000
-const answerWithinMs = 2_000
-/** Longer than any question takes, so that the speaker can still say what it has not seen. */
+const replyTimeoutMs = 2_000
+/** Longer than any probe's own timeout, so that the speaker can report that timeout. */
 const probedWithinMs = 29_000
 
-/** Threads that must be punctual, and how often each has lost its real-time priority. */
+/** Counts how often each time-critical thread has lost its real-time priority. */
 const stepDowns = { layer2: stepDownCounter(), bfd: stepDownCounter() }
 
-/** `troupe speaker`: gives the exit code. */
-export async function speakerMain(begun: Begun): Promise<number> {
-  const { flags, log, namespace } = begun
+/**
+ * Runs the speaker until it stops, and returns the exit code.
+ * @throws {UserError} if a flag or the kubeconfig is invalid.
+ */
+export async function speakerMain(context: DaemonContext): Promise<number> {
+  const { flags, log, namespace } = context
   const nodeName = flags.text("node-name")
   if (nodeName === "") throw new UserError("must specify --node-name or METALLB_NODE_NAME")
-  const narrow = tooLittleMemory(process.constrainedMemory())
-  if (narrow !== undefined) log.error(narrow, { op: "startup" })
-  const backend = bgpBackend(process.env["METALLB_BGP_TYPE"], flags, namespace)
+  const memoryWarning = checkMemoryLimit(process.constrainedMemory())
+  if (memoryWarning !== undefined) log.error(memoryWarning, { op: "startup" })
+  const backend = selectBgpBackend(process.env["METALLB_BGP_TYPE"], flags, namespace)
   collectWithoutHelpers()
-  const threads = threadsOf(flags, begun.logLevel)
-  const gossip = gossipConfig(flags, nodeName, begun.logLevel)
+  const threads = threadsOf(flags, context.logLevel)
+  const gossip = gossipConfig(flags, nodeName, context.logLevel)
   if (!gossip) {
     log.info("not starting fast dead node detection (memberlist), need ml-bindaddr / ml-labels config")
     log.info("when memberlist is disabled, the speaker pods must run on all nodes")
@@ -81,57 +84,62 @@ export async function speakerMain(begun: Begun): Promise<number> {
   const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   const witness = openWitness(flags, process.env)
-  // The other threads do not wait for the key. The ring of this cluster is never joined without it.
-  const secret = gossip && gossipSecret(cluster.value, begun)
+  // Only the gossip thread waits for the key.
+  const secret = gossip && loadGossipSecret(cluster.value, context)
   const keyed = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
-  const beside = backend.kind === "frr" ? frrBeside(flags, begun.logLevel, log) : undefined
+  const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
   const api = kubernetesClusterApi(cluster.value, {
     namespace,
     podName: flags.text("pod-name"),
     isSpeaker: true,
-    ...(beside && { readExtras: (text) => beside.extras(text) }),
+    ...(sidecar && { readExtras: (text) => sidecar.extras(text) }),
     log,
   })
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
-  const frr = backend.kind === "frr-k8s" ? api.frrK8s({ namespace: backend.namespace, nodeName }) : beside
-  // What this node has told frr-k8s before would stay in force, and FRR and this speaker would take the session from each other.
-  const toldBefore = flags.text("frrk8s-namespace")
-  if (backend.kind !== "frr-k8s" && toldBefore !== "") api.frrK8s({ namespace: toldBefore, nodeName }).desire(undefined)
+  const frr = backend.kind === "frr-k8s" ? api.frrK8s({ namespace: backend.namespace, nodeName }) : sidecar
+  // Removes an FRRConfiguration left by the frr-k8s backend. Otherwise FRR and this speaker would compete for the
+  // session.
+  const frrK8sNamespace = flags.text("frrk8s-namespace")
+  if (backend.kind !== "frr-k8s" && frrK8sNamespace !== "")
+    api.frrK8s({ namespace: frrK8sNamespace, nodeName }).desire(undefined)
   const system = startSystem({
     name: "speaker",
-    environment: begun.simulation?.environment ?? realEnvironment(),
+    environment: context.simulation?.environment ?? realEnvironment(),
     log,
     crashed: (...crash) => history.crashed(...crash),
   })
-  const history = startHistory(system, begun, { component: "speaker", name: nodeName })
+  const history = startHistory(system, context, { component: "speaker", name: nodeName })
   const capturing = captureHandler(system, {
     isAllowed: flags.boolean("capture"),
     gossip: gossip && { address: gossip.bindAddress, port: gossip.bindPort },
-    logLevel: begun.logLevel,
+    logLevel: context.logLevel,
   })
   const config: SpeakerConfig = omitUndefined({
     nodeName,
     api,
     threads: omitUndefined({
       ...threads,
-      ...bgpThreads(backend, frr, begun.logLevel),
+      ...bgpThreads(backend, frr, context.logLevel),
       gossip: gossip && thread("gossip", keyed),
     }),
     frr: backend.kind === "native" ? undefined : { mode: backend.kind, secrets: backend.secrets },
     loadBalancerClass: flags.text("lb-class") || undefined,
     ignoreExcludeLoadBalancer: flags.boolean("ignore-exclude-lb"),
-    wire: { liveness: flags.boolean("layer2-liveness"), strangers: strangersOf(flags.text("layer2-conflicts")) },
+    wire: {
+      liveness: flags.boolean("layer2-liveness"),
+      strangers: parseConflictPolicy(flags.text("layer2-conflicts")),
+    },
     witness,
     memberlistLabels: gossip ? flags.text("ml-labels") : undefined,
     history: history.ref,
     nodeWatch: gossip && portsOf(flags, gossip.bindPort),
   })
-  const entries = begun.simulation?.inlineThreads(config.threads) ?? config.threads
+  const entries = context.simulation?.inlineThreads(config.threads) ?? config.threads
   system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
   const store = openConfigMapStore(cluster.value, namespace, probeConfigMap, log)
-  const detector = begun.simulation
+  const detector = context.simulation
     ? ({ kind: "inline", actor: conflictDetectorActor, config: {} } as const)
-    : detectorThread(begun.logLevel)
+    : detectorThread(context.logLevel)
   system.spawn({ id: "address-probe", actor: addressProbeActor, config: { nodeName, api, store, detector } })
   const speaker = refTo<SpeakerMessage>("/speaker")
   secret?.follow((keyring) => system.send(speaker, { kind: "keyring", keyring }))
@@ -145,7 +153,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
   }
   const frrSessions = frr && awaitFrrSessions(realTime)
   const drainStatus = () => askSpeaker<DrainStatus>(system, speaker, (replyTo) => ({ kind: "drain-status", replyTo }))
-  const probing = new ProbeDoor((service, questions, targets) =>
+  const probing = new ProbeEndpoint((service, questions, targets) =>
     askSpeaker<Probed>(
       system,
       speaker,
@@ -155,21 +163,21 @@ export async function speakerMain(begun: Begun): Promise<number> {
   )
   try {
     return await runUntilStopped({
-      begun,
+      context,
       system,
       notReady: async () => {
         const sessionsDue = frrSessions?.isReady() === false
         const seen = synced && configured && !sessionsDue ? undefined : await status()
-        if (!synced) return "the API server has not told everything yet"
-        // The speakers that run have the last valid one. A rolling update that went on would end them all.
+        if (!synced) return "waiting for the initial sync with the API server"
+        // This stops a rolling update, because only the running speakers still have the last valid configuration.
         if (!configured) return "the configuration is invalid, and this node has no valid one from before"
-        if (sessionsDue && seen === undefined) return "the speaker has not said how its BGP sessions stand"
+        if (sessionsDue && seen === undefined) return "the state of the BGP sessions is not known yet"
         return secret?.missing() ?? (seen && frrSessions?.missing(seen.sessions))
       },
       metrics: () =>
         scrape(async (to) => {
           commonMetrics(to, system, cluster.value)
-          begun.ports.metrics(to)
+          context.ports.metrics(to)
           probing.metrics(to)
           await history.metrics(to)
           const own = await askSpeaker<SpeakerMetrics>(system, speaker, (replyTo) => ({ kind: "metrics", replyTo }))
@@ -193,7 +201,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
           ])
           eventMetrics(to, api.eventCounts())
         }),
-      access: accessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
+      access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
       guards: [requireDebugToken(cluster.value, namespace)],
       handlers: [
         async ({ path, query }) =>
@@ -210,7 +218,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
         },
         drainStatusHandler(drainStatus),
         ({ path }) =>
-          begun.simulation && path === "/debug/probe" ? text("a simulated network cannot be probed", 501) : undefined,
+          context.simulation && path === "/debug/probe" ? text("a simulated network cannot be probed", 501) : undefined,
         probing.handler,
         history.handler,
         capturing,
@@ -225,7 +233,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
         await system.ask<SpeakerMessage, { readonly kind: "shut-down" }>(
           speaker,
           (replyTo) => ({ kind: "shutdown", replyTo }),
-          answerWithinMs,
+          replyTimeoutMs,
         )
         await history.stopping()
       },
@@ -233,7 +241,7 @@ export async function speakerMain(begun: Begun): Promise<number> {
   } finally {
     secret?.stop()
     witness?.store.close()
-    beside?.stop()
+    sidecar?.stop()
     await api.stop()
     await cluster.value.close()
   }
@@ -241,7 +249,10 @@ export async function speakerMain(begun: Begun): Promise<number> {
 
 const kubeletPort = 10_250
 
-/** Speakers open the port for health probes to their own node alone. So other nodes' kernels refuse it, and nobody is disturbed. */
+/**
+ * The health port listens only on loopback, so a probe from another node is refused by the kernel and disturbs no
+ * program.
+ */
 const portsOf = (flags: FlagValues, gossipPort = 7946) => ({
   quiet: flags.number("health-probe-port") || 17_472,
   others: [gossipPort, kubeletPort],
@@ -251,13 +262,13 @@ async function askSpeaker<R>(
   system: System,
   speaker: ActorRef<SpeakerMessage>,
   make: (replyTo: ActorRef<R>) => SpeakerMessage,
-  withinMs = answerWithinMs,
+  withinMs = replyTimeoutMs,
 ): Promise<R | undefined> {
-  const asked = await system.ask(speaker, make, withinMs)
-  return asked.ok ? asked.value : undefined
+  const reply = await system.ask(speaker, make, withinMs)
+  return reply.ok ? reply.value : undefined
 }
 
-function strangersOf(text: string): "defend" | "cease" {
+function parseConflictPolicy(text: string): "defend" | "cease" {
   if (text === "defend" || text === "cease") return text
   throw new UserError(`layer2-conflicts: ${JSON.stringify(text)} is neither defend nor cease`)
 }
@@ -275,7 +286,7 @@ const detectorThread = (logLevel: LogLevel) =>
     }),
   )
 
-/** FRR watches the paths of its sessions itself. */
+/** FRR runs BFD itself, so it needs no BFD thread. */
 function bgpThreads(
   backend: BgpBackend,
   frr: FrrHost | undefined,
@@ -309,7 +320,7 @@ function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["t
   return { layer2: thread("layer2", layer2), observer: thread("probe", observer) }
 }
 
-/** An empty text finds no interface. */
+/** Validates an interface pattern. An empty pattern matches nothing. */
 function interfacesOf(flags: FlagValues, flag: string, field: InterfacePattern): string {
   const pattern = flags.text(flag)
   const compiled = compilePattern(field, pattern)
@@ -317,7 +328,7 @@ function interfacesOf(flags: FlagValues, flag: string, field: InterfacePattern):
   return pattern
 }
 
-/** Undefined: no gossip. */
+/** Returns undefined if gossip is disabled. */
 function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
   const bindAddress = flags.text("ml-bindaddr")
   if (bindAddress === "" || flags.text("ml-labels") === "") return undefined

@@ -1,19 +1,19 @@
 import { UserError } from "../common/user-error.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { complain } from "../common/output.ts"
-import { type Begun, begin, type Daemon } from "./begin.ts"
-import { fatalInLog } from "./fatal.ts"
+import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
+import { logFatalError } from "./fatal.ts"
 
-export interface Program extends Daemon {
-  /** Runs until somebody wants the process to end, and gives the exit code. */
-  readonly run: (begun: Begun) => Promise<number>
+export interface DaemonProgram extends DaemonDefinition {
+  /** Runs until shutdown, and returns the exit code. */
+  readonly run: (context: DaemonContext) => Promise<number>
 }
 
-/** Is one of the daemons until it ends, and the process with it. Most of its code is loaded after the health port is open. */
-export async function startDaemon(program: Program, args: readonly string[]): Promise<never> {
+/** Runs a daemon and then exits the process. Most of its code is loaded after the health port is open. */
+export async function startDaemon(program: DaemonProgram, args: readonly string[]): Promise<never> {
   try {
-    // At once: all is closed, and a Pod that ends has little time.
-    process.exit(await fatalInLog(runDaemon(program, args)))
+    // Exits at once, because the termination grace period is short.
+    process.exit(await logFatalError(runDaemon(program, args)))
   } catch (error) {
     if (!(error instanceof UserError)) throw error
     complain(`troupe: ${error.message}`)
@@ -21,17 +21,17 @@ export async function startDaemon(program: Program, args: readonly string[]): Pr
   }
 }
 
-async function runDaemon({ run, ...daemon }: Program, args: readonly string[]): Promise<number> {
-  const begun = begin(daemon, args)
-  if (begun === undefined) return exitCode.fine
-  const { ports, log, flags } = begun
+async function runDaemon({ run, ...daemon }: DaemonProgram, args: readonly string[]): Promise<number> {
+  const context = initializeDaemon(daemon, args)
+  if (context === undefined) return exitCode.fine
+  const { ports, log, flags } = context
   try {
-    const code = await run(begun)
+    const code = await run(context)
     log.info("done", { op: "shutdown" })
     return code
   } finally {
     await ports.close()
-    // Nobody waits for it any more; open, it would keep the process.
+    // An open stdin would keep the process alive.
     if (flags.boolean("exit-with-stdin")) process.stdin.destroy()
   }
 }

@@ -1,20 +1,24 @@
 import type { KeyPair } from "../kubernetes/certificates/certificates.ts"
 import { rotateCertificates } from "../kubernetes/certificates/rotation.ts"
 import type { Cluster } from "../kubernetes/client/cluster.ts"
-import { webhooks } from "../kubernetes/webhooks/handler.ts"
+import { createWebhooks } from "../kubernetes/webhooks/handler.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
-import type { Begun } from "./begin.ts"
-import { followCertificateFiles } from "./http/certificate-files.ts"
+import type { DaemonContext } from "./context.ts"
+import { watchCertificateFiles } from "./http/certificate-files.ts"
 import type { Exporter } from "./metrics/exporter.ts"
-import type { Port } from "./http/ports.ts"
-import { type Head, serve } from "./http/serve.ts"
-import { type MeasuredWebhooks, measuredWebhooks } from "./metrics/webhook.ts"
-import { type Work, workOf } from "./metrics/work.ts"
+import type { HttpPort } from "./http/ports.ts"
+import { type RequestHead, serve } from "./http/serve.ts"
+import { type MeasuredWebhooks, instrumentWebhooks } from "./metrics/webhook.ts"
+import { type WorkQueueMetrics, workOf } from "./metrics/work.ts"
 
 export type WebhookMode = "enabled" | "disabled" | "onlywebhook"
 
+/**
+ * Parses `--webhook-mode`.
+ * @throws {UserError} if it is invalid.
+ */
 export function webhookMode(flags: FlagValues): WebhookMode {
   const mode = flags.text("webhook-mode")
   if (mode !== "enabled" && mode !== "disabled" && mode !== "onlywebhook") {
@@ -25,8 +29,8 @@ export function webhookMode(flags: FlagValues): WebhookMode {
 
 export interface WebhookServer {
   readonly metrics: (to: Exporter) => void
-  /** Keeping the certificates. */
-  readonly work: () => readonly Work[]
+  /** Returns the metrics of the certificate rotator. */
+  readonly work: () => readonly WorkQueueMetrics[]
   readonly stop: () => Promise<void>
 }
 
@@ -35,15 +39,15 @@ const bodyLimitBytes = 16 * 1024 * 1024
 const bodyBudgetBytes = 2 * bodyLimitBytes
 
 /**
- * Answers the API server's webhook calls as soon as there is a certificate for it. What fails here is said and tried
- * again, and never in the way of assigning addresses. Undefined in the mode `disabled`.
+ * Serves the webhooks once a certificate exists. Failures are logged and retried, and never block allocation. Returns
+ * undefined in mode `disabled`.
  */
 export function startWebhooks(
   mode: WebhookMode,
   cluster: Cluster,
-  begun: Pick<Begun, "flags" | "namespace" | "tls" | "ports" | "log">,
+  context: Pick<DaemonContext, "flags" | "namespace" | "tls" | "ports" | "log">,
 ): WebhookServer | undefined {
-  const { flags, namespace, log } = begun
+  const { flags, namespace, log } = context
   if (mode === "disabled") {
     log.info(
       "webhooks are disabled: the API server checks each object by its schema and CEL rules alone; what makes a " +
@@ -55,15 +59,17 @@ export function startWebhooks(
   }
   const bgpType = process.env["METALLB_BGP_TYPE"]
   const bgpMode = bgpType === "frr" || bgpType === "frr-k8s" ? bgpType : "native"
-  const answering = webhooks({ cluster, namespace, mode: bgpMode, log })
-  const headOf = ({ method, path, header }: Head) => ({ method, path, contentType: header("content-type") })
-  const measured = measuredWebhooks(
-    (asked) => answering.answer({ ...headOf(asked), body: asked.body }),
-    (head) => answering.refuseByHead(headOf(head)),
+  const handlers = createWebhooks({ cluster, namespace, mode: bgpMode, log })
+  const headOf = ({ method, path, header }: RequestHead) => ({ method, path, contentType: header("content-type") })
+  const measured = instrumentWebhooks(
+    (request) => handlers.answer({ ...headOf(request), body: request.body }),
+    (head) => handlers.refuseByHead(headOf(head)),
   )
-  const use = webhookPort(begun, measured)
-  const rotation = flags.boolean("disable-cert-rotation") ? undefined : rotated(cluster, flags, namespace, use, log)
-  const certificates = rotation ?? followCertificateFiles(flags.text("cert-dir"), undefined, use, log)
+  const use = webhookPort(context, measured)
+  const rotation = flags.boolean("disable-cert-rotation")
+    ? undefined
+    : startRotation(cluster, flags, namespace, use, log)
+  const certificates = rotation ?? watchCertificateFiles(flags.text("cert-dir"), undefined, use, log)
   return {
     metrics(to) {
       measured.metrics(to)
@@ -71,7 +77,7 @@ export function startWebhooks(
         "troupe_webhook_requests_total",
         "Webhook requests of the API server by their outcome",
         ["path", "outcome"],
-        answering.counts().map(({ path, outcome, count }) => [[path, outcome], count]),
+        handlers.counts().map(({ path, outcome, count }) => [[path, outcome], count]),
       )
     },
     work: () => (rotation ? [workOf("cert-rotator", rotation.counts())] : []),
@@ -79,7 +85,7 @@ export function startWebhooks(
   }
 }
 
-function rotated(cluster: Cluster, flags: FlagValues, namespace: string, use: (pair: KeyPair) => void, log: Log) {
+function startRotation(cluster: Cluster, flags: FlagValues, namespace: string, use: (pair: KeyPair) => void, log: Log) {
   log.info("setting up cert rotation", { op: "startup", action: "setting up cert rotation" })
   return rotateCertificates({
     cluster,
@@ -91,21 +97,21 @@ function rotated(cluster: Cluster, flags: FlagValues, namespace: string, use: (p
   })
 }
 
-/** Opened with the first certificate; later ones are taken over. */
+/** Returns a function that opens the port with the first certificate, and installs later ones. */
 function webhookPort(
-  { flags, tls: settings, ports, log }: Pick<Begun, "flags" | "tls" | "ports" | "log">,
+  { flags, tls: settings, ports, log }: Pick<DaemonContext, "flags" | "tls" | "ports" | "log">,
   { handler, refuse }: MeasuredWebhooks,
 ): (pair: KeyPair) => void {
   const bodies = { limitBytes: bodyLimitBytes, budgetBytes: bodyBudgetBytes, refuse }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), bodies }
   let newest: KeyPair
-  let port: Port | undefined
+  let port: HttpPort | undefined
   const open = () => serve({ ...at, tls: { settings, pair: newest, http2: flags.boolean("webhook-http2") } }, [handler])
   return (pair) => {
     newest = pair
     port?.server()?.use(pair)
     port ??= ports.keepOpen("webhook", open, (server) => {
-      // It may have come while the port was being opened.
+      // The certificate may have changed while the port was opening.
       server.use(newest)
       log.info("webhooks enabled", { op: "startup", action: "webhooks enabled", port: server.port })
     })

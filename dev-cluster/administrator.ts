@@ -2,22 +2,25 @@ import { UserError } from "../common/user-error.ts"
 import { run } from "../lab/run.ts"
 import { program } from "./programs/build.ts"
 
-interface Given {
+interface CommandOptions {
   readonly input?: string
   readonly timeoutMs?: number
 }
 
-/** What people do with a cluster. Each gives what the program prints; a failure is a `UserError` with the program's words. */
+/**
+ * Runs kubectl and Helm as cluster administrator. Each method returns the standard output.
+ * @throws {UserError} with the error output if the program fails.
+ */
 export interface Administrator {
-  kubectl(args: readonly string[], given?: Given): Promise<string>
-  helm(args: readonly string[], given?: Given): Promise<string>
+  kubectl(args: readonly string[], options?: CommandOptions): Promise<string>
+  helm(args: readonly string[], options?: CommandOptions): Promise<string>
   /** `kubectl apply` of these objects. */
   apply(objects: readonly object[]): Promise<void>
 }
 
-/** Helm says that something is not ready, but not why. The Pods' own last words do. */
-async function pods(kubeconfig: string, namespace: string): Promise<string> {
-  const ask = async (...args: readonly string[]) =>
+/** Returns the Pods and their last log lines, which explain a timeout of Helm. */
+async function describePods(kubeconfig: string, namespace: string): Promise<string> {
+  const kubectl = async (...args: readonly string[]) =>
     (await run("kubectl", [`--kubeconfig=${kubeconfig}`, "--namespace", namespace, ...args], { timeoutMs: 20_000 })).out
   const last = [
     "--all-containers",
@@ -26,25 +29,26 @@ async function pods(kubeconfig: string, namespace: string): Promise<string> {
     "--max-log-requests=50",
     "--selector=app.kubernetes.io/name",
   ]
-  return `${await ask("get", "pods", "--output=wide")}\n${await ask("logs", ...last)}`
+  return `${await kubectl("get", "pods", "--output=wide")}\n${await kubectl("logs", ...last)}`
 }
 
+/** Creates an `Administrator` for the kubeconfig at this path. */
 export function administrator(kubeconfig: string): Administrator {
-  const output = async (command: string, args: readonly string[], given: Given = {}): Promise<string> => {
-    const ran = await run(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...given })
+  const output = async (command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> => {
+    const ran = await run(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...options })
     if (ran.code !== 0) throw new UserError(`${command.split("/").at(-1)} ${args.join(" ")}: ${ran.error.trim()}`)
     return ran.out
   }
-  const kubectl: Administrator["kubectl"] = (args, given) => output("kubectl", args, given)
+  const kubectl: Administrator["kubectl"] = (args, options) => output("kubectl", args, options)
   return {
     kubectl,
-    async helm(args, given) {
+    async helm(args, options) {
       try {
-        return await output(await program("helm"), args, given)
+        return await output(await program("helm"), args, options)
       } catch (error) {
         const namespace = args[args.indexOf("--namespace") + 1]
         if (!(error instanceof UserError) || !args.includes("--wait") || namespace === undefined) throw error
-        throw new UserError(`${error.message}\n${await pods(kubeconfig, namespace)}`)
+        throw new UserError(`${error.message}\n${await describePods(kubeconfig, namespace)}`)
       }
     },
     async apply(objects) {
@@ -55,7 +59,7 @@ export function administrator(kubeconfig: string): Administrator {
   }
 }
 
-/** For waiting: a command that fails is asked again. */
+/** Returns false if the command rejects with a UserError. For use in polling. */
 export async function succeeds(command: Promise<unknown>): Promise<boolean> {
   try {
     await command

@@ -9,17 +9,17 @@ import { unlessStopped, until } from "../lab/wait.ts"
 import { program, programsBuilt } from "./programs/build.ts"
 import { type Administrator, administrator, succeeds } from "./administrator.ts"
 import { proxyBinding, startControlPlane } from "./control-plane.ts"
-import { door } from "./proxy.ts"
+import { startNamespaceProxy } from "./proxy.ts"
 import { writeImages } from "./images.ts"
 import { type ClusterLayout, clusterLayout, type NodeHost } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
-import { firstProcess, node, removeCgroups } from "./node.ts"
+import { firstProcess, nodeProgram, removeCgroups } from "./node.ts"
 import { resetNetworkState, routeApi } from "./stacked.ts"
 
 /** A running Kubernetes of several nodes, with a client and a router beside them. */
-export interface Cluster extends Administrator {
+export interface DevCluster extends Administrator {
   readonly layout: ClusterLayout
-  /** Path; of an administrator. It works from the machine's own shell. */
+  /** Path of the administrator's kubeconfig. It works outside the namespaces. */
   readonly kubeconfig: string
   readonly processes: ProcessTable
   /** MAC address → node. */
@@ -28,7 +28,7 @@ export interface Cluster extends Administrator {
   inNode(node: string, command: string, args: readonly string[]): Promise<Ran>
   /** Returns the programs of the control plane that run on a host. */
   controlPlaneOn(host: string): readonly Program[]
-  /** Takes the power away: no packet leaves the node any more, no process has time for anything. */
+  /** Simulates a power loss: cuts the link, then kills all processes of the node. */
   powerOff(node: string): Promise<void>
   /** Boots it again, with empty disks. Only etcd keeps its data. */
   powerOn(node: string): Promise<void>
@@ -36,21 +36,24 @@ export interface Cluster extends Administrator {
   stop(): Promise<void>
 }
 
-export interface ClusterOptions {
+export interface DevClusterOptions {
   readonly name?: string
   readonly nodes?: number
   /** Runs etcd and the control plane on each of the first three nodes. */
   readonly stacked?: boolean
   /** The nodes have an image of FRR, from the machine's Debian packages. */
   readonly frr?: boolean
-  /** One line for people, about what was done or seen. */
+  /** Receives progress messages. */
   readonly said?: (line: string) => void
-  /** Stops a start that is under way: what was built is taken down, and the error says "interrupted". */
+  /** Aborts the start, which then cleans up and throws "interrupted". */
   readonly stopped?: AbortSignal
 }
 
-/** Builds it all; when anything fails, what was built is taken down again before the error is thrown. */
-export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+/**
+ * Starts a cluster and waits until its nodes are Ready.
+ * @throws {UserError} if a step fails, after cleaning up.
+ */
+export async function startCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, said = () => undefined } = options
   const unless = <T>(work: Promise<T>): Promise<T> => unlessStopped(options.stopped, work)
   if (!programsBuilt()) said("building Kubernetes, once on this machine: this takes some ten minutes …")
@@ -73,22 +76,22 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   try {
     removeCgroups(layout)
     await buildClusterNetwork(layout)
-    said("a switch, a client, a router")
+    said("created the switch, the client and the router")
 
     const processes = processTable(layout.directory, {
       exited: (name, how) => said(`${name} ended (${how}); it is started again`),
     })
     undo.push(() => processes.stopAll())
-    const entrance = await door(layout.controlPlane.namespace)
-    undo.push(() => entrance.close())
-    const controlPlane = await startControlPlane(layout, processes, entrance.port, stacked)
-    entrance.open(controlPlane.server)
+    const proxy = await startNamespaceProxy(layout.controlPlane.namespace)
+    undo.push(() => proxy.close())
+    const controlPlane = await startControlPlane(layout, processes, proxy.port, stacked)
+    proxy.open(controlPlane.server)
     processes.start(router(layout))
 
     const images = `${layout.directory}/images`
     await unless(writeImages(images, { frr: options.frr === true }))
-    said("the images of Troupe and of the Pods' first process")
-    const boot = (host: NodeHost) => processes.start(node(layout, host, programs, images))
+    said("built the Troupe and pause images")
+    const boot = (host: NodeHost) => processes.start(nodeProgram(layout, host, programs, images))
     layout.nodes.forEach(boot)
 
     const kubeconfig = kubeconfigPath(layout)
@@ -106,7 +109,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
         () => succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
         500,
       )
-    const lastWord = (host: string): Promise<string> =>
+    const leaseRenewTime = (host: string): Promise<string> =>
       admin.kubectl(["--namespace=kube-node-lease", "get", "lease", host, "--output=jsonpath={.spec.renewTime}"])
     for (const { name: host } of layout.nodes) await unless(nodeReady(host))
     said(`${nodes} nodes are Ready`)
@@ -138,7 +141,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
         for (const one of controlPlane.programsOn(host)) processes.start(one)
         hosts.forEach(boot)
         // A silent node stays Ready for 40 s. The request fails while etcd has no quorum.
-        const hasRenewed = async () => Date.parse(await lastWord(host).catch(() => "")) > bootedMs
+        const hasRenewed = async () => Date.parse(await leaseRenewTime(host).catch(() => "")) > bootedMs
         await until(`${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
         await nodeReady(host)
       },

@@ -8,8 +8,8 @@ import { systemNamespace } from "../lab/objects.ts"
 import { unlessStopped } from "../lab/wait.ts"
 import { keysIn } from "../ui/terminal/terminal.ts"
 import { program } from "./programs/build.ts"
-import { type Cluster, startCluster } from "./cluster.ts"
-import { demo } from "./demo.ts"
+import { type DevCluster, startCluster } from "./cluster.ts"
+import { runClusterDemo } from "./demo.ts"
 import { clusterMissing } from "./needs.ts"
 import { stackedPackages } from "./stacked.ts"
 import { addService, application, configure, installTroupe, speakers } from "./troupe.ts"
@@ -19,17 +19,17 @@ interface Options {
   readonly nodes: string
   readonly stacked?: boolean
   readonly script?: string
-  /** False: a Kubernetes alone, for whoever wants to install Troupe by hand. */
+  /** If false, Troupe is not installed. */
   readonly troupe: boolean
 }
 
-/** `npm run cluster`. Gives the exit code. Whatever happens, nothing is left behind. */
+/** Runs `npm run cluster`, always cleans up, and returns the exit code. */
 async function clusterCommand({ name, nodes, stacked = false, script, troupe }: Options): Promise<number> {
   if (!isLabName(name)) throw new UserError(`--name ${name}: use small letters, digits and dashes`)
   if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes takes a number from 1 to 9")
   if (stacked && Number(nodes) < 3) throw new UserError("--stacked needs at least 3 nodes")
   if (script !== undefined && script !== "demo") {
-    throw new UserError(`there is no script named ${script}: the one there is, is demo`)
+    throw new UserError(`Unknown script "${script}". Available: demo.`)
   }
   if (script !== undefined && !troupe) throw new UserError("the script needs Troupe: leave out --no-troupe")
   const missing = await clusterMissing(stacked ? stackedPackages : {})
@@ -38,100 +38,101 @@ async function clusterCommand({ name, nodes, stacked = false, script, troupe }: 
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
   const began = performance.now()
-  const say = (line: string) => console.log(`${((performance.now() - began) / 1000).toFixed(2).padStart(7)} s  ${line}`)
+  const report = (line: string) =>
+    console.log(`${((performance.now() - began) / 1000).toFixed(2).padStart(7)} s  ${line}`)
   try {
-    const cluster = await startCluster({ name, nodes: Number(nodes), stacked, said: say, stopped: stopped.signal })
+    const cluster = await startCluster({ name, nodes: Number(nodes), stacked, said: report, stopped: stopped.signal })
     try {
-      if (script === undefined) return await stay(cluster, troupe, say, stopped)
-      const story = async () => {
-        await furnish(cluster, say)
-        await demo(cluster, console.log)
+      if (script === undefined) return await runInteractively(cluster, troupe, report, stopped)
+      const scenario = async () => {
+        await provision(cluster, report)
+        await runClusterDemo(cluster, console.log)
       }
-      return await unattended(story, console.log, cluster.layout.directory, stopped.signal)
+      return await unattended(scenario, console.log, cluster.layout.directory, stopped.signal)
     } finally {
-      say("taking the cluster down …")
+      report("taking the cluster down …")
       await cluster.stop()
     }
   } catch (error) {
-    // Somebody who ends it while it starts gets what was asked for.
+    // An interrupt during the start is not an error.
     if (script === undefined && stopped.signal.aborted && error instanceof UserError) return 0
     throw error
   }
 }
 
-async function furnish(cluster: Cluster, say: (line: string) => void): Promise<void> {
+async function provision(cluster: DevCluster, report: (line: string) => void): Promise<void> {
   await installTroupe(cluster)
-  say("Troupe is installed: a controller, and a speaker on each node")
+  report("Troupe is installed: a controller, and a speaker on each node")
   await cluster.apply([application(cluster.layout.nodes.length)])
   await configure(cluster)
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 60_000 })
-  say("pools, the BGP peer, and a web server on each node are there")
+  report("created the pools, the BGP peer, and a web server on each node")
 }
 
-/** Until somebody has had enough. */
-async function stay(
-  cluster: Cluster,
+/** Runs until the user quits. */
+async function runInteractively(
+  cluster: DevCluster,
   troupe: boolean,
-  say: (line: string) => void,
+  report: (line: string) => void,
   stopped: AbortController,
 ): Promise<number> {
   const boots = { b: () => boot(cluster) }
   if (troupe) {
     const web = await unlessStopped(
       stopped.signal,
-      furnish(cluster, say).then(() => addService(cluster, "web")),
+      provision(cluster, report).then(() => addService(cluster, "web")),
     )
     console.log(hints(cluster, web))
     if (process.stdin.isTTY) {
-      listenToKeys({ o: () => powerOff(cluster, web.ipv4), ...boots }, say, () => stopped.abort())
+      listenToKeys({ o: () => powerOff(cluster, web.ipv4), ...boots }, report, () => stopped.abort())
     }
   } else {
     await cluster.apply([application(cluster.layout.nodes.length)])
     console.log(await hintsToInstall(cluster))
-    if (process.stdin.isTTY) listenToKeys(boots, say, () => stopped.abort())
+    if (process.stdin.isTTY) listenToKeys(boots, report, () => stopped.abort())
   }
   await new Promise<void>((resolve) => stopped.signal.addEventListener("abort", () => resolve()))
   if (process.stdin.isTTY) process.stdin.setRawMode(false).pause()
   return 0
 }
 
-/** What a key does gives a line to say, or nothing. */
+/** Actions by key. Each returns an optional message to print. */
 type Keys = Readonly<Record<string, () => Promise<string | undefined>>>
 
-/** Each key does one thing, after what was typed before it, and says what came of it; q and Ctrl-C quit. */
-function listenToKeys(keys: Keys, say: (line: string) => void, quit: () => void): void {
+/** Runs the action of each pressed key, one after the other. q and Ctrl-C quit. */
+function listenToKeys(keys: Keys, report: (line: string) => void, quit: () => void): void {
   let last: Promise<unknown> = Promise.resolve()
-  const told = (doing: Promise<string | undefined>): Promise<void> =>
+  const reportResult = (doing: Promise<string | undefined>): Promise<void> =>
     doing
       .catch((error: unknown) => (error instanceof UserError ? error.message : Promise.reject(error)))
       .then(
-        (line) => (line === undefined ? undefined : say(line)),
-        () => say("that did not work"),
+        (line) => (line === undefined ? undefined : report(line)),
+        () => report("that did not work"),
       )
   process.stdin.setRawMode(true).resume()
   process.stdin.on("data", (data) => {
     for (const key of keysIn(String(data))) {
       if (key === "q" || key === "interrupt") return quit()
       const action = keys[key]
-      if (action) last = last.then(() => told(action()))
+      if (action) last = last.then(() => reportResult(action()))
     }
   })
 }
 
-async function powerOff(cluster: Cluster, ip: string): Promise<string> {
+async function powerOff(cluster: DevCluster, ip: string): Promise<string> {
   const leader = await arpAnswerer(cluster, ip)
   await cluster.powerOff(leader)
   const next = await arpAnswerer(cluster, ip, { not: leader })
   return `${leader} has no power any more; ${next} announces ${ip} now`
 }
 
-async function boot(cluster: Cluster): Promise<string> {
-  const dark = cluster.layout.nodes.map(({ name }) => name).filter((name) => !cluster.processes.isRunning(name))
-  await Promise.all(dark.map((name) => cluster.powerOn(name)))
-  return dark.length === 0 ? "all nodes are running" : `${dark.join(", ")} is Ready again`
+async function boot(cluster: DevCluster): Promise<string> {
+  const poweredOff = cluster.layout.nodes.map(({ name }) => name).filter((name) => !cluster.processes.isRunning(name))
+  await Promise.all(poweredOff.map((name) => cluster.powerOn(name)))
+  return poweredOff.length === 0 ? "all nodes are running" : `${poweredOff.join(", ")} is Ready again`
 }
 
-function hints({ layout, kubeconfig }: Cluster, { ipv4, ipv6 }: { ipv4: string; ipv6: string }): string {
+function hints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: { ipv4: string; ipv6: string }): string {
   const client = `ip netns exec ${layout.client.namespace}`
   return `
 export KUBECONFIG=${kubeconfig}
@@ -149,7 +150,7 @@ keys  o  power off the node that announces ${ipv4}
 `
 }
 
-async function hintsToInstall({ layout, kubeconfig }: Cluster): Promise<string> {
+async function hintsToInstall({ layout, kubeconfig }: DevCluster): Promise<string> {
   return `
 export KUBECONFIG=${kubeconfig}
 export PATH=$PATH:${path.dirname(await program("helm"))}
@@ -165,11 +166,11 @@ keys  b  boot nodes that have no power     q  end the cluster
 
 const commandLine = new Command("npm run cluster --")
   .description("a real Kubernetes on this machine, with Troupe on it, a client and a router; needs Linux and root")
-  .option("--name <name>", "for more than one at a time", "cluster")
+  .option("--name <name>", "name of the cluster, to run several at a time", "cluster")
   .option("--nodes <n>", "how many nodes, 1 to 9", "3")
   .option("--stacked", "run etcd and the control plane on each of the first three nodes")
-  .option("--no-troupe", "a Kubernetes alone, to install Troupe by hand")
-  .option("--script <name>", "run a story unattended and exit 0 only if every step held; there is: demo")
+  .option("--no-troupe", "do not install Troupe")
+  .option("--script <name>", "run a scenario unattended, and exit 0 if every step passes (available: demo)")
   .showHelpAfterError()
 
 let code = 1
@@ -179,5 +180,5 @@ try {
   if (!(error instanceof UserError)) throw error
   process.stderr.write(`cluster: ${error.message}\n`)
 }
-// Whoever interrupts the start does not wait for what was still being built.
+// After an interrupt, do not wait for a running build.
 process.exit(code)

@@ -2,10 +2,10 @@ import fs from "node:fs"
 import path from "node:path"
 import { type Host, kubeconfigPath } from "../lab/layout.ts"
 import type { ProcessTable, Program } from "../lab/processes.ts"
-import { administrator, serverArguments, writeCredentials, writeKubeconfig } from "./programs/api-server.ts"
+import { adminUser, serverArguments, writeCredentials, writeKubeconfig } from "./programs/api-server.ts"
 import { program } from "./programs/build.ts"
 import type { ClusterLayout, NodeHost } from "./layout.ts"
-import { endsWithUs } from "./process.ts"
+import { withParentDeathSignal } from "./process.ts"
 import { apiPort, etcdMemberArguments, routeApi, writeSharedCertificate } from "./stacked.ts"
 
 const proxyUser = "system:kube-proxy"
@@ -18,9 +18,9 @@ export interface ControlPlane {
   readonly server: { readonly host: string; readonly port: number }
   /** Returns the control plane's programs on a host. In a stacked cluster they are named like `node-1-etcd`. */
   programsOn(host: string): readonly Program[]
-  /** Kubeconfigs for the programs of a node; they begin to work when the API server is ready. */
+  /** Writes a node's kubeconfigs, which starts its kubelet and kube-proxy. */
   writeNodeKubeconfigs(node: NodeHost): void
-  /** Starts what works by the API: only when the API server is ready. */
+  /** Starts kube-controller-manager and kube-scheduler. Call it when the API server is ready. */
   startControllers(): void
 }
 
@@ -40,7 +40,7 @@ export async function startControlPlane(
   const authority = `${directory}/certificates/apiserver.crt`
   fs.mkdirSync(directory)
   const tokens = writeCredentials(directory, [
-    administrator,
+    adminUser,
     ...[managerUser, schedulerUser, proxyUser].map((name) => ({ name })),
     ...cluster.nodes.map((node) => ({ name: nodeUser(node), group: "system:nodes" })),
   ])
@@ -49,7 +49,7 @@ export async function startControlPlane(
     return `--kubeconfig=${file}`
   }
   // The certificate that the API server makes for itself names `localhost`, and not 127.0.0.1.
-  kubeconfig(kubeconfigPath(cluster), administrator.name, `https://localhost:${localPort}`)
+  kubeconfig(kubeconfigPath(cluster), adminUser.name, `https://localhost:${localPort}`)
 
   if (isStacked) {
     await writeSharedCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
@@ -61,7 +61,11 @@ export async function startControlPlane(
   const programOn = (host: Host, name: string, args: readonly string[]): Program => {
     // API servers name their Leases after the host, so each needs its own host name.
     const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]
-    const command = endsWithUs("unshare", [...withHostName, name === "etcd" ? name : `${binaries}/${name}`, ...args])
+    const command = withParentDeathSignal("unshare", [
+      ...withHostName,
+      name === "etcd" ? name : `${binaries}/${name}`,
+      ...args,
+    ])
     return { name: isStacked ? `${host.name}-${name}` : name, namespace: host.namespace, ...command }
   }
   const servers = (host: Host) => [

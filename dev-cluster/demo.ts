@@ -3,16 +3,17 @@ import * as actions from "../lab/actions.ts"
 import { type Step, steps } from "../lab/demo.ts"
 import { curl } from "../lab/client.ts"
 import { until } from "../lab/wait.ts"
-import type { Cluster } from "./cluster.ts"
+import type { DevCluster } from "./cluster.ts"
 import { type SteadyClient, steadyClient } from "./steady-client.ts"
 import { addService, restartSpeakers } from "./troupe.ts"
 
 /**
- * The story of the cluster, unattended: Services are answered over both families, by ARP and NDP and by BGP; all speakers
- * are replaced without a lost request; the node that announces loses its power. Throws at the first step that does not hold.
+ * Runs the demo scenario: dual-stack Services by layer 2 and BGP, a rolling restart without failed requests, and a
+ * power loss.
+ * @throws {UserError} at the first step that fails.
  */
-export async function demo(cluster: Cluster, say: (line: string) => void): Promise<void> {
-  const step = steps(say)
+export async function runClusterDemo(cluster: DevCluster, report: (line: string) => void): Promise<void> {
+  const step = steps(report)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const service = async (name: string, pool?: string) => {
     let found = { ipv4: "", ipv6: "" }
@@ -24,7 +25,7 @@ export async function demo(cluster: Cluster, say: (line: string) => void): Promi
   }
   const web = await service("web")
   for (const ip of [web.ipv4, web.ipv6]) {
-    await step(`curl ${ip} from the client is answered by Pods on`, () => answeredByAll(cluster, ip))
+    await step(`curl ${ip} from the client is answered by Pods on`, () => waitForAllBackends(cluster, ip))
   }
   const shop = await service("shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
@@ -36,41 +37,44 @@ export async function demo(cluster: Cluster, say: (line: string) => void): Promi
   await powerCut(cluster, step, web.ipv4)
 }
 
-/** Until each node's Pod has answered: kube-proxy chooses one for each connection. */
-export function answeredByAll(cluster: Cluster, ip: string): Promise<string> {
+/**
+ * Sends requests until the Pod of every node has responded, and returns the node names.
+ * @throws {UserError} after 60 s.
+ */
+export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<string> {
   const nodes = cluster.layout.nodes.map(({ name }) => name)
-  const heard = new Set<string>()
+  const responders = new Set<string>()
   return until(`answers from ${nodes.join(", ")} by ${ip}`, 60_000, async () => {
     const { ok, text } = await curl(cluster.layout, ip, 1)
-    if (ok) heard.add(text)
-    return nodes.every((name) => heard.has(name)) && nodes.join(", ")
+    if (ok) responders.add(text)
+    return nodes.every((name) => responders.has(name)) && nodes.join(", ")
   })
 }
 
-async function rollingRestart(cluster: Cluster, step: Step, ips: readonly string[]): Promise<void> {
+async function rollingRestart(cluster: DevCluster, step: Step, ips: readonly string[]): Promise<void> {
   const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
   try {
     await step("all speakers are replaced, one after the other; meanwhile", async () => {
       await restartSpeakers(cluster)
-      return clients.map(lostNothing).join(", ")
+      return clients.map(assertNoFailures).join(", ")
     })
   } finally {
     for (const client of clients) await client.stop()
   }
 }
 
-function lostNothing(client: SteadyClient): string {
+function assertNoFailures(client: SteadyClient): string {
   const [first] = client.failed()
   if (first !== undefined) throw new UserError(`${client.summary()}: ${first.error}`)
-  if (client.asked.length === 0) throw new UserError("the client asked nothing")
+  if (client.results.length === 0) throw new UserError("the client sent no requests")
   return client.summary()
 }
 
-async function powerCut(cluster: Cluster, step: Step, ip: string): Promise<void> {
+async function powerCut(cluster: DevCluster, step: Step, ip: string): Promise<void> {
   const leader = await step(`who answers ARP for ${ip}`, () => actions.arpAnswerer(cluster, ip))
   await step(`power off ${leader}`, async () => {
     await cluster.powerOff(leader)
-    return "dark"
+    return "done"
   })
   await step(`ARP for ${ip} is answered by`, () => actions.arpAnswerer(cluster, ip, { not: leader }))
 }

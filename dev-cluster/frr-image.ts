@@ -3,19 +3,16 @@ import fs from "node:fs"
 import { layerTar } from "../deploy/image/layer.ts"
 import { type PlatformImage, writeArchive } from "../deploy/image/oci.ts"
 
-/** As the chart names it. */
+/** The image name that the chart uses. */
 export const frrImage = "quay.io/frrouting/frr:10.5.3"
 
-/** What FRR's start script, its watchfrr, our reloader and that of frr-k8s call. */
+/** Programs that FRR's scripts and the reloaders need. */
 const tools =
   "sh awk bash basename cat chmod chown cp date dirname flock grep head hostname id ip ls mkdir ps python3 readlink rm sed sleep tail touch tr vtysh"
 const daemons = ["watchfrr", "zebra", "staticd", "bgpd", "bfdd"].map((daemon) => `/usr/lib/frr/${daemon}`)
 const scripts = ["frrcommon.sh", "watchfrr.sh", "frr-reload.py"].map((script) => `/usr/lib/frr/${script}`)
 
-/**
- * Stands for FRR's own image, which only a registry has: the same programs at the same places, from the Debian packages of
- * this machine.
- */
+/** Builds a substitute for FRR's image from this machine's Debian packages, with the same paths. */
 export async function writeFrrImage(file: string, platform: PlatformImage["platform"]): Promise<void> {
   const programs = tools.split(" ").map((tool) => `/usr/bin/${tool}`)
   const libraries = new Set(
@@ -23,7 +20,7 @@ export async function writeFrrImage(file: string, platform: PlatformImage["platf
       /(?<=\s)\/\S+(?= \()/g,
     ),
   )
-  // Debian's vtysh asks PAM who may use it. FRR's own image has no PAM.
+  // Debian's vtysh needs PAM, unlike that of FRR's image.
   const pam = fs.globSync("/lib/*/security/pam_permit.so")
   const python = fs.realpathSync("/usr/bin/python3").replace("/bin/", "/lib/")
   const files = [...programs, ...daemons, ...scripts, ...libraries, ...pam, python, "/etc/passwd", "/etc/group"]

@@ -5,7 +5,7 @@ import { writeArchive } from "../deploy/image/oci.ts"
 import { program } from "./programs/build.ts"
 import { writeFrrImage } from "./frr-image.ts"
 
-/** The images that a node needs, as archives: there is no registry. Pods of tests run `node` of our own image. */
+/** Writes the image archives that nodes import, because there is no registry. */
 export async function writeImages(directory: string, { frr }: { readonly frr: boolean }): Promise<void> {
   fs.mkdirSync(directory, { recursive: true })
   const architecture = process.arch === "arm64" ? "arm64" : "amd64"

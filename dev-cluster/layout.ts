@@ -1,9 +1,6 @@
 import { type Host, hostsOf, type Layout, layout } from "../lab/layout.ts"
 
-/**
- * The lab's hosts, addresses and files, and one host more for the control plane. A node's Pods have addresses of the
- * node's own range.
- */
+/** The lab's layout, plus a control-plane host and Pod CIDRs for each node. */
 export interface ClusterLayout extends Layout {
   readonly controlPlane: Host
   readonly nodes: readonly NodeHost[]

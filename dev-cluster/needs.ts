@@ -16,7 +16,10 @@ const packages = {
   "/usr/lib/cni/bridge": "containernetworking-plugins",
 }
 
-/** What this machine does not have for a cluster, as a sentence; undefined: it has everything. Tests may need `more`. */
+/**
+ * Returns the unmet prerequisite, such as "needs root", or undefined. `more` maps further programs to their Debian
+ * packages.
+ */
 export async function clusterMissing(more: Readonly<Record<string, string>> = {}): Promise<string | undefined> {
   if (process.platform !== "linux") return "needs Linux"
   if (process.getuid?.() !== 0) return "needs root"

@@ -2,13 +2,13 @@ import { connectHosts, sysctl } from "../lab/network.ts"
 import { ipBatch } from "../lab/run.ts"
 import { type ClusterLayout, clusterHosts } from "./layout.ts"
 
-/** The lab's segment, client and router; and routes to the Pods of each node, as a CNI plugin would make them. */
+/** Builds the lab's network, and adds routes to each node's Pod CIDRs as a CNI plugin would. */
 export async function buildClusterNetwork(cluster: ClusterLayout): Promise<void> {
   await connectHosts(cluster, clusterHosts(cluster))
   for (const host of [cluster.controlPlane, ...cluster.nodes]) {
     const others = cluster.nodes.filter((node) => node !== host)
     await ipBatch(host.namespace, [
-      // kube-proxy rewrites a Service's address after the route was looked up: without a default route there is none.
+      // The route lookup precedes kube-proxy's DNAT, so ClusterIPs need a default route.
       `route add default via ${cluster.router.address}`,
       `route add default via ${cluster.router.address6}`,
       ...others.flatMap(({ podCidrs, address, address6 }) => [

@@ -3,19 +3,22 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import type { Program } from "../lab/processes.ts"
 import type { ClusterLayout, NodeHost } from "./layout.ts"
-import { endsWithUs } from "./process.ts"
+import { withParentDeathSignal } from "./process.ts"
 
 const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 
-/** Names of the cgroups that belong to the cluster. */
+/** Returns the name of a node's cgroup. */
 export const cgroup = (cluster: ClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
-/** A node as one program: what is in it ends with it. */
-export function node(cluster: ClusterLayout, host: NodeHost, programs: string, images: string): Program {
+/**
+ * Writes a node's CNI configuration, and returns the program that runs the node. Killing it kills all processes of the
+ * node.
+ */
+export function nodeProgram(cluster: ClusterLayout, host: NodeHost, programs: string, images: string): Program {
   const directory = `${cluster.directory}/${host.name}`
   fs.mkdirSync(`${directory}/cni`, { recursive: true })
   fs.writeFileSync(`${directory}/cni/bridge.conflist`, JSON.stringify(podNetwork(host), null, 2))
-  const told = {
+  const environment = {
     NAME: host.name,
     ADDRESSES: `${host.address},${host.address6}`,
     NAMESPACE: host.namespace,
@@ -24,11 +27,11 @@ export function node(cluster: ClusterLayout, host: NodeHost, programs: string, i
     PROGRAMS: programs,
     IMAGES: images,
   }
-  const variables = Object.entries(told).map(([name, value]) => `${name}=${value}`)
-  return { name: host.name, ...endsWithUs("env", [...variables, script]) }
+  const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`)
+  return { name: host.name, ...withParentDeathSignal("env", [...variables, script]) }
 }
 
-/** Pods hang on a bridge; the routes to those of other nodes are made with the network. */
+/** CNI configuration with one bridge per node. `network.ts` adds the routes between nodes. */
 const podNetwork = ({ podCidrs }: NodeHost) => ({
   cniVersion: "0.4.0",
   name: "pods",
@@ -49,7 +52,7 @@ const podNetwork = ({ podCidrs }: NodeHost) => ({
   ],
 })
 
-/** The first process of the node, which has all its namespaces; undefined while the node is down. */
+/** Returns the PID of the node's init process, or undefined while the node is down. */
 export function firstProcess(pid: number | undefined): number | undefined {
   try {
     const children = fs.readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim()

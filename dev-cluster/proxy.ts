@@ -1,22 +1,21 @@
 import { connect, createServer, type Server } from "node:net"
 import { pipeline } from "node:stream"
 import { fileURLToPath } from "node:url"
-import { forkIn, killed } from "./process.ts"
+import { forkIn, killAndWait } from "./process.ts"
 
 /**
- * The API server listens in a network namespace, and people sit outside. A listener belongs to the namespace that it was
- * opened in, and a connection to that of the process that makes it: so a port of the machine's loopback is opened here and
- * handed to a process inside, which passes on what it accepts there.
+ * A TCP proxy from the machine's loopback into a network namespace. The listening socket is opened outside, and passed
+ * to a child process inside.
  */
-export interface Door {
+export interface NamespaceProxy {
   /** On 127.0.0.1. */
   readonly port: number
-  /** Lets people in, to this address inside. */
+  /** Starts forwarding to this address in the namespace. */
   open(to: { readonly host: string; readonly port: number }): void
   close(): Promise<void>
 }
 
-export async function door(namespace: string): Promise<Door> {
+export async function startNamespaceProxy(namespace: string): Promise<NamespaceProxy> {
   const server = createServer()
   await new Promise<void>((resolve, reject) => {
     server.on("error", reject)
@@ -32,7 +31,7 @@ export async function door(namespace: string): Promise<Door> {
     },
     async close() {
       server.close()
-      await killed(child)
+      await killAndWait(child)
     },
   }
 }

@@ -2,32 +2,35 @@ import { readFileSync } from "node:fs"
 import { parseAllDocuments } from "yaml"
 import { type JsonObject, listOf, objectAt, textOf, textsOf } from "../kubernetes/client/json.ts"
 
-/** A rule of `deploy/rbac.yaml`, and for whom and where it counts. */
-export interface Granted {
+/** A rule of `deploy/rbac.yaml` with its subjects and scope. */
+export interface GrantedRule {
   /** Name of the Role or ClusterRole. */
   readonly role: string
   readonly accounts: readonly string[]
-  /** Undefined: in all namespaces, and for objects without one. */
+  /** Undefined for a ClusterRoleBinding. */
   readonly namespace: string | undefined
   readonly rule: JsonObject
 }
 
-/** One thing that a program asks of the API server. */
-export interface Call {
+/** The RBAC attributes of an API request. */
+export interface ApiCall {
   readonly account: string
   readonly verb: string
   readonly group: string
   /** With its subresource: `services/status`. */
   readonly resource: string
-  /** Undefined: all namespaces, or an object without one. */
+  /** Absent for cluster-wide requests. */
   readonly namespace?: string
   readonly name?: string
 }
 
 const file = new URL("../deploy/rbac.yaml", import.meta.url)
 
-/** What the service accounts may do after `kubectl apply -f deploy/rbac.yaml`. */
-export function grantedRules(): readonly Granted[] {
+/**
+ * Returns all rules that `deploy/rbac.yaml` grants.
+ * @throws if a binding names an unknown role.
+ */
+export function grantedRules(): readonly GrantedRule[] {
   const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => objectAt(document.toJS()))
   const key = (kind: unknown, name: unknown, namespace: string) => `${textOf(kind)} ${textOf(name)} ${namespace}`
   const roles = new Map(objects.map((object) => [key(object["kind"], nameOf(object), namespaceOf(object)), object]))
@@ -49,8 +52,8 @@ export function grantedRules(): readonly Granted[] {
 const nameOf = (object: JsonObject): string => textOf(objectAt(object, "metadata")["name"])
 const namespaceOf = (object: JsonObject): string => textOf(objectAt(object, "metadata")["namespace"])
 
-/** As the API server's RBAC decides it. */
-export function allows({ accounts, namespace, rule }: Granted, call: Call): boolean {
+/** Returns true if the rule authorizes the call. */
+export function allows({ accounts, namespace, rule }: GrantedRule, call: ApiCall): boolean {
   const names = textsOf(rule["resourceNames"])
   const has = (field: string, wanted: string) => textsOf(rule[field]).some((one) => one === "*" || one === wanted)
   return (

@@ -5,11 +5,11 @@ import { serviceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
 import type { KubeObject } from "../lab/kube.ts"
 import type { Administrator } from "./administrator.ts"
-import type { Cluster } from "./cluster.ts"
+import type { DevCluster } from "./cluster.ts"
 
 const chart = fileURLToPath(new URL("../deploy/chart", import.meta.url))
 const release = "metallb"
-/** What Helm calls the speakers' DaemonSet for this release. */
+/** The speakers' DaemonSet, as a kubectl argument. */
 export const speakers = `daemonset/${release}-speaker`
 const inSystem = ["--namespace", systemNamespace]
 const rolloutMs = 180_000
@@ -30,20 +30,21 @@ export async function restartSpeakers(cluster: Administrator): Promise<void> {
   await speakersReady(cluster)
 }
 
+/** Waits until the rollout of the speakers is complete. */
 export async function speakersReady(cluster: Administrator): Promise<void> {
   await cluster.kubectl([...inSystem, "rollout", "status", speakers], { timeoutMs: rolloutMs })
 }
 
-/** `troupe` in one of the speakers' Pods. */
+/** Runs `troupe` in a speaker's Pod, and returns its output. */
 export const troupeIn = (cluster: Administrator, ...args: readonly string[]): Promise<string> =>
   cluster.kubectl([...inSystem, "exec", speakers, "--", "/troupe", ...args])
 
-/** The lab's pools, advertisements and peer. */
-export async function configure(cluster: Cluster): Promise<void> {
+/** Applies the lab's pools, advertisements and BGP peer. */
+export async function configure(cluster: DevCluster): Promise<void> {
   await cluster.apply(configuration(cluster.layout))
 }
 
-/** A web server on every node, which says where it runs. Our image has Node, so no other is needed. */
+/** Returns a Deployment of web servers, one per node, that respond with their node's name. */
 export function application(replicas: number): KubeObject {
   const script = `require("node:http").createServer((_, answer) => answer.end(process.env.NODE)).listen(80, "::")`
   const labels = { app: "hello" }
@@ -87,7 +88,7 @@ export function application(replicas: number): KubeObject {
 
 /** Creates a dual-stack Service for the application and waits for its addresses. */
 export async function addService(
-  cluster: Cluster,
+  cluster: DevCluster,
   name: string,
   pool?: string,
 ): Promise<{ ipv4: string; ipv6: string }> {

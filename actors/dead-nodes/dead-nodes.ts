@@ -3,35 +3,36 @@ import type { NodeFacts } from "../../config/facts.ts"
 import { isCordoned, isNotReady } from "../../config/node-taints.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
-import { askKernel } from "../node-watch/ask-kernel.ts"
+import { probeKernel } from "../node-watch/tcp-probe.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "./messages.ts"
 import {
   judgeNode,
   type KnownNode,
   type NodeEvidence,
-  type Limits,
+  type DeadNodeLimits,
   type NodeVerdict,
-  reasonText,
+  formatNodeReason,
 } from "../../decisions/dead-node.ts"
 
+/** Configuration of `deadNodesActor`. */
 export interface DeadNodesConfig {
   readonly api: ClusterApi
-  /** Pods of a dead node are set not ready. Otherwise it is only said that the node is dead. */
+  /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */
   readonly fence: boolean
-  readonly limits: Limits
-  /** Of several controllers the leading one writes the Events. */
+  readonly limits: DeadNodeLimits
+  /** Only the leader records Events. */
   readonly leading: () => boolean
 }
 
 type Message =
   | ApiMessage
   | DeadNodesCommand
-  | { readonly kind: "look" }
+  | { readonly kind: "evaluate" }
   | { readonly kind: "lease"; readonly node: string; readonly renewed: string | undefined }
-  | { readonly kind: "ask-again"; readonly node: string }
-  | { readonly kind: "answered"; readonly node: string; readonly answers: "yes" | "no" }
+  | { readonly kind: "retry-probe"; readonly node: string }
+  | { readonly kind: "probe-result"; readonly node: string; readonly answers: "yes" | "no" }
 
-interface Heard {
+interface StoredReport {
   readonly report: HeardSilentNodes
   readonly atMs: number
   /** Nodes whose silence was reported late and is not confirmed yet, with the arrival time of the first such report. */
@@ -41,49 +42,52 @@ interface Heard {
 interface DeadNodesState {
   readonly config: DeadNodesConfig
   readonly nodes: Map<string, NodeFacts>
-  /** By the speaker's node. What stood there when we began may be old: it is `renewed` before it counts. */
-  readonly reports: Map<string, Heard>
-  /** Reports have been told once. */
+  /** The latest report of each speaker, by its node. A report from the initial list counts only after it is renewed. */
+  readonly reports: Map<string, StoredReport>
+  /** The initial list of reports has arrived. */
   listed: boolean
-  /** By the nodes that count as dead. */
+  /** Verdicts of the nodes that count as dead. */
   readonly dead: Map<string, NodeVerdict>
-  /** Nodes that are in doubt, and why they do not count as dead. */
-  doubted: ReadonlyMap<string, NodeVerdict>
+  /** Verdicts of silent nodes that do not count as dead. */
+  suspected: ReadonlyMap<string, NodeVerdict>
   /** By suspected node, the last logged rule that keeps it from counting as dead. */
   readonly loggedRules: Map<string, string>
-  /** Dead nodes that have an Event which says so. */
-  readonly told: Set<string>
-  /** Pods there are not ready by our word. */
+  /** Dead nodes whose NodeDead Event was recorded. */
+  readonly nodesWithEvent: Set<string>
+  /** Nodes whose Pods this controller has marked not ready. */
   readonly fenced: Set<string>
-  /** By node in doubt: when its kubelet's Lease was read last, the first renewal seen, and whether another followed. */
+  /**
+   * By suspected node: the time of the last read of its kubelet's Lease, the first renewTime seen, and whether it
+   * changed.
+   */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly renewed: boolean }>
-  /** When a speaker last heard a node again that had been silent. Perhaps the network was cut until then: all nodes are asked again. */
+  /** When a speaker last reported a recovery. A partition may have healed then, so older probe results are discarded. */
   answeredAgainMs: number
-  /** By node that may be dead: when this controller asked it last, and whether it answered. */
-  readonly asked: Map<string, { readonly atMs: number; readonly answers: NodeEvidence["answersController"] }>
+  /** By suspected node, the time and result of this controller's last probe. */
+  readonly probes: Map<string, { readonly atMs: number; readonly answers: NodeEvidence["answersController"] }>
   connectedSinceMs: number | undefined
   deaths: number
   returns: number
 }
 
-/** A speaker says within this time that a node is silent, unless the API server is out of its reach. */
+/** A first report is late if the node was already silent for longer than this. */
 const promptMs = 1_000
 /** A late report is confirmed by one that arrives this much later. That is longer than a round of probes takes. */
 const confirmAfterMs = 400
-/** A speaker repeats its report every second. */
+/** A report expires after this time. Speakers repeat theirs at least every second or so. */
 const freshMs = 3_000
-const lookEveryMs = 500
+const evaluateEveryMs = 500
 const readLeaseEveryMs = 2_000
-const askEveryMs = 1_000
-/** The controller asks a node twice within this time, because a packet may be lost. */
-const answerWithinMs = 100
-/** The ports of kubelet and speaker. A node's kernel also answers when it refuses a connection. */
-const askedPorts = [10_250, 17_472]
+const probeEveryMs = 1_000
+/** Two probes are sent within this timeout, because a packet may be lost. */
+const probeTimeoutMs = 100
+/** The ports of kubelet and speaker. A refused connection also proves that the node is alive. */
+const probePorts = [10_250, 17_472]
 const component = "metallb-controller"
 
 /**
- * Decides whether a node is dead, from what the speakers of other nodes say. It runs in every controller, in those that stand
- * by as well: the leading one may be on the dead node. All of them come to the same verdict and write the same.
+ * Decides from the speakers' reports which nodes are dead, and fences them. It also runs in standby controllers,
+ * because the leader may be on the dead node. All controllers write the same values.
  */
 export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
   kind: "dead-nodes",
@@ -96,12 +100,12 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
       reports: new Map(),
       listed: false,
       dead: new Map(),
-      doubted: new Map(),
+      suspected: new Map(),
       loggedRules: new Map(),
-      told: new Set(),
+      nodesWithEvent: new Set(),
       fenced: new Set(),
       leases: new Map(),
-      asked: new Map(),
+      probes: new Map(),
       answeredAgainMs: Number.NEGATIVE_INFINITY,
       connectedSinceMs: undefined,
       deaths: 0,
@@ -115,7 +119,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
         nodeChanged(state, message.name, message.node)
         break
       case "silent-nodes":
-        hear(state, message.reports, nowMs)
+        storeReports(state, message.reports, nowMs)
         break
       case "synced":
         state.connectedSinceMs ??= nowMs
@@ -126,16 +130,16 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
       case "lease":
         leaseRead(state, message.node, message.renewed)
         break
-      case "ask-again":
-        askNode(state, message.node, context)
+      case "retry-probe":
+        probeNode(state, message.node, context)
         return state
-      case "answered":
-        noteAnswer(state, message.node, message.answers)
+      case "probe-result":
+        storeProbeResult(state, message.node, message.answers)
         break
       case "status":
         context.send(message.replyTo, statusOf(state, message.node, nowMs))
         return state
-      case "look":
+      case "evaluate":
         break
       case "service":
       case "endpoints":
@@ -144,7 +148,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
       case "service-reports":
         return state // not watched here
     }
-    look(state, nowMs, context)
+    evaluate(state, nowMs, context)
     return state
   },
 }
@@ -154,18 +158,18 @@ function nodeChanged(state: DeadNodesState, name: string, node: NodeFacts | unde
   const before = nodes.get(name)
   if (node === undefined) nodes.delete(name)
   else nodes.set(name, node)
-  // Kubernetes has found out by itself in the meantime, and now the node is back.
+  // The node was NotReady and has recovered.
   const isBack = before !== undefined && isNotReady(before) && node !== undefined && !isNotReady(node)
   if (!isBack) return
   if (fenced.delete(name)) config.api.desiredPodReadiness(name, "as-they-are")
-  // What speakers said of it before is over.
-  for (const [speaker, { report, ...heard }] of reports) {
+  // Earlier reports of this node are obsolete.
+  for (const [speaker, { report, ...stored }] of reports) {
     const silentForMs = new Map([...report.silentForMs].filter(([silent]) => silent !== name))
-    reports.set(speaker, { ...heard, report: { ...report, silentForMs } })
+    reports.set(speaker, { ...stored, report: { ...report, silentForMs } })
   }
 }
 
-function hear(state: DeadNodesState, reports: readonly HeardSilentNodes[], nowMs: number): void {
+function storeReports(state: DeadNodesState, reports: readonly HeardSilentNodes[], nowMs: number): void {
   for (const report of reports) {
     const before = state.reports.get(report.nodeName)
     if (before?.report.renewed === report.renewed) continue
@@ -183,8 +187,8 @@ function hear(state: DeadNodesState, reports: readonly HeardSilentNodes[], nowMs
     const atMs = state.listed ? nowMs : Number.NEGATIVE_INFINITY
     state.reports.set(report.nodeName, { report, atMs, late })
   }
-  const there = new Set(reports.map(({ nodeName }) => nodeName))
-  for (const speaker of state.reports.keys()) if (!there.has(speaker)) state.reports.delete(speaker)
+  const reporters = new Set(reports.map(({ nodeName }) => nodeName))
+  for (const speaker of state.reports.keys()) if (!reporters.has(speaker)) state.reports.delete(speaker)
   state.listed = true
 }
 
@@ -195,26 +199,26 @@ function leaseRead({ leases }: DeadNodesState, node: string, renewed: string | u
   leases.set(node, { readMs, first, renewed: first !== renewed })
 }
 
-function look(state: DeadNodesState, nowMs: number, context: Context<Message>): void {
-  const { dead, leases, asked, config } = state
+function evaluate(state: DeadNodesState, nowMs: number, context: Context<Message>): void {
+  const { dead, leases, probes, config } = state
   const silent = freshReports(state, nowMs).flatMap(([, { report }]) => [...report.silentForMs.keys()])
-  const inDoubt = new Set([...dead.keys(), ...silent])
-  for (const known of [leases, asked, state.loggedRules])
-    for (const node of known.keys()) if (!inDoubt.has(node)) known.delete(node)
-  const doubted = new Map<string, NodeVerdict>()
-  for (const node of inDoubt) {
+  const suspects = new Set([...dead.keys(), ...silent])
+  for (const known of [leases, probes, state.loggedRules])
+    for (const node of known.keys()) if (!suspects.has(node)) known.delete(node)
+  const suspected = new Map<string, NodeVerdict>()
+  for (const node of suspects) {
     const verdict = verdictOn(state, node, nowMs)
-    const mayBeDead = dead.has(node) || verdict.because.at(-1)?.rule === "being-asked"
-    if (mayBeDead && ownAnswer(state, node, nowMs) === undefined) beginAsking(state, node, context)
-    if (verdict.decision === "not-dead") doubted.set(node, verdict)
-    if (verdict.decision === "dead" && !dead.has(node)) died(state, node, verdict, context)
-    else if (verdict.decision === "not-dead" && dead.has(node)) returned(state, node, verdict, context)
+    const mayBeDead = dead.has(node) || verdict.because.at(-1)?.rule === "probe-pending"
+    if (mayBeDead && recentProbeResult(state, node, nowMs) === undefined) startProbe(state, node, context)
+    if (verdict.decision === "not-dead") suspected.set(node, verdict)
+    if (verdict.decision === "dead" && !dead.has(node)) markDead(state, node, verdict, context)
+    else if (verdict.decision === "not-dead" && dead.has(node)) markAlive(state, node, verdict, context)
     else if (verdict.decision === "not-dead") logSuspicion(state, node, verdict, context)
     if (config.fence) readLease(state, node, nowMs, context)
   }
-  state.doubted = doubted
-  if (config.leading()) tell(state)
-  if (inDoubt.size > 0) context.timers.set("look", lookEveryMs, { kind: "look" })
+  state.suspected = suspected
+  if (config.leading()) recordEvents(state)
+  if (suspects.size > 0) context.timers.set("evaluate", evaluateEveryMs, { kind: "evaluate" })
 }
 
 /** Logs why a silent node does not count as dead, each time the deciding rule changes. */
@@ -225,40 +229,40 @@ function logSuspicion(
   context: Context<Message>,
 ): void {
   const rule = verdict.because.at(-1)?.rule
-  if (rule === undefined || rule === "being-asked" || rule === loggedRules.get(node)) return
+  if (rule === undefined || rule === "probe-pending" || rule === loggedRules.get(node)) return
   loggedRules.set(node, rule)
   context.log.info("a silent node is not fenced", { event: "nodeSuspected", node, reason: textOf(verdict) })
 }
 
-/** Undefined: this controller has not asked the node lately. */
-function ownAnswer({ asked, answeredAgainMs }: DeadNodesState, node: string, nowMs: number) {
-  const known = asked.get(node)
-  return known && known.atMs >= Math.max(answeredAgainMs, nowMs - askEveryMs) ? known.answers : undefined
+/** Returns the result of this controller's probe, or undefined if there is no recent one. */
+function recentProbeResult({ probes, answeredAgainMs }: DeadNodesState, node: string, nowMs: number) {
+  const known = probes.get(node)
+  return known && known.atMs >= Math.max(answeredAgainMs, nowMs - probeEveryMs) ? known.answers : undefined
 }
 
-function beginAsking(state: DeadNodesState, node: string, context: Context<Message>): void {
+function startProbe(state: DeadNodesState, node: string, context: Context<Message>): void {
   const atMs = context.environment.clock.monotonicMs()
-  state.asked.set(node, { atMs, answers: "not-known-yet" })
-  askNode(state, node, context)
-  context.timers.set(`ask again ${node}`, answerWithinMs / 2, { kind: "ask-again", node })
-  context.timers.set(`no answer ${node}`, answerWithinMs, { kind: "answered", node, answers: "no" })
+  state.probes.set(node, { atMs, answers: "not-known-yet" })
+  probeNode(state, node, context)
+  context.timers.set(`retry probe ${node}`, probeTimeoutMs / 2, { kind: "retry-probe", node })
+  context.timers.set(`no answer ${node}`, probeTimeoutMs, { kind: "probe-result", node, answers: "no" })
 }
 
-function askNode({ nodes }: DeadNodesState, node: string, context: Context<Message>): void {
+function probeNode({ nodes }: DeadNodesState, node: string, context: Context<Message>): void {
   for (const address of nodes.get(node)?.internalIPs ?? [])
-    for (const port of askedPorts)
-      askKernel(context.environment.network, { address, port, timeoutMs: answerWithinMs }, () =>
-        context.send(context.self, { kind: "answered", node, answers: "yes" }),
+    for (const port of probePorts)
+      probeKernel(context.environment.network, { address, port, timeoutMs: probeTimeoutMs }, () =>
+        context.send(context.self, { kind: "probe-result", node, answers: "yes" }),
       )
 }
 
-/** A node that has answered once, at any port, counts as alive, also when the time for answers is over. */
-function noteAnswer({ asked }: DeadNodesState, node: string, answers: "yes" | "no"): void {
-  const known = asked.get(node)
-  if (known !== undefined && known.answers !== "yes") asked.set(node, { ...known, answers })
+/** Records a probe result. One reply on any port counts, even after the timeout. */
+function storeProbeResult({ probes }: DeadNodesState, node: string, answers: "yes" | "no"): void {
+  const known = probes.get(node)
+  if (known !== undefined && known.answers !== "yes") probes.set(node, { ...known, answers })
 }
 
-const freshReports = ({ reports }: DeadNodesState, nowMs: number): readonly (readonly [string, Heard])[] =>
+const freshReports = ({ reports }: DeadNodesState, nowMs: number): readonly (readonly [string, StoredReport])[] =>
   [...reports].filter(([, { atMs }]) => nowMs - atMs < freshMs)
 
 function verdictOn(state: DeadNodesState, node: string, nowMs: number): NodeVerdict {
@@ -270,7 +274,7 @@ function verdictOn(state: DeadNodesState, node: string, nowMs: number): NodeVerd
     late: new Set(fresh.filter(([, { late }]) => late.has(node)).map(([speaker]) => speaker)),
     nodes: new Map([...nodes].map(([name, facts]) => [name, knownNode(facts)])),
     dead: new Set(dead.keys()),
-    answersController: ownAnswer(state, node, nowMs) ?? "not-known-yet",
+    answersController: recentProbeResult(state, node, nowMs) ?? "not-known-yet",
     leaseRenewed: leases.get(node)?.renewed === true,
     connectedForMs: nowMs - connectedSinceMs,
     limits: config.limits,
@@ -279,7 +283,7 @@ function verdictOn(state: DeadNodesState, node: string, nowMs: number): NodeVerd
 
 const knownNode = (node: NodeFacts): KnownNode => ({ notReady: isNotReady(node), cordoned: isCordoned(node) })
 
-/** A kubelet renews it every ten seconds: that can clear a node, and never convict one. */
+/** Reads the kubelet's Lease. It is renewed only every ten seconds, so it can prove life but not death. */
 function readLease({ leases, config }: DeadNodesState, node: string, nowMs: number, context: Context<Message>): void {
   const known = leases.get(node)
   if (known !== undefined && nowMs - known.readMs < readLeaseEveryMs) return
@@ -287,7 +291,7 @@ function readLease({ leases, config }: DeadNodesState, node: string, nowMs: numb
   void config.api.kubeletRenewed(node).then((renewed) => context.send(context.self, { kind: "lease", node, renewed }))
 }
 
-function died(state: DeadNodesState, node: string, verdict: NodeVerdict, context: Context<Message>): void {
+function markDead(state: DeadNodesState, node: string, verdict: NodeVerdict, context: Context<Message>): void {
   const { dead, fenced, config } = state
   dead.set(node, verdict)
   state.deaths++
@@ -298,49 +302,49 @@ function died(state: DeadNodesState, node: string, verdict: NodeVerdict, context
   config.api.desiredPodReadiness(node, "not-ready")
 }
 
-const textOf = ({ because }: NodeVerdict): string => because.map(reasonText).join("; ")
+const textOf = ({ because }: NodeVerdict): string => because.map(formatNodeReason).join("; ")
 
-/** A controller that begins to lead says what the one before may have taken to its grave. */
-function tell({ dead, told, config }: DeadNodesState): void {
+/** Records one Event for each dead node. A new leader does so too, because its predecessor may have died first. */
+function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
   const then = config.fence
     ? "its Pods get no more requests"
     : "its Pods get requests until Kubernetes finds out (--dead-node-endpoints=report)"
   for (const [node, verdict] of dead) {
-    if (told.has(node)) continue
-    told.add(node)
+    if (nodesWithEvent.has(node)) continue
+    nodesWithEvent.add(node)
     const message = `${textOf(verdict)}: ${then}`
     config.api.recordNodeEvent({ node, type: "Warning", reason: "NodeDead", message, component })
   }
 }
 
-function returned(state: DeadNodesState, node: string, verdict: NodeVerdict, context: Context<Message>): void {
-  const { dead, told, fenced, config } = state
+function markAlive(state: DeadNodesState, node: string, verdict: NodeVerdict, context: Context<Message>): void {
+  const { dead, nodesWithEvent, fenced, config } = state
   dead.delete(node)
-  const wasTold = told.delete(node)
+  const hasEvent = nodesWithEvent.delete(node)
   const reason = textOf(verdict)
-  // Its Pods stay as they are until it is back.
-  if (verdict.because.some(({ rule }) => rule === "kubernetes-knows")) {
-    context.log.info("Kubernetes has found the dead node itself", { event: "nodeDead", node })
+  // The Pods stay not ready until the node recovers.
+  if (verdict.because.some(({ rule }) => rule === "node-not-ready")) {
+    context.log.info("Kubernetes has marked the dead node as not ready", { event: "nodeDead", node })
     return
   }
   state.returns++
-  context.log.warn("a node that was taken for dead is alive", { event: "nodeAlive", node, reason })
+  context.log.warn("a node that was declared dead has recovered", { event: "nodeAlive", node, reason })
   if (fenced.delete(node)) config.api.desiredPodReadiness(node, "as-they-are")
-  if (!wasTold) return
+  if (!hasEvent) return
   const message = `${reason}: its Pods get requests again`
   config.api.recordNodeEvent({ node, type: "Normal", reason: "NodeAlive", message, component })
 }
 
-function statusOf(state: DeadNodesState, asked: string | undefined, nowMs: number): DeadNodesStatus {
-  const { config, nodes, dead, doubted, deaths, returns } = state
+function statusOf(state: DeadNodesState, requested: string | undefined, nowMs: number): DeadNodesStatus {
+  const { config, nodes, dead, suspected, deaths, returns } = state
   const names = new Set([
     ...dead.keys(),
-    ...doubted.keys(),
-    ...(asked !== undefined && nodes.has(asked) ? [asked] : []),
+    ...suspected.keys(),
+    ...(requested !== undefined && nodes.has(requested) ? [requested] : []),
   ])
-  const told = [...names].map((node) => {
+  const statuses = [...names].map((node) => {
     const { decision, because } = verdictOn(state, node, nowMs)
-    return { node, dead: decision === "dead", because: because.map(reasonText) }
+    return { node, dead: decision === "dead", because: because.map(formatNodeReason) }
   })
-  return { kind: "dead-nodes", fences: config.fence, nodes: told, deaths, returns }
+  return { kind: "dead-nodes", fences: config.fence, nodes: statuses, deaths, returns }
 }

@@ -1,23 +1,24 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
+/** Requests a `DeadNodesStatus`. */
 export interface DeadNodesCommand {
   readonly kind: "status"
-  /** Tells of this node too, although nobody doubts it. */
+  /** Includes this node in the reply even if it is not suspected. */
   readonly node?: string
   readonly replyTo: ActorRef<DeadNodesStatus>
 }
 
-/** What a controller thinks of the nodes that speakers find silent, and of those that it takes for dead. */
+/** A controller's verdicts on suspected and dead nodes. */
 export interface DeadNodesStatus {
   readonly kind: "dead-nodes"
   readonly fences: boolean
   readonly nodes: readonly {
     readonly node: string
     readonly dead: boolean
-    /** Sentences. */
+    /** Human-readable reasons for the verdict. */
     readonly because: readonly string[]
   }[]
-  /** Since the controller's start: nodes that were taken for dead, and those of them that answered again. */
+  /** Nodes declared dead since the controller started. `returns` counts those that recovered. */
   readonly deaths: number
   readonly returns: number
 }

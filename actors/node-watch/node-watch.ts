@@ -18,60 +18,60 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
 import type { Layer2Command, Layer2NodesHeard } from "../layer2/messages.ts"
-import { askKernel } from "./ask-kernel.ts"
+import { probeKernel } from "./tcp-probe.ts"
 
 export interface NodeWatchConfig {
   readonly nodeName: string
   readonly api: ClusterApi
   readonly gossip: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
-  readonly ports: Ports
+  readonly ports: NodeProbePorts
 }
 
-/** Where a node's kernel is asked. A refused connection is an answer. */
-export interface Ports {
-  /** Asked all the time. Nothing should listen there from afar, so that no program is disturbed. */
+/** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
+export interface NodeProbePorts {
+  /** The port of routine probes. It should be closed to other nodes, so that no program is disturbed. */
   readonly quiet: number
-  /** Asked besides, in doubt: speaker and kubelet. */
+  /** Additional ports for a suspected node: gossip and kubelet. */
   readonly others: readonly number[]
 }
 
 export type NodeWatchMessage =
-  /** The layer 2 thread is there, for the first time or again. */
+  /** The layer 2 thread has started or restarted. */
   { readonly kind: "layer2-started" }
 
 type Message =
   | ApiMessage
   | NodeWatchMessage
   | Layer2NodesHeard
-  | { readonly kind: "ask" }
-  | { readonly kind: "ask-again"; readonly round: number }
-  | { readonly kind: "answered"; readonly round: number; readonly node: string; readonly port?: number }
-  | { readonly kind: "over"; readonly round: number }
+  | { readonly kind: "start-round" }
+  | { readonly kind: "retry-probes"; readonly round: number }
+  | { readonly kind: "reply"; readonly round: number; readonly node: string; readonly port?: number }
+  | { readonly kind: "round-timeout"; readonly round: number }
   | Verified
 
 interface NodeWatchState {
   readonly config: NodeWatchConfig
   readonly nodes: Map<string, NodeFacts>
   watch: NodeWatch
-  /** Those to be asked next, and when. Absent: some are under way, or the nodes are not known yet. */
+  /** The next round and its start time. Undefined during a round, and before the Nodes are listed. */
   planned: { readonly questions: Questions; readonly atMs: number } | undefined
-  /** Those under way. */
+  /** The running round. */
   questions: Questions | undefined
-  /** Counts the rounds of questions, so that a late answer counts for none of the next. */
+  /** Numbers the rounds, so that a late reply does not count for a later one. */
   round: number
   askedMs: number
   answered: Set<string>
-  /** By node, the port that answers where the quiet one does not: a firewall may drop what goes there. */
+  /** By node, the port that last replied. A firewall may drop probes to the routine port. */
   readonly portOf: Map<string, number>
 }
 
-/** Who has not answered by then is asked once more: a packet may be lost. */
-const askAgainMs = 110
+/** Unanswered probes are repeated after this time, because a packet may be lost. */
+const probeRetryMs = 110
 
 /**
- * Asks other nodes whether they are there, and reports those that are not. It asks kernels, not speakers: a speaker that has
- * crashed makes no dead node. What follows is for the controller to decide (`actors/dead-nodes/`).
+ * Probes other nodes and reports the silent ones. Probes go to the kernel, so a crashed speaker does not look like a
+ * dead node. The controller decides on fencing (`actors/dead-nodes/`).
  */
 export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
   kind: "node-watch",
@@ -99,34 +99,34 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
         state.watch = withNodes(
           state.watch,
           state.config.nodeName,
-          worthAsking(state.nodes),
+          nodesToProbe(state.nodes),
           new Set(state.nodes.keys()),
         )
-        planEarlier(state, nextQuestions(state.watch, nowMs(context)), context)
+        scheduleEarlier(state, nextQuestions(state.watch, nowMs(context)), context)
         return state
       case "synced":
-        plan(state, nextQuestions(state.watch, nowMs(context)), context)
+        schedule(state, nextQuestions(state.watch, nowMs(context)), context)
         return state
       case "layer2-started":
         context.send(state.config.layer2, { kind: "tell-nodes-heard", to: context.self })
-        return heardOnWire(state, { heard: [], silent: [] }, context)
+        return onLinkLiveness(state, { heard: [], silent: [] }, context)
       case "nodes-heard":
-        return heardOnWire(state, message, context)
-      case "ask":
-        ask(state, context)
+        return onLinkLiveness(state, message, context)
+      case "start-round":
+        startRound(state, context)
         return state
-      case "ask-again":
-        if (message.round === state.round) askSilent(state, context)
+      case "retry-probes":
+        if (message.round === state.round) sendProbes(state, context)
         return state
-      case "answered":
+      case "reply":
         if (message.port !== undefined) state.portOf.set(message.node, message.port)
-        answeredBy(state, message.round, message.node, context)
+        onReply(state, message.round, message.node, context)
         return state
       case "verified":
-        if (message.outcome === "alive") answeredBy(state, state.round, message.name, context)
+        if (message.outcome === "alive") onReply(state, state.round, message.name, context)
         return state
-      case "over":
-        if (message.round === state.round) over(state, context)
+      case "round-timeout":
+        if (message.round === state.round) endRound(state, context)
         return state
       case "connection":
       case "service":
@@ -140,26 +140,26 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
   },
 }
 
-/** Kubernetes has taken the others out of all Services already. */
-const worthAsking = (nodes: ReadonlyMap<string, NodeFacts>): readonly string[] =>
+/** Returns the nodes to probe. Kubernetes has already removed NotReady nodes from all Services. */
+const nodesToProbe = (nodes: ReadonlyMap<string, NodeFacts>): readonly string[] =>
   [...nodes.values()].filter((node) => !isNotReady(node) && node.internalIPs.length > 0).map(({ name }) => name)
 
 const nowMs = (context: Context<Message>): number => context.environment.clock.monotonicMs()
 
-function heardOnWire(state: NodeWatchState, nodes: NodesHeard, context: Context<Message>): NodeWatchState {
+function onLinkLiveness(state: NodeWatchState, nodes: NodesHeard, context: Context<Message>): NodeWatchState {
   const { watch, next } = hearWire(state.watch, nodes, nowMs(context))
   state.watch = watch
-  planEarlier(state, next, context)
+  scheduleEarlier(state, next, context)
   return state
 }
 
-function plan(state: NodeWatchState, questions: Questions, context: Context<Message>): void {
+function schedule(state: NodeWatchState, questions: Questions, context: Context<Message>): void {
   state.planned = { questions, atMs: nowMs(context) + questions.inMs }
-  context.timers.set("ask", questions.inMs, { kind: "ask" })
+  context.timers.set("start-round", questions.inMs, { kind: "start-round" })
 }
 
-/** Questions under way are finished first, except that thorough ones take their place. */
-function planEarlier(state: NodeWatchState, next: Questions, context: Context<Message>): void {
+/** Moves the next round forward. A running round is cancelled only for a thorough one. */
+function scheduleEarlier(state: NodeWatchState, next: Questions, context: Context<Message>): void {
   const { questions, planned } = state
   const isEarlier =
     questions === undefined
@@ -167,27 +167,27 @@ function planEarlier(state: NodeWatchState, next: Questions, context: Context<Me
       : next.thorough && !questions.thorough
   if (!isEarlier) return
   state.questions = undefined
-  plan(state, next, context)
+  schedule(state, next, context)
 }
 
-function ask(state: NodeWatchState, context: Context<Message>): void {
-  // The timer may have fired just before it was set anew.
+function startRound(state: NodeWatchState, context: Context<Message>): void {
+  // The timer may have fired just before it was reset.
   if (state.planned === undefined) return
   state.questions = state.planned.questions
   state.planned = undefined
   state.round++
   state.answered = new Set()
   state.askedMs = nowMs(context)
-  askSilent(state, context)
+  sendProbes(state, context)
   const { round } = state
   if (state.questions.thorough) {
     state.config.api.checkConnection()
-    context.timers.set("ask-again", askAgainMs, { kind: "ask-again", round })
+    context.timers.set("retry-probes", probeRetryMs, { kind: "retry-probes", round })
   }
-  context.timers.set("over", answerWithinMs, { kind: "over", round })
+  context.timers.set("round-timeout", answerWithinMs, { kind: "round-timeout", round })
 }
 
-function askSilent({ config, nodes, questions, answered, portOf, round }: NodeWatchState, context: Context<Message>) {
+function sendProbes({ config, nodes, questions, answered, portOf, round }: NodeWatchState, context: Context<Message>) {
   if (questions === undefined) return
   const { quiet, others } = config.ports
   for (const name of questions.nodes) {
@@ -197,33 +197,33 @@ function askSilent({ config, nodes, questions, answered, portOf, round }: NodeWa
     const ports = questions.thorough ? [known, ...[quiet, ...others].filter((port) => port !== known)] : [known]
     for (const address of node.internalIPs)
       for (const port of ports)
-        askKernel(context.environment.network, { address, port, timeoutMs: answerWithinMs }, () =>
-          context.send(context.self, { kind: "answered", round, node: name, port }),
+        probeKernel(context.environment.network, { address, port, timeoutMs: answerWithinMs }, () =>
+          context.send(context.self, { kind: "reply", round, node: name, port }),
         )
     if (!questions.thorough) continue
-    // Gossip asks the speaker itself, and other speakers whether they reach it.
-    const verify = { kind: "verify", name, timeoutMs: answerWithinMs - askAgainMs } as const
+    // Gossip pings the speaker, directly and through other members.
+    const verify = { kind: "verify", name, timeoutMs: answerWithinMs - probeRetryMs } as const
     context.send(config.gossip, { ...verify, replyTo: context.self })
   }
 }
 
-function answeredBy(state: NodeWatchState, round: number, node: string, context: Context<Message>): void {
+function onReply(state: NodeWatchState, round: number, node: string, context: Context<Message>): void {
   if (round !== state.round || state.questions === undefined) return
   state.answered.add(node)
-  if (state.questions.nodes.every((name) => state.answered.has(name))) over(state, context)
+  if (state.questions.nodes.every((name) => state.answered.has(name))) endRound(state, context)
 }
 
-function over(state: NodeWatchState, context: Context<Message>): void {
+function endRound(state: NodeWatchState, context: Context<Message>): void {
   const { questions, answered, askedMs, config } = state
   if (questions === undefined) return
-  context.timers.cancel("over")
-  context.timers.cancel("ask-again")
-  // Later answers count for nothing.
+  context.timers.cancel("round-timeout")
+  context.timers.cancel("retry-probes")
+  // Later replies are ignored.
   state.questions = undefined
   const answers: Answers = { questions, answered, askedMs, nowMs: nowMs(context) }
   const { watch, next, silence } = hear(state.watch, answers)
   state.watch = watch
   const wallMs = context.environment.clock.wallMs()
   if (silence !== undefined) config.api.reportSilentNodes({ nodeName: config.nodeName, ...silence, wallMs })
-  plan(state, next, context)
+  schedule(state, next, context)
 }

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs"
 import { apiSocket, isLabName, isLabRootTrusted, labDirectory, labOfKubeconfig, runningLabs } from "./local-labs.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { usualConfig } from "../../kubernetes/client/usual-config.ts"
+import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
 import { UserError } from "../../common/user-error.ts"
 
 /** How a person names a cluster, for every command the same. */
@@ -37,7 +37,7 @@ export async function placeOf({ kubeconfig, context, lab }: ClusterOptions): Pro
     const others = running.length === 0 ? "none runs" : `there is ${running.join(", ")}`
     throw new UserError(`--lab ${lab}: no lab of that name runs on this machine; ${others}`)
   }
-  const usual = kubeconfig === undefined ? usualConfig() : [kubeconfig]
+  const usual = kubeconfig === undefined ? findDefaultConfig() : [kubeconfig]
   if (usual === undefined && context === undefined) {
     const running = runningLabs()
     if (running.length > 1) throw new UserError(`which lab? Name one with --lab: ${running.join(", ")}`)

@@ -3,7 +3,7 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { pods } from "../../kubernetes/client/collections.ts"
 import { requestDebugToken } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
-import { usualConfig } from "../../kubernetes/client/usual-config.ts"
+import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
 import { debugSocket, labDirectory, labTitle } from "./local-labs.ts"
 import { type OurPod, ourPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -63,7 +63,7 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: Found)
 
 /** Returns true if there is no cluster or lab to connect to, or the command runs in a Pod. */
 function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, place: Place): boolean {
-  const usual = usualConfig()
+  const usual = findDefaultConfig()
   const isNamed = [kubeconfig, context, lab, place.kubeconfig, place.lab].some((option) => option !== undefined)
   return !isNamed && (usual === undefined || usual === "pod")
 }

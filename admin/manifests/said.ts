@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import { type Collection, custom, sessionStateCollection } from "../../kubernetes/client/collections.ts"
+import { type Collection, metallbCollection, sessionStateCollection } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
 
 /** What speakers have written down of themselves: it tells what is in force, whatever the newest configuration is. */
@@ -26,8 +26,8 @@ export interface SaidAnnouncements {
 
 export const saidCollections = (home: string): readonly Collection[] => [
   sessionStateCollection(home),
-  custom(home, "servicel2statuses", "ServiceL2Status"),
-  custom(home, "servicebgpstatuses", "ServiceBGPStatus"),
+  metallbCollection(home, "servicel2statuses", "ServiceL2Status"),
+  metallbCollection(home, "servicebgpstatuses", "ServiceBGPStatus"),
 ]
 
 export function saidIn(objects: Iterable<JsonObject>): Said {

@@ -3,10 +3,10 @@ import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { run } from "../../lab/run.ts"
 import { until } from "../../lab/wait.ts"
-import type { Cluster } from "../../dev-cluster/cluster.ts"
-import { answeredByAll } from "../../dev-cluster/demo.ts"
-import { endsWithUs, killed } from "../../dev-cluster/process.ts"
-import { type Asked, hasReusedPort, steadyClient } from "../../dev-cluster/steady-client.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../dev-cluster/demo.ts"
+import { withParentDeathSignal, killAndWait } from "../../dev-cluster/process.ts"
+import { type RequestResult, hasReusedPort, steadyClient } from "../../dev-cluster/steady-client.ts"
 import { speakersReady } from "../../dev-cluster/troupe.ts"
 import { loseInTurn } from "./turn.ts"
 
@@ -34,7 +34,7 @@ const settledMs = 15_000
 /** A request is given up after two seconds. */
 const lastAnswerMs = 2_500
 
-const setLink = ({ layout }: Cluster, node: string, is: "up" | "down") =>
+const setLink = ({ layout }: DevCluster, node: string, is: "up" | "down") =>
   run("ip", ["-n", layout.switch.namespace, "link", "set", node, is])
 
 /**
@@ -42,7 +42,7 @@ const setLink = ({ layout }: Cluster, node: string, is: "up" | "down") =>
  * node stays away. `choose` is called after the cluster has settled, because an address can move until then.
  */
 export async function lose(
-  cluster: Cluster,
+  cluster: DevCluster,
   choose: () => Promise<Loss>,
   ips: readonly string[],
   seconds: number,
@@ -54,7 +54,7 @@ export async function lose(
     await setTimeout(settledMs)
     const loss = await choose()
     const { node, loses } = loss
-    const isAnswered = async () => pods.isReady(node) && clients.every(({ asked }) => asked.length > 10)
+    const isAnswered = async () => pods.isReady(node) && clients.every(({ results }) => results.length > 10)
     await until("the first answers", 20_000, isAnswered)
     const lostMs = await loseInTurn(cluster, node, () => {
       loss.onLoss?.()
@@ -62,29 +62,29 @@ export async function lose(
     })
     await setTimeout(Math.max(0, lostMs + seconds * 1000 + lastAnswerMs - performance.now()))
     const notReadyMs = pods.notReadySinceMs(node) - lostMs
-    return { loss, outcomes: clients.map(({ asked }) => ({ ...failures(asked, lostMs, seconds), notReadyMs })) }
+    return { loss, outcomes: clients.map(({ results }) => ({ ...failures(results, lostMs, seconds), notReadyMs })) }
   } finally {
     await Promise.all([pods, ...clients].map((one) => one.stop()))
   }
 }
 
 /** Brings the node back, and waits until the cluster is as before. The Pods of all nodes must be behind `ip`. */
-export async function restore(cluster: Cluster, { node, loses }: Loss, ip: string): Promise<void> {
+export async function restore(cluster: DevCluster, { node, loses }: Loss, ip: string): Promise<void> {
   await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
   await speakersReady(cluster)
   await proxiesFollow(cluster)
-  await answeredByAll(cluster, ip)
+  await waitForAllBackends(cluster, ip)
 }
 
 /** A node remembers for two minutes to which Pod a connection went. A run must not meet what is left of the last one. */
-async function forgetConnections({ layout }: Cluster, ip: string): Promise<void> {
+async function forgetConnections({ layout }: DevCluster, ip: string): Promise<void> {
   for (const { namespace } of layout.nodes)
     await run("ip", ["netns", "exec", namespace, "conntrack", "--delete", "--orig-dst", ip])
 }
 
 /** Follows the condition `Ready` of the application's Pods. Each node has one Pod. */
-function watchPods({ kubeconfig }: Cluster) {
-  const { command, args } = endsWithUs("kubectl", [
+function watchPods({ kubeconfig }: DevCluster) {
+  const { command, args } = withParentDeathSignal("kubectl", [
     `--kubeconfig=${kubeconfig}`,
     "get",
     "pods",
@@ -104,23 +104,23 @@ function watchPods({ kubeconfig }: Cluster) {
       const pod = byNode.get(node)
       return pod?.isReady === false ? pod.sinceMs : Number.POSITIVE_INFINITY
     },
-    stop: () => killed(kubectl),
+    stop: () => killAndWait(kubectl),
   }
 }
 
-function failures(all: readonly Asked[], fromMs: number, seconds: number): Omit<Outcome, "notReadyMs"> {
-  const asked = all.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + seconds * 1000)
-  const failed = asked.filter(({ error }) => error !== undefined).toSorted((a, b) => a.atMs - b.atMs)
+function failures(all: readonly RequestResult[], fromMs: number, seconds: number): Omit<Outcome, "notReadyMs"> {
+  const results = all.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + seconds * 1000)
+  const failed = results.filter(({ error }) => error !== undefined).toSorted((a, b) => a.atMs - b.atMs)
   const reused = failed.filter((one) => hasReusedPort(one, failed))
-  const times = (some: readonly Asked[]) => some.map(({ atMs }) => atMs - fromMs)
-  return { requests: asked.length, failedMs: times(failed), reusedPortMs: times(reused) }
+  const times = (some: readonly RequestResult[]) => some.map(({ atMs }) => atMs - fromMs)
+  return { requests: results.length, failedMs: times(failed), reusedPortMs: times(reused) }
 }
 
 /**
  * Waits until each kube-proxy knows a new Service. After a minute without a link, a kube-proxy can take another minute until it
  * asks the API server again. Until then it would not hear that the next node is dead.
  */
-async function proxiesFollow(cluster: Cluster): Promise<void> {
+async function proxiesFollow(cluster: DevCluster): Promise<void> {
   await cluster.kubectl(["expose", "deployment", "hello", "--name=new", "--port=80"])
   const ip = await cluster.kubectl(["get", "service", "new", "--output=jsonpath={.spec.clusterIP}"])
   for (const { name } of cluster.layout.nodes)

@@ -1,5 +1,5 @@
 // Finds and moves the roles of a stacked cluster, so that a run decides what fails together with the node.
-import type { Cluster } from "../../dev-cluster/cluster.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { apiPort, shellOn } from "../../dev-cluster/stacked.ts"
 import type { Host } from "../../lab/layout.ts"
 import { until } from "../../lab/wait.ts"
@@ -7,7 +7,7 @@ import { until } from "../../lab/wait.ts"
 const managerLease = ["--namespace=kube-system", "lease", "kube-controller-manager"]
 const apiService = "10.96.0.1"
 
-async function holderOf(cluster: Cluster, lease: readonly string[]): Promise<string> {
+async function holderOf(cluster: DevCluster, lease: readonly string[]): Promise<string> {
   const identity = await cluster.kubectl([
     "get",
     ...lease,
@@ -17,13 +17,13 @@ async function holderOf(cluster: Cluster, lease: readonly string[]): Promise<str
   return identity.split("_")[0] ?? ""
 }
 
-const etcdctl = ({ layout }: Cluster, command: string) =>
+const etcdctl = ({ layout }: DevCluster, command: string) =>
   shellOn(
     layout.controlPlane,
     `etcdctl --endpoints=${layout.nodes.map(({ address }) => `${address}:2379`).join(",")} ${command}`,
   )
 
-async function etcdMembers(cluster: Cluster) {
+async function etcdMembers(cluster: DevCluster) {
   const rows = (await etcdctl(cluster, "endpoint status")).split("\n").map((line) => line.split(", "))
   return cluster.layout.nodes.map(({ name, address }) => {
     const row = rows.find(([endpoint]) => endpoint === `${address}:2379`)
@@ -32,7 +32,7 @@ async function etcdMembers(cluster: Cluster) {
 }
 
 /** Returns the nodes of Troupe's leading controller, etcd's leader and the leading kube-controller-manager. */
-export async function findLeaders(cluster: Cluster) {
+export async function findLeaders(cluster: DevCluster) {
   const namespace = "--namespace=metallb-system"
   const pod = await holderOf(cluster, [namespace, "lease", "troupe-controller"])
   return {
@@ -42,12 +42,12 @@ export async function findLeaders(cluster: Cluster) {
   }
 }
 
-export async function moveEtcdLeader(cluster: Cluster, to: Host): Promise<void> {
+export async function moveEtcdLeader(cluster: DevCluster, to: Host): Promise<void> {
   await etcdctl(cluster, `move-leader ${(await etcdMembers(cluster)).find(({ name }) => name === to.name)?.id}`)
 }
 
 /** Stops the kube-controller-managers of these hosts until another one leads. */
-export async function moveManagerAway(cluster: Cluster, from: readonly Host[]): Promise<void> {
+export async function moveManagerAway(cluster: DevCluster, from: readonly Host[]): Promise<void> {
   const names = from.map(({ name }) => name)
   const managers = names.flatMap((name) => cluster.controlPlaneOn(name)).filter(({ name }) => name.endsWith("manager"))
   for (const { name } of managers) await cluster.processes.kill(name)

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import type { Cluster } from "../../dev-cluster/cluster.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { cgroup } from "../../dev-cluster/node.ts"
 
 /** With `fence`, a cluster has dealt with a lost node within this time, also if etcd must elect a leader. */
@@ -18,7 +18,7 @@ let lastTurn: Promise<unknown> = Promise.resolve()
  *
  * Gives the time at which `loseNode` was called.
  */
-export function loseInTurn(cluster: Cluster, lostNode: string, loseNode: () => Promise<unknown>): Promise<number> {
+export function loseInTurn(cluster: DevCluster, lostNode: string, loseNode: () => Promise<unknown>): Promise<number> {
   const turn = lastTurn.then(async () => {
     setWeight(cluster, lostNode, weights.highest)
     const lostMs = performance.now()
@@ -33,7 +33,7 @@ export function loseInTurn(cluster: Cluster, lostNode: string, loseNode: () => P
   return turn
 }
 
-function setWeight(cluster: Cluster, lostNode: string, { nice, shares }: Weight): void {
+function setWeight(cluster: DevCluster, lostNode: string, { nice, shares }: Weight): void {
   const { layout, processes } = cluster
   const controlPlane = [layout.controlPlane, ...layout.nodes].flatMap(({ name }) =>
     name === lostNode ? [] : cluster.controlPlaneOn(name),

@@ -1,5 +1,5 @@
 import { until } from "../../lab/wait.ts"
-import type { Cluster } from "../../dev-cluster/cluster.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
 
 interface NodeEvent {
   readonly metadata: { readonly name: string }
@@ -9,7 +9,7 @@ interface NodeEvent {
 }
 
 /** The Events about nodes that were taken for dead: one sentence for each time. */
-export async function deaths(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
+export async function deaths(cluster: DevCluster): Promise<ReadonlyMap<string, string>> {
   const found = await until("the Events of the nodes", 60_000, () =>
     cluster.kubectl(["get", "events", "--field-selector=reason=NodeDead", "--output=json"]).catch(() => undefined),
   )

@@ -3,7 +3,7 @@ import { systemNamespace } from "../../lab/objects.ts"
 import { run } from "../../lab/run.ts"
 import { until } from "../../lab/wait.ts"
 import { succeeds } from "../../dev-cluster/administrator.ts"
-import type { Cluster } from "../../dev-cluster/cluster.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { restartSpeakers } from "../../dev-cluster/troupe.ts"
 
 /** Random choices. The same seed gives the same choices. */
@@ -13,7 +13,7 @@ export interface Chance {
 }
 
 /** Disturbs the cluster, waits until the disturbance is over, and says in words what it did. */
-type Disturb = (cluster: Cluster, chance: Chance) => Promise<string>
+type Disturb = (cluster: DevCluster, chance: Chance) => Promise<string>
 
 /** An API server takes a minute to start where the processors are busy. */
 const startMs = 300_000
@@ -60,7 +60,7 @@ export const disturbances = {
 export type Disturbance = keyof typeof disturbances
 
 /** Throws if there is no controller, or if a controller does not get ready. */
-async function readyControllers(cluster: Cluster): Promise<string[]> {
+async function readyControllers(cluster: DevCluster): Promise<string[]> {
   const selector = "--selector=app.kubernetes.io/component=controller"
   const names = await cluster.kubectl([...inSystem, "wait", "pods", selector, "--for=condition=Ready", "--output=name"])
   return names.trim().split("\n")
@@ -70,7 +70,7 @@ async function readyControllers(cluster: Cluster): Promise<string[]> {
  * Waits until all controllers and nodes are ready. Otherwise the next disturbance would prove nothing: only a controller fences,
  * and only a node that Kubernetes calls ready. After a minute without an API server, Kubernetes can call all nodes not ready.
  */
-export async function recovered(cluster: Cluster): Promise<void> {
+export async function recovered(cluster: DevCluster): Promise<void> {
   const isReady = async () =>
     (await succeeds(cluster.kubectl(["wait", "nodes", "--all", "--for=condition=Ready"]))) &&
     (await readyControllers(cluster).catch(() => [])).length === controllerReplicas
@@ -78,7 +78,7 @@ export async function recovered(cluster: Cluster): Promise<void> {
 }
 
 /** The network namespace goes on answering, as the kernel of a real node would. */
-export async function stopProcesses(cluster: Cluster, node: string, seconds: number): Promise<void> {
+export async function stopProcesses(cluster: DevCluster, node: string, seconds: number): Promise<void> {
   // -1: all but the first process and this shell.
   const script = `kill -s STOP -- -1; sleep ${seconds}; kill -s CONT -- -1`
   const { code, error } = await cluster.inNode(node, "sh", ["-c", script])
@@ -86,7 +86,7 @@ export async function stopProcesses(cluster: Cluster, node: string, seconds: num
 }
 
 /** The switch loses that share of all frames between the hosts. */
-export async function loseFrames(cluster: Cluster, percent: number): Promise<void> {
+export async function loseFrames(cluster: DevCluster, percent: number): Promise<void> {
   const rules =
     percent === 0
       ? "delete table bridge loss"

@@ -1,7 +1,7 @@
 // A kube-apiserver without kubelets, and the objects that the benchmark fills it with.
 import { execFileSync } from "node:child_process"
 import { dirname, join } from "node:path"
-import { programs, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
+import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
 import type { ApiRequest } from "../../kubernetes/client/cluster.ts"
 import { loadCluster } from "../../kubernetes/client/load.ts"
 import { definitions } from "../../kubernetes/resources/definitions.ts"
@@ -27,7 +27,7 @@ export type BenchCluster = Awaited<ReturnType<typeof startBenchCluster>>
 
 /** Starts etcd and kube-apiserver with the CRDs and one layer 2 pool. */
 export async function startBenchCluster() {
-  const found = await programs()
+  const found = await findApiServerBinaries()
   if (typeof found === "string") throw new Error(found)
   const server = await startKubeApiServer(found)
   const loaded = await loadCluster({ kubeconfig: server.kubeconfig })

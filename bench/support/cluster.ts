@@ -1,6 +1,6 @@
 import { unlessStopped } from "../../lab/wait.ts"
-import { type Cluster, startCluster } from "../../dev-cluster/cluster.ts"
-import { answeredByAll } from "../../dev-cluster/demo.ts"
+import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { clusterMissing } from "../../dev-cluster/needs.ts"
 import { addService, application, configure } from "../../dev-cluster/troupe.ts"
 import { refuse } from "./arguments.ts"
@@ -17,13 +17,13 @@ interface Wanted {
 /** Works on real clusters, and takes them down in any case. False: the work failed, or somebody interrupted it. */
 export async function onClusters(
   { names, nodes = 3, stacked = false, needs }: Wanted,
-  work: (clusters: readonly Cluster[]) => Promise<unknown>,
+  work: (clusters: readonly DevCluster[]) => Promise<unknown>,
 ): Promise<boolean> {
   const missing = await clusterMissing(needs)
   if (missing !== undefined) refuse(`it ${missing}`)
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
-  const clusters: Cluster[] = []
+  const clusters: DevCluster[] = []
   try {
     for (const name of names)
       clusters.push(await startCluster({ name, nodes, stacked, said: console.log, stopped: stopped.signal }))
@@ -38,14 +38,14 @@ export async function onClusters(
 }
 
 /** `onClusters` for one cluster of three nodes. */
-export const onCluster = (name: string, work: (cluster: Cluster) => Promise<void>): Promise<boolean> =>
+export const onCluster = (name: string, work: (cluster: DevCluster) => Promise<void>): Promise<boolean> =>
   onClusters({ names: [name] }, (clusters) => Promise.all(clusters.map(work)))
 
 /** A Service with a Pod on each node; gives its IPv4 address when all of them have answered. Troupe must be installed. */
-export async function addWeb(cluster: Cluster): Promise<string> {
+export async function addWeb(cluster: DevCluster): Promise<string> {
   await cluster.apply([application(cluster.layout.nodes.length)])
   await configure(cluster)
   const { ipv4 } = await addService(cluster, "web")
-  await answeredByAll(cluster, ipv4)
+  await waitForAllBackends(cluster, ipv4)
   return ipv4
 }

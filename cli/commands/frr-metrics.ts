@@ -1,14 +1,14 @@
-import { accessCheck } from "../../kubernetes/client/access.ts"
+import { createAccessCheck } from "../../kubernetes/client/access.ts"
 import { loadCluster } from "../../kubernetes/client/load.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { scrape } from "../../daemon/metrics/metrics.ts"
 import { metricsHandler, openMetrics } from "../../daemon/http/metrics-port.ts"
-import { Ports } from "../../daemon/http/ports.ts"
+import { HttpPorts } from "../../daemon/http/ports.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { tlsSettings } from "../../daemon/flags/tls.ts"
-import { type AskFrr, frrLiveness, frrMetrics } from "../../daemon/frr/metrics.ts"
-import { askFrr } from "../../daemon/frr/vty.ts"
+import { parseTlsSettings } from "../../daemon/flags/tls.ts"
+import { type FrrQuery, frrLiveness, frrMetrics } from "../../daemon/frr/metrics.ts"
+import { queryFrr } from "../../daemon/frr/vty.ts"
 import { jsonLog } from "../../daemon/logging.ts"
 
 interface FrrMetricsOptions {
@@ -26,20 +26,20 @@ export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<num
   const port = Number(options.metricsPort)
   if (!(Number.isInteger(port) && port >= 0 && port < 65_536))
     throw new UserError(`--metrics-port ${options.metricsPort}: this is no port`)
-  const settings = tlsSettings(options.tlsCipherSuites, options.tlsCurvePreferences, options.tlsMinVersion)
+  const settings = parseTlsSettings(options.tlsCipherSuites, options.tlsCurvePreferences, options.tlsMinVersion)
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
   const cluster = await loadCluster(omitUndefined({ kubeconfig: options.kubeconfig }))
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   const log = jsonLog("info")
-  const ask: AskFrr = (daemon, command) => askFrr(options.frrDirectory, daemon, command)
-  const ports = new Ports(log)
+  const ask: FrrQuery = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
+  const ports = new HttpPorts(log)
   const open = () =>
     openMetrics({
       host: options.metricsBindAddress,
       port,
       certDirectory: options.metricsCertDir,
       settings: settings.value,
-      access: accessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
+      access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
       metrics: metricsHandler(() => scrape((to) => frrMetrics(to, ask, log))),
       others: [frrLiveness(ask)],
       log,

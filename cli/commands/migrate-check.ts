@@ -1,5 +1,5 @@
 import pkg from "../../package.json" with { type: "json" }
-import { type Collection, configMaps, custom } from "../../kubernetes/client/collections.ts"
+import { type Collection, configMaps, metallbCollection } from "../../kubernetes/client/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { wantedObjects } from "../collect/what.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -48,7 +48,7 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
     const unreadable: string[] = []
     for (const optional of [
       everywhere("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
-      custom(namespace, "addresspools", "AddressPool"),
+      metallbCollection(namespace, "addresspools", "AddressPool"),
     ]) {
       const found = await list(cluster, optional)
       if ("failure" in found) unreadable.push(`Cannot list ${found.resource}: ${found.failure}`)

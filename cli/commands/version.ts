@@ -7,7 +7,7 @@ import { placeOf } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
 import { table } from "../../admin/status/table.ts"
-import { usualConfig } from "../../kubernetes/client/usual-config.ts"
+import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
 import { isStructured, printStructured } from "../output.ts"
 
 export interface VersionOptions extends DaemonOptions {
@@ -42,7 +42,7 @@ export async function versionCommand(options: VersionOptions): Promise<number> {
 
 /** On a machine without a cluster the version is no reason to complain. */
 async function isSomebodyThere(options: VersionOptions): Promise<boolean> {
-  if (options.socket !== undefined || options.address !== undefined || usualConfig() !== undefined) return true
+  if (options.socket !== undefined || options.address !== undefined || findDefaultConfig() !== undefined) return true
   const { lab, kubeconfig, context } = await placeOf(options)
   return (lab ?? kubeconfig ?? context) !== undefined
 }

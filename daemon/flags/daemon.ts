@@ -41,7 +41,7 @@ const shared: readonly Flag[] = [
     name: "debug-socket",
     kind: "text",
     default: "",
-    help: "path of a Unix socket that `troupe actors`, `troupe status` and `troupe drain` ask; empty: none",
+    help: "path of a Unix socket for `troupe actors`, `troupe status` and `troupe drain`; empty: none",
   },
   {
     name: "debug-kill",
@@ -71,7 +71,7 @@ const shared: readonly Flag[] = [
     name: "pprof-bind-address",
     kind: "text",
     default: "",
-    help: "address for `go tool pprof`, host:port: /debug/pprof/profile and /debug/pprof/heap, open to whoever reaches it; empty: none",
+    help: "address for `go tool pprof`, host:port: /debug/pprof/profile and /debug/pprof/heap, without authentication; empty: none",
   },
   {
     name: "tls-min-version",
@@ -93,6 +93,7 @@ const shared: readonly Flag[] = [
   },
 ]
 
+/** The flags of `troupe controller`. */
 export const controllerFlags: readonly Flag[] = [
   ...shared,
   {
@@ -119,13 +120,13 @@ export const controllerFlags: readonly Flag[] = [
     name: "leader-elect",
     kind: "boolean",
     default: "true",
-    help: "of several controllers one is at work, by a Lease; where the role allows none, this one works alone. MetalLB has no such flag",
+    help: "elect one active controller with a Lease; without the right to the Lease, run without election. MetalLB has no such flag",
   },
   {
     name: "leader-elect-lease-duration",
     kind: "text",
     default: "15s",
-    help: "how long a leader that is not heard of is waited for",
+    help: "how long a standby waits before it replaces an unresponsive leader",
   },
   {
     name: "address-retention",
@@ -137,19 +138,19 @@ export const controllerFlags: readonly Flag[] = [
     name: "dead-node-endpoints",
     kind: "text",
     default: "report",
-    help: "when the speakers find a node dead: report says so in an Event; fence also takes its Pods out of all Services at once, which Kubernetes does some 40 s later. MetalLB has no such flag",
+    help: "action for a dead node: report records an Event; fence also takes its Pods out of all Services at once, which Kubernetes does some 40 s later. MetalLB has no such flag",
   },
   {
     name: "dead-node-after",
     kind: "text",
     default: "0s",
-    help: "how long a node must be silent before it counts as dead, beyond the half second that the speakers need to notice; for virtual machines that stand still while they are moved",
+    help: "how long a node must be silent before it counts as dead, beyond the half second that the speakers need to notice; for virtual machines that pause during live migration",
   },
   {
     name: "dead-node-limit",
     kind: "number",
     default: "1",
-    help: "so many nodes may count as dead at a time, and never more than a third of the cluster",
+    help: "maximum number of nodes declared dead at a time; never more than a third of the cluster",
   },
   {
     name: "webhook-mode",
@@ -195,6 +196,7 @@ export const controllerFlags: readonly Flag[] = [
   },
 ]
 
+/** The flags of `troupe speaker`. */
 export const speakerFlags: readonly Flag[] = [
   ...shared,
   { name: "node-name", kind: "text", default: "", env: "METALLB_NODE_NAME", help: "name of this node; required" },
@@ -206,7 +208,7 @@ export const speakerFlags: readonly Flag[] = [
     env: "METALLB_ML_BIND_ADDR",
     help: "address for gossip among the speakers; empty: no gossip",
   },
-  { name: "ml-bindport", kind: "text", default: "", env: "METALLB_ML_BIND_PORT", help: "its port; empty: 7946" },
+  { name: "ml-bindport", kind: "text", default: "", env: "METALLB_ML_BIND_PORT", help: "gossip port; empty: 7946" },
   {
     name: "ml-labels",
     kind: "text",
@@ -239,7 +241,7 @@ export const speakerFlags: readonly Flag[] = [
     name: "layer2-conflicts",
     kind: "text",
     default: "defend",
-    help: "when a stranger claims a service address: defend (RFC 5227 §2.4 c, at most every 10 s) or cease (b)",
+    help: "when another host claims a service address: defend (RFC 5227 §2.4 c, at most every 10 s) or cease (b)",
   },
   {
     name: "layer2-repeat-seconds",
@@ -272,13 +274,13 @@ export const speakerFlags: readonly Flag[] = [
     kind: "text",
     default: "",
     env: "TROUPE_WITNESS",
-    help: "Redis that all speakers reach by another way than they announce on: redis://HOST[:PORT][/DB], rediss:// for TLS, unix:///PATH. Each claims there what it announces, so that two who announce the same are seen though they do not hear each other. Empty: none; one that does not answer is a warning",
+    help: "URL of a Redis server that all speakers reach over a separate network: redis://HOST[:PORT][/DB], rediss:// for TLS, unix:///PATH. Speakers record their addresses there to detect a split brain. An unreachable witness only causes a warning. Empty: none",
   },
   {
     name: "witness-password-file",
     kind: "text",
     default: "",
-    help: "file with its password; otherwise $TROUPE_WITNESS_PASSWORD, then what the URL says",
+    help: "file with the witness password; default: $TROUPE_WITNESS_PASSWORD, then the password in the URL",
   },
   {
     name: "witness-ca-file",
@@ -290,19 +292,19 @@ export const speakerFlags: readonly Flag[] = [
     name: "witness-prefix",
     kind: "text",
     default: "troupe:",
-    help: "of all keys there; another one for each cluster that shares it",
+    help: "prefix of all Redis keys; use a different one for each cluster",
   },
   {
     name: "witness-split",
     kind: "text",
     default: "settle",
-    help: "when the witness shows two who announce an address: report (tell people), settle (when gossip has reached the other one for 20 s, the older claim gives way; cut off from each other, each serves its side) or fence (the older claim gives way in any case)",
+    help: "action when the witness detects a split brain: report (only report it), settle (the older claim yields once gossip has connected both nodes for 20 s) or fence (the older claim always yields)",
   },
   {
     name: "capture",
     kind: "boolean",
     default: "true",
-    help: "let those who may forward ports to this Pod see frames of ARP, NDP, BGP, BFD and gossip: `troupe capture`",
+    help: "allow authorized users to capture ARP, NDP, BGP, BFD and gossip packets with `troupe capture`",
   },
   {
     name: "ignore-exclude-lb",

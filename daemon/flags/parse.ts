@@ -1,9 +1,6 @@
 import { err, ok, type Result } from "../../common/result.ts"
 
-/**
- * One flag of a daemon. The value is text until the daemon's options are made of it; a boolean flag may stand without a
- * value, as Go's flag package has it.
- */
+/** The definition of a daemon's command-line flag. */
 export interface Flag {
   readonly name: string
   /** Another name of the same flag. */
@@ -15,6 +12,7 @@ export interface Flag {
   readonly help: string
 }
 
+/** Parsed flag values. Each getter throws for an undefined flag name. */
 export interface FlagValues {
   readonly text: (name: string) => string
   readonly number: (name: string) => number
@@ -22,8 +20,8 @@ export interface FlagValues {
 }
 
 /**
- * Go's flag syntax: `-x` and `--x` are the same, `=value` or the next argument, booleans only with `=` or alone.
- * The error is one sentence that names the flag.
+ * Parses Go's flag syntax: `-x` equals `--x`, and a value follows `=` or is the next argument. A boolean takes a value
+ * only after `=`. The error names the flag.
  */
 export function parseFlags(
   flags: readonly Flag[],
@@ -31,26 +29,26 @@ export function parseFlags(
   env: Readonly<Record<string, string | undefined>>,
 ): Result<FlagValues, string> {
   const byName = new Map(flags.flatMap((flag) => [flag.name, flag.alias ?? flag.name].map((name) => [name, flag])))
-  const given = new Map<string, string>()
+  const provided = new Map<string, string>()
   for (let i = 0; i < args.length; i++) {
     const arg = args[i] ?? ""
     const parts = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(arg)
     if (!parts) return err(`unexpected argument ${JSON.stringify(arg)}: flags begin with - or --`)
     const name = parts[1] ?? ""
     const flag = byName.get(name)
-    if (!flag) return err(`flag provided but not defined: -${name}${nearest(name, flags)}`)
+    if (!flag) return err(`flag provided but not defined: -${name}${suggestFlag(name, flags)}`)
     let value = parts[2]
     if (value === undefined && flag.kind !== "boolean") {
       value = args[++i]
       if (value === undefined) return err(`flag needs an argument: -${name}`)
     }
-    given.set(flag.name, value ?? "true")
+    provided.set(flag.name, value ?? "true")
   }
   const values = new Map<string, string>()
   for (const flag of flags) {
     const fromEnv = flag.env === undefined ? undefined : env[flag.env]
-    const value = given.get(flag.name) ?? (fromEnv === "" ? undefined : fromEnv) ?? flag.default
-    const source = given.has(flag.name) ? `flag -${flag.name}` : `environment variable ${flag.env}`
+    const value = provided.get(flag.name) ?? (fromEnv === "" ? undefined : fromEnv) ?? flag.default
+    const source = provided.has(flag.name) ? `flag -${flag.name}` : `environment variable ${flag.env}`
     if (flag.kind === "number" && !/^\d{1,9}$/.test(value)) {
       return err(`invalid value ${JSON.stringify(value)} for ${source}: must be a whole number`)
     }
@@ -77,13 +75,13 @@ function booleanOf(text: string): boolean | undefined {
   return undefined
 }
 
-function nearest(name: string, flags: readonly Flag[]): string {
+function suggestFlag(name: string, flags: readonly Flag[]): string {
   const near = flags.find((flag) => flag.name.startsWith(name) || name.startsWith(flag.name))
   return near ? ` (did you mean -${near.name}?)` : ""
 }
 
-/** The text of `--help`: every flag with its default and environment variable. */
-export function flagHelp(flags: readonly Flag[]): string {
+/** Formats the flags for `--help`, with defaults and environment variables. */
+export function formatFlagHelp(flags: readonly Flag[]): string {
   const lines = flags.flatMap((flag) => {
     const kind = flag.kind === "boolean" ? "" : ` ${flag.kind}`
     const notes = [

@@ -1,14 +1,14 @@
 import { quote } from "../../config/go-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** In the words of Node's `tls` module. */
+/** Server options for Node's `tls` module. */
 export interface TlsSettings {
   readonly minVersion: "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3"
   readonly ciphers?: string
   readonly ecdhCurve?: string
 }
 
-/** IANA's names, as Go has them → OpenSSL's. Those with RC4 and 3DES, which Go still knows, OpenSSL has not got. */
+/** Maps IANA cipher suite names to OpenSSL's. OpenSSL lacks the RC4 and 3DES suites that Go accepts. */
 const suites: Readonly<Record<string, string>> = {
   TLS_AES_128_GCM_SHA256: "",
   TLS_AES_256_GCM_SHA384: "",
@@ -33,7 +33,7 @@ const suites: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_AES_256_CBC_SHA: "AES256-SHA",
   TLS_RSA_WITH_AES_256_GCM_SHA384: "AES256-GCM-SHA384",
 }
-// Always on, as with Go: which of them is used cannot be configured.
+// As in Go, the TLS 1.3 suites are not configurable.
 const tls13Suites = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"]
 
 /** Numbers of IANA's "TLS Supported Groups" registry. */
@@ -55,8 +55,12 @@ const versions: Readonly<Record<string, TlsSettings["minVersion"]>> = {
   VersionTLS13: "TLSv1.3",
 }
 
-/** The three `--tls-…` flags, read as MetalLB reads them and in its order; the errors are its texts. */
-export function tlsSettings(cipherSuites: string, curveIds: string, minVersion: string): Result<TlsSettings, string> {
+/** Parses the three `--tls-*` flags, with MetalLB's order of checks and its error messages. */
+export function parseTlsSettings(
+  cipherSuites: string,
+  curveIds: string,
+  minVersion: string,
+): Result<TlsSettings, string> {
   const ciphers = cipherSuites === "" ? ok("") : cipherList(cipherSuites)
   if (!ciphers.ok) return err(`parsing tls-cipher-suites: ${ciphers.error}`)
   const ecdhCurve = curveIds === "" ? ok("") : curveList(curveIds)
@@ -91,7 +95,7 @@ function curveList(text: string): Result<string, string> {
     if (seen.has(id)) return err(`duplicate curve preference ${id}`)
     seen.add(id)
     const name = curves[id]
-    // The words are MetalLB's, Go and all: what its tooling matches on.
+    // This is MetalLB's exact message, because tools match on it.
     if (name === undefined) return err(`curve preference ${id} is not supported by the current Go version`)
     names.push(name)
   }

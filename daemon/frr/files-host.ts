@@ -6,7 +6,7 @@ import { frrConf } from "../../protocols/frr/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { askNeighbours, neighboursIn } from "./neighbours.ts"
+import { showNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
 import {
   readText,
   type ReloaderFiles,
@@ -19,54 +19,53 @@ import {
 export interface FrrFilesOptions {
   readonly files: ReloaderFiles
   readonly hostname: string
-  /** FRR's word. */
+  /** Log level in FRR's syntax. */
   readonly logLevel: string
-  /** Changes that come within this time are one reload. */
+  /** Changes within this time cause one reload. */
   readonly debounceMs: number
-  /** Asks FRR's bgpd. */
+  /** Runs a command on bgpd's VTY socket. */
   readonly ask: (command: string) => Promise<Result<string, string>>
   readonly log: Log
   readonly time: Time
 }
 
 export interface FrrFilesHost extends FrrHost {
-  /** Lines of the user for the end of the file. Nothing is written before the first call: they may be in force. */
+  /** Sets the `bgpextras` text to append. Nothing is written before the first call, so that active extras are not lost. */
   readonly extras: (text: string) => void
   stop(): void
 }
 
-/** After an attempt that failed before FRR saw the file. */
-const againMs = 5_000
-/** After FRR has refused the file, or while it is down. */
-const refusedAgainMs = 30_000
-/** How often the reloader's answer is looked for, while one is due and otherwise. */
-const lookMs = { soon: 100, later: 5_000 }
-const askEveryMs = 2_000
+/** Retry delay after a failure to write the file or to signal the reloader. */
+const writeRetryMs = 5_000
+/** Delay before a failed FRR reload is retried. */
+const reloadRetryMs = 30_000
+/** Poll intervals of the reloader's status file, during a reload and otherwise. */
+const statusPollMs = { soon: 100, later: 5_000 }
+const sessionPollMs = 2_000
 
 /**
- * An FRR beside the speaker: a whole `frr.conf` in a shared directory, a reloader that brings FRR from one file to the next,
- * and FRR's own socket to see how sessions stand. The reloader checks a file before it touches FRR, so one that FRR
- * refuses leaves the last good one in force.
+ * Drives an FRR sidecar: writes `frr.conf`, signals the reloader, and polls the session states. The reloader validates
+ * each file first, so a rejected one leaves the last valid configuration active.
  */
 export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   const { files, hostname, logLevel, debounceMs, ask, log, time } = options
   const listeners = new Set<(seen: FrrSeen) => void>()
   let wanted: FrrConfiguration | undefined
   let extras: string | undefined
-  /** What the reloader was given last, and what FRR has taken over. */
+  /** The configuration that was last passed to the reloader. */
   let written: { readonly text: string; readonly configuration: FrrConfiguration } | undefined
-  let inForce: FrrConfiguration | undefined
-  /** The reloader has a file, and has not answered yet. */
-  let awaited = false
+  let active: FrrConfiguration | undefined
+  /** A reload is in progress. */
+  let isReloading = false
   let before: ReloadStatus | undefined = reloadStatus(files.status)
   let cancelWrite: (() => void) | undefined
   let cancelRetry: (() => void) | undefined
-  let cancelLook: (() => void) | undefined
-  let cancelAsk: (() => void) | undefined
+  let cancelStatusPoll: (() => void) | undefined
+  let cancelSessionPoll: (() => void) | undefined
   let problem: string | undefined
   let sessions: ReadonlyMap<string, FrrSession> = new Map()
-  let unseen: string | undefined
-  let told: FrrSeen | undefined
+  let queryError: string | undefined
+  let lastPublished: FrrSeen | undefined
 
   const textOf = (configuration: FrrConfiguration): string =>
     frrConf(configuration, omitUndefined({ hostname, logLevel, extras }))
@@ -82,7 +81,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   }
 
   function write(): void {
-    // Something else may be right at once: only the same again waits longer.
+    // A new configuration does not wait for the retry delay of the previous one.
     cancelRetry?.()
     cancelWrite = undefined
     if (wanted === undefined) return
@@ -94,80 +93,80 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
       const cause = stored.ok ? "reload" : "writeConfig"
       if (problem !== signalled.error) log.error("FRR is not reloaded", { op: "reload", cause, error: signalled.error })
       problem = signalled.error
-      cancelRetry = time.after(againMs, write)
-      return tell()
+      cancelRetry = time.after(writeRetryMs, write)
+      return publish()
     }
     written = { text, configuration }
-    awaited = true
-    look()
+    isReloading = true
+    pollStatus()
   }
 
-  /** The reloader writes its answer into a file. */
-  function look(): void {
-    cancelLook?.()
+  /** Polls the reloader's status file. */
+  function pollStatus(): void {
+    cancelStatusPoll?.()
     const status = reloadStatus(files.status)
     if (status !== undefined && status.written !== before?.written) {
       before = status
-      answered(status.outcome)
+      onReloaded(status.outcome)
     }
-    cancelLook = time.after(awaited ? lookMs.soon : lookMs.later, look)
+    cancelStatusPoll = time.after(isReloading ? statusPollMs.soon : statusPollMs.later, pollStatus)
   }
 
-  function answered(outcome: ReloadStatus["outcome"]): void {
-    awaited = false
+  function onReloaded(outcome: ReloadStatus["outcome"]): void {
+    isReloading = false
     if (outcome === "unreadable")
       return log.error("the reloader's status cannot be read", { op: "reload-validate", cause: "Fields" })
     if (outcome === "success") {
-      log.info("FRR has taken over the configuration", { op: "reload-validate", success: "reloaded config" })
-      inForce = written?.configuration
+      log.info("FRR has loaded the configuration", { op: "reload-validate", success: "reloaded config" })
+      active = written?.configuration
       problem = undefined
-      return tell()
+      return publish()
     }
-    const why = readText(files.lastError)?.trim()
+    const reason = readText(files.lastError)?.trim()
     const cause = { op: "reload-validate", cause: "frr reload failed", status: "failure" }
     log.error("FRR refuses the configuration", { ...cause, error: "reload failure" })
-    problem = `FRR refuses the configuration, and goes on with the last good one${why ? `: ${why.slice(-1000)}` : ""}`
+    problem = `FRR refuses the configuration, and goes on with the last good one${reason ? `: ${reason.slice(-1000)}` : ""}`
     written = undefined
-    cancelRetry = time.after(refusedAgainMs, write)
-    tell()
+    cancelRetry = time.after(reloadRetryMs, write)
+    publish()
   }
 
-  async function askSessions(): Promise<void> {
-    const answer = await ask(askNeighbours)
+  async function querySessions(): Promise<void> {
+    const answer = await ask(showNeighborsCommand)
     if (answer.ok)
-      sessions = new Map(neighboursIn(answer.value).map(({ at, vrf, session }) => [neighbourId(at, vrf), session]))
+      sessions = new Map(parseFrrNeighbors(answer.value).map(({ at, vrf, session }) => [neighbourId(at, vrf), session]))
     else {
       sessions = new Map()
-      if (unseen !== answer.error) log.warn("FRR does not say how its sessions stand", { reason: answer.error })
+      if (queryError !== answer.error) log.warn("cannot read the session states from FRR", { reason: answer.error })
     }
-    unseen = answer.ok ? undefined : answer.error
-    tell()
+    queryError = answer.ok ? undefined : answer.error
+    publish()
   }
 
-  function askAgain(): void {
+  function pollSessions(): void {
     const needed = listeners.size > 0 && (wanted?.routers.length ?? 0) > 0
-    const asked = needed ? askSessions() : Promise.resolve()
-    void asked.then(() => {
-      if (cancelAsk !== undefined) cancelAsk = time.after(askEveryMs, askAgain)
+    const queried = needed ? querySessions() : Promise.resolve()
+    void queried.then(() => {
+      if (cancelSessionPoll !== undefined) cancelSessionPoll = time.after(sessionPollMs, pollSessions)
     })
   }
 
-  function tell(): void {
+  function publish(): void {
     const seen: FrrSeen = omitUndefined({
-      sessions: unseen === undefined ? sessions : unknownSessions(wanted, unseen),
-      announced: new Set(inForce?.routers.flatMap((router) => prefixesOf(router))),
+      sessions: queryError === undefined ? sessions : unknownSessions(wanted, queryError),
+      announced: new Set(active?.routers.flatMap((router) => prefixesOf(router))),
       problem,
     })
-    if (isDeepStrictEqual(seen, told)) return
-    told = seen
+    if (isDeepStrictEqual(seen, lastPublished)) return
+    lastPublished = seen
     for (const listener of listeners) listener(seen)
   }
 
-  look()
-  cancelAsk = time.after(0, askAgain)
+  pollStatus()
+  cancelSessionPoll = time.after(0, pollSessions)
   return {
     desire(configuration) {
-      // Without a file there is nothing that an earlier life could have left.
+      // Without a file, there is no configuration of a previous run to remove.
       if (configuration === undefined && readText(files.configuration) === undefined) return
       wanted = configuration ?? { routers: [], bfdProfiles: [] }
       changed()
@@ -178,22 +177,22 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
     },
     follow(listener) {
       listeners.add(listener)
-      if (told !== undefined) listener(told)
+      if (lastPublished !== undefined) listener(lastPublished)
       return { stop: () => void listeners.delete(listener) }
     },
     stop() {
-      for (const cancel of [cancelWrite, cancelRetry, cancelLook, cancelAsk]) cancel?.()
-      cancelAsk = undefined
+      for (const cancel of [cancelWrite, cancelRetry, cancelStatusPoll, cancelSessionPoll]) cancel?.()
+      cancelSessionPoll = undefined
     },
   }
 }
 
-const unknownSessions = (wanted: FrrConfiguration | undefined, why: string): ReadonlyMap<string, FrrSession> =>
+const unknownSessions = (wanted: FrrConfiguration | undefined, reason: string): ReadonlyMap<string, FrrSession> =>
   new Map(
     wanted?.routers.flatMap(({ vrf, neighbours }) =>
       neighbours.map(({ at }) => [
         neighbourId(at, vrf),
-        { state: "idle", lastError: `FRR does not say how it stands: ${why}` } as const,
+        { state: "idle", lastError: `cannot read the session state from FRR: ${reason}` } as const,
       ]),
     ),
   )

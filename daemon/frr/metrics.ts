@@ -2,34 +2,35 @@ import { frrSession } from "../../config/frr-host.ts"
 import { isObject, type JsonObject, listOf, numberOf, parseJson, textOf } from "../../kubernetes/client/json.ts"
 import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { bfdMetrics, type CountedPath } from "../metrics/bfd.ts"
-import { countedMetrics } from "../metrics/bgp.ts"
+import { bfdMetrics, type BfdSessionCounters } from "../metrics/bfd.ts"
+import { bgpSessionMetrics } from "../metrics/bgp.ts"
 import type { Exporter } from "../metrics/exporter.ts"
-import { type Handler, text } from "../http/serve.ts"
-import { askNeighbours, neighboursIn } from "./neighbours.ts"
+import { type HttpHandler, text } from "../http/serve.ts"
+import { showNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
 import type { FrrDaemon } from "./vty.ts"
 
-export type AskFrr = (daemon: FrrDaemon, command: string) => Promise<Result<string, string>>
+/** Runs a VTY command on an FRR daemon, and returns its output. */
+export type FrrQuery = (daemon: FrrDaemon, command: string) => Promise<Result<string, string>>
 
-/** FRR does not know the port of a session without a connection. Nearly every BGPPeer has this one. */
-const usualPort = 179
+/** FRR reports no port for a disconnected session. */
+const defaultPort = 179
 
-/** FRR's own numbers by the names of MetalLB's exporter. A daemon that does not answer has none, and the log says why. */
-export async function frrMetrics(to: Exporter, ask: AskFrr, log: Log): Promise<void> {
-  const answerOf = async (daemon: FrrDaemon, command: string, what: string): Promise<string> => {
-    const answer = await ask(daemon, command)
+/** Exports FRR's counters under MetalLB's metric names. A daemon that does not respond is logged and skipped. */
+export async function frrMetrics(to: Exporter, query: FrrQuery, log: Log): Promise<void> {
+  const outputOf = async (daemon: FrrDaemon, command: string, what: string): Promise<string> => {
+    const answer = await query(daemon, command)
     if (answer.ok) return answer.value
     log.error(`failed to fetch ${what} from FRR`, { error: answer.error })
     return ""
   }
   const [neighbours, paths, counters] = await Promise.all([
-    answerOf("bgpd", askNeighbours, "BGP neighbors"),
-    answerOf("bfdd", "show bfd peers json", "BFD peers"),
-    answerOf("bfdd", "show bfd peers counters json", "BFD peers counters"),
+    outputOf("bgpd", showNeighborsCommand, "BGP neighbors"),
+    outputOf("bfdd", "show bfd peers json", "BFD peers"),
+    outputOf("bfdd", "show bfd peers counters json", "BFD peers counters"),
   ])
-  countedMetrics(
+  bgpSessionMetrics(
     to,
-    neighboursIn(neighbours).map(({ at, vrf, port = usualPort, session }) => {
+    parseFrrNeighbors(neighbours).map(({ at, vrf, port = defaultPort, session }) => {
       const { state, prefixesSent = 0, messages } = session
       return {
         address: at,
@@ -42,11 +43,11 @@ export async function frrMetrics(to: Exporter, ask: AskFrr, log: Log): Promise<v
       }
     }),
   )
-  bfdMetrics(to, pathsIn(paths, counters))
+  bfdMetrics(to, parseBfdPeers(paths, counters))
 }
 
-/** bfdd tells states and counters apart. */
-function pathsIn(states: string, counters: string): readonly CountedPath[] {
+/** Joins bfdd's separate outputs for states and counters. */
+function parseBfdPeers(states: string, counters: string): readonly BfdSessionCounters[] {
   const objectsIn = (answer: string) => listOf(parseJson(answer)).filter(isObject)
   const identity = ({ peer, local, vrf, interface: device, multihop }: JsonObject) =>
     JSON.stringify([peer, local, vrf, device, multihop])
@@ -72,12 +73,12 @@ function pathsIn(states: string, counters: string): readonly CountedPath[] {
 
 const daemons: readonly FrrDaemon[] = ["watchfrr", "zebra", "bgpd", "bfdd", "staticd"]
 
-/** `/livez`, which MetalLB's manifests ask whether all of FRR runs. */
-export function frrLiveness(ask: AskFrr): Handler {
+/** Serves `/livez`, which MetalLB's manifests use to check that all FRR daemons run. */
+export function frrLiveness(query: FrrQuery): HttpHandler {
   return async ({ path }) => {
     if (path !== "/livez") return undefined
     const answers = await Promise.all(
-      daemons.map(async (daemon) => ({ daemon, answer: await ask(daemon, "show version") })),
+      daemons.map(async (daemon) => ({ daemon, answer: await query(daemon, "show version") })),
     )
     const silent = answers.filter(({ answer }) => !answer.ok).map(({ daemon }) => daemon)
     return silent.length === 0 ? text("ok") : text(`not running: ${silent.join(", ")}`, 404)

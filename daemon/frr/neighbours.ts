@@ -2,9 +2,9 @@ import { type FrrMessageCounts, type FrrSession, frrSession } from "../../config
 import { isObject, type JsonObject, numberOf, objectAt, parseJson, textOf } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-/** A session as FRR tells of it. */
+/** A BGP neighbor as FRR reports it. */
 export interface FrrNeighbour {
-  /** Its address, or the interface of an unnumbered one. */
+  /** The peer's address, or the interface of an unnumbered peer. */
   readonly at: string
   readonly vrf?: string
   /** Absent while there is no connection. */
@@ -12,10 +12,10 @@ export interface FrrNeighbour {
   readonly session: FrrSession
 }
 
-export const askNeighbours = "show bgp vrf all neighbors json"
+export const showNeighborsCommand = "show bgp vrf all neighbors json"
 
-/** The answer to `askNeighbours`. What cannot be read is no neighbour. */
-export const neighboursIn = (text: string): readonly FrrNeighbour[] =>
+/** Parses the output of `showNeighborsCommand`. Skips malformed entries. */
+export const parseFrrNeighbors = (text: string): readonly FrrNeighbour[] =>
   Object.entries(objectAt(parseJson(text))).flatMap(([vrf, neighbours]) =>
     Object.entries(objectAt(neighbours)).flatMap(([at, neighbour]) => {
       if (!isObject(neighbour)) return []
@@ -25,13 +25,13 @@ export const neighboursIn = (text: string): readonly FrrNeighbour[] =>
           at,
           vrf: vrf === "default" ? undefined : vrf,
           port: port > 0 ? port : undefined,
-          session: sessionIn(neighbour),
+          session: parseSession(neighbour),
         }),
       ]
     }),
   )
 
-function sessionIn(neighbour: JsonObject): FrrSession {
+function parseSession(neighbour: JsonObject): FrrSession {
   const stats = objectAt(neighbour, "messageStats")
   const families = Object.values(objectAt(neighbour, "addressFamilyInfo"))
   const bfd = textOf(objectAt(neighbour, "peerBfdInfo")["status"]).toLowerCase()
@@ -41,12 +41,12 @@ function sessionIn(neighbour: JsonObject): FrrSession {
     bfd: path,
     lastError: textOf(neighbour["lastNotificationReason"]) || textOf(neighbour["lastResetDueTo"]) || undefined,
     prefixesSent: families.reduce<number>((sum, one) => sum + numberOf(objectAt(one)["sentPrefixCounter"]), 0),
-    messages: { sent: countsIn(stats, "Sent"), received: countsIn(stats, "Recv") },
+    messages: { sent: parseCounts(stats, "Sent"), received: parseCounts(stats, "Recv") },
   })
 }
 
-const countsIn = (stats: JsonObject, way: "Sent" | "Recv"): FrrMessageCounts => {
-  const count = (name: string): number => numberOf(stats[`${name}${way}`])
+const parseCounts = (stats: JsonObject, direction: "Sent" | "Recv"): FrrMessageCounts => {
+  const count = (name: string): number => numberOf(stats[`${name}${direction}`])
   return {
     opens: count("opens"),
     updates: count("updates"),

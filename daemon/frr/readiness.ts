@@ -2,13 +2,13 @@ import type { SessionReport } from "../../actors/session/messages.ts"
 import type { Time } from "../../kubernetes/client/time.ts"
 
 /** The peers reach FRR a moment after the speaker has its configuration. */
-const beforeFirstLookMs = 1_000
-/** FRR needs less time for a new session. A router that has not answered by then is away: a rolling update does not wait for it. */
-const longestWaitMs = 30_000
+const minWaitMs = 1_000
+/** A rolling update does not wait longer than this for an unreachable router. */
+const maxWaitMs = 30_000
 
 /**
- * Why a speaker that has just started is not ready: FRR has no session with a router yet. A rolling update that went on would
- * leave the router without a route to any node. A speaker that was ready once stays ready.
+ * Delays readiness until FRR's sessions are established, so that a rolling update never leaves the router without
+ * routes. `missing` returns the reason to wait. Once ready, the speaker stays ready.
  */
 export function awaitFrrSessions(time: Pick<Time, "monotonicMs">) {
   let fromMs: number | undefined
@@ -19,7 +19,7 @@ export function awaitFrrSessions(time: Pick<Time, "monotonicMs">) {
       fromMs ??= time.monotonicMs()
       const waitedMs = time.monotonicMs() - fromMs
       const names = sessions.filter(({ state }) => state !== "established").map(({ name }) => name)
-      ready ||= waitedMs >= (names.length === 0 ? beforeFirstLookMs : longestWaitMs)
+      ready ||= waitedMs >= (names.length === 0 ? minWaitMs : maxWaitMs)
       return ready ? undefined : `FRR has no BGP session yet${names.length === 0 ? "" : ` with ${names.join(", ")}`}`
     },
   }

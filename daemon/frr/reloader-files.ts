@@ -2,13 +2,13 @@ import { readFileSync, statSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** Names in the directory that speaker and reloader share, as MetalLB's `frr-reloader.sh` has them. */
+/** The files shared with the reloader, named as in MetalLB's `frr-reloader.sh`. */
 export interface ReloaderFiles {
   readonly configuration: string
   readonly pid: string
   readonly lock: string
   readonly status: string
-  /** Why the last reload has failed. MetalLB's reloader does not write it, that of frr-k8s does. */
+  /** Holds the last reload error. frr-k8s's reloader writes it, MetalLB's does not. */
   readonly lastError: string
 }
 
@@ -20,11 +20,11 @@ export const reloaderFiles = (directory: string): ReloaderFiles => ({
   lastError: path.join(directory, "last-error"),
 })
 
-/** Has the reloader read the file again. The number may belong to another process by now, which a SIGHUP could end. */
+/** Sends SIGHUP to the reloader, after checking that its PID was not reused by another program. */
 export function signalReloader(pidFile: string, processes = "/proc"): Result<void, string> {
   const text = readText(pidFile)
   if (text === undefined) return err(`the reloader is not there: no file ${pidFile}`)
-  if (!/^[1-9]\d{0,9}\s*$/.test(text)) return err(`${pidFile} holds no process number`)
+  if (!/^[1-9]\d{0,9}\s*$/.test(text)) return err(`${pidFile} does not contain a PID`)
   const pid = Number(text)
   const command = readText(`${processes}/${pid}/cmdline`)
   if (command === undefined) return err(`the reloader is gone: there is no process ${pid}`)
@@ -38,12 +38,12 @@ export function signalReloader(pidFile: string, processes = "/proc"): Result<voi
 }
 
 export interface ReloadStatus {
-  /** Another one for each reload: two of them may end in the same second. */
+  /** Identifies the reload, even if two end in the same second. */
   readonly written: string
   readonly outcome: "success" | "failure" | "unreadable"
 }
 
-/** `<epoch seconds> success` or `… failure`. Undefined: nothing was reloaded yet. */
+/** Reads the status file (`<epoch seconds> success|failure`). Returns undefined before the first reload. */
 export function reloadStatus(file: string): ReloadStatus | undefined {
   const text = readText(file)
   if (text === undefined) return undefined
@@ -52,6 +52,7 @@ export function reloadStatus(file: string): ReloadStatus | undefined {
   return { written, outcome: outcome === "success" || outcome === "failure" ? outcome : "unreadable" }
 }
 
+/** Returns a file's content, or undefined if it cannot be read. */
 export function readText(file: string): string | undefined {
   try {
     return readFileSync(file, "utf8")
@@ -60,7 +61,7 @@ export function readText(file: string): string | undefined {
   }
 }
 
-/** In place: a volume may be shared by the file's inode. Passwords are in it. */
+/** Writes `frr.conf` in place, because the file may be bind-mounted. Mode 0600 protects its passwords. */
 export function writeConfiguration(file: string, text: string): Result<void, string> {
   try {
     writeFileSync(file, text, { mode: 0o600 })

@@ -2,19 +2,19 @@ import { connect } from "node:net"
 import path from "node:path"
 import { err, ok, type Result } from "../../common/result.ts"
 
-const answerWithinMs = 5_000
+const timeoutMs = 5_000
 /** A thousand neighbours are some 5 MB. */
-const longestAnswer = 64 * 1024 * 1024
+const maxResponseBytes = 64 * 1024 * 1024
 
 export type FrrDaemon = "watchfrr" | "zebra" | "bgpd" | "bfdd" | "staticd"
 
 /**
- * Asks a daemon of FRR over its socket, as `vtysh` does: a command ends with a zero octet, an answer with three and the
- * result, where 0 is success. So nobody needs `vtysh` in the speaker's container.
+ * Runs a command on an FRR daemon's VTY socket, without `vtysh`. A command ends with one NUL byte. The response ends
+ * with three NUL bytes and a status byte, where 0 is success.
  */
-export function askFrr(directory: string, daemon: FrrDaemon, command: string): Promise<Result<string, string>> {
+export function queryFrr(directory: string, daemon: FrrDaemon, command: string): Promise<Result<string, string>> {
   const at = path.join(directory, `${daemon}.vty`)
-  // bfdd answers nothing before the first of them.
+  // bfdd responds only after `enable`.
   const commands = ["enable", command]
   return new Promise((resolve) => {
     const socket = connect(at)
@@ -25,17 +25,17 @@ export function askFrr(directory: string, daemon: FrrDaemon, command: string): P
       resolve(result)
     }
     const sendNext = () => socket.write(`${commands.shift()}\0`)
-    socket.setTimeout(answerWithinMs, () => end(err(`${at} does not answer`)))
+    socket.setTimeout(timeoutMs, () => end(err(`${at} does not answer`)))
     socket.on("error", ({ message }) => end(err(message)))
     socket.on("close", () => end(err(`${at} has closed the connection`)))
     socket.on("data", (data) => {
       parts.push(data)
       length += data.length
-      if (length > longestAnswer) return end(err(`${at} answers with more than ${longestAnswer} octets`))
+      if (length > maxResponseBytes) return end(err(`${at} answers with more than ${maxResponseBytes} octets`))
       const tail = Buffer.concat(parts.slice(-4)).subarray(-4)
       if (tail.length < 4 || tail.readUIntBE(0, 3) !== 0) return
       const text = Buffer.concat(parts).subarray(0, -4).toString()
-      // A question about nothing, such as the neighbours of an FRR without any, is a warning.
+      // Status 1 is a warning, for example that there are no neighbors.
       if (tail[3] !== 0 && tail[3] !== 1) return end(err(text.trim()))
       if (commands.length === 0) return end(ok(text))
       parts = []

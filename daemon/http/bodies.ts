@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http"
 
-interface Reading {
+interface PendingBody {
   bytes: number
   /** Undefined once the body is complete. */
   drop: (() => void) | undefined
@@ -8,22 +8,22 @@ interface Reading {
 
 export interface Body {
   readonly text: string
-  /** What was read is not needed any more. */
+  /** Returns the body's size to the memory budget. */
   readonly release: () => void
 }
 
-/** A body that takes longer is given up. The API server sends its own at once. */
-const longestMs = 10_000
+/** A slower body is dropped. The API server sends its bodies at once. */
+const timeoutMs = 10_000
 
 /**
- * Reads the bodies of requests, all within one budget of memory. When the budget is used up, the body that has been on its
- * way for the longest time is given up: whoever sends slowly gives way to whoever sends at once.
+ * Reads request bodies within one memory budget. Over budget, the oldest incomplete body is dropped, so slow clients
+ * cannot block fast ones.
  */
-export class Bodies {
+export class BodyReader {
   readonly #budgetBytes: number
   readonly #refused: (reason: "bodies" | "body-late") => void
   /** The oldest first. */
-  readonly #readings = new Set<Reading>()
+  readonly #readings = new Set<PendingBody>()
   #heldBytes = 0
 
   constructor(budgetBytes: number, refused: (reason: "bodies" | "body-late") => void) {
@@ -31,19 +31,19 @@ export class Bodies {
     this.#refused = refused
   }
 
-  /** Undefined: it was given up, or the client went away. Then the connection is closed. */
+  /** Returns undefined, and closes the connection, if the body was dropped or the client disconnected. */
   read(request: IncomingMessage): Promise<Body | undefined> {
     return new Promise((resolve) => {
       const parts: Buffer[] = []
-      const reading: Reading = { bytes: 0, drop: () => giveUp() }
+      const reading: PendingBody = { bytes: 0, drop: () => abort() }
       const late = setTimeout(() => {
         this.#refused("body-late")
-        giveUp()
-      }, longestMs)
+        abort()
+      }, timeoutMs)
       const release = () => {
         if (this.#readings.delete(reading)) this.#heldBytes -= reading.bytes
       }
-      const giveUp = () => {
+      const abort = () => {
         clearTimeout(late)
         parts.length = 0
         release()
@@ -56,7 +56,7 @@ export class Bodies {
         parts.push(part)
         reading.bytes += part.length
         this.#heldBytes += part.length
-        this.#makeRoom(reading)
+        this.#enforceBudget(reading)
       })
       request.on("end", () => {
         clearTimeout(late)
@@ -66,12 +66,12 @@ export class Bodies {
       })
       request.on("error", () => undefined)
       request.on("close", () => {
-        if (reading.drop !== undefined) giveUp()
+        if (reading.drop !== undefined) abort()
       })
     })
   }
 
-  #makeRoom(newest: Reading): void {
+  #enforceBudget(newest: PendingBody): void {
     while (this.#heldBytes > this.#budgetBytes) {
       const oldest = [...this.#readings].find(({ drop }) => drop !== undefined) ?? newest
       this.#refused("bodies")

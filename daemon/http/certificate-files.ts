@@ -5,7 +5,7 @@ import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 
-/** `tls.crt` and `tls.key` of a directory. The error is a sentence that names the file and quotes none of it. */
+/** Reads `tls.crt` and `tls.key`. The error names the file and never quotes its content. */
 export function readCertificateFiles(directory: string): Result<KeyPair, string> {
   const texts: string[] = []
   for (const file of ["tls.crt", "tls.key"]) {
@@ -28,45 +28,46 @@ export function readCertificateFiles(directory: string): Result<KeyPair, string>
   return ok({ cert, key: new SecretText(key) })
 }
 
-export interface FollowedFiles {
+export interface CertificateWatcher {
   readonly stop: () => Promise<void>
 }
 
 const everyMs = 10_000
 
 /**
- * Tells of each pair that differs from the one before, the first one when `known` is not given. Reads the files again
- * every ten seconds: kubelet replaces them behind symbolic links, and a watch on those misses what is mounted over them.
- * A pair that cannot be used, say because it is half written, changes nothing and is named once.
+ * Calls `changed` for each new key pair, and for the first one if `known` is undefined. Polls every ten seconds,
+ * because file watches miss kubelet's symlink swaps. An unusable pair is logged once and ignored.
  */
-export function followCertificateFiles(
+export function watchCertificateFiles(
   directory: string,
   known: KeyPair | undefined,
   changed: (pair: KeyPair) => void,
   log: Log,
   intervalMs = everyMs,
-): FollowedFiles {
+): CertificateWatcher {
   let current = known
-  let complaint = ""
-  const look = () => {
+  let lastLoggedError = ""
+  const poll = () => {
     const read = readCertificateFiles(directory)
     if (!read.ok) {
-      if (read.error !== complaint) {
+      if (read.error !== lastLoggedError) {
         const holds =
-          current === undefined ? "nothing is served until it can be" : "the certificate before stays in use"
+          current === undefined
+            ? "the port stays closed until the files are valid"
+            : "the previous certificate stays in use"
         log.warn(`${read.error}; ${holds}`, { op: "certificates" })
       }
-      complaint = read.error
+      lastLoggedError = read.error
       return
     }
-    complaint = ""
+    lastLoggedError = ""
     const pair = read.value
     if (current?.cert === pair.cert && current.key.holds(pair.key.reveal())) return
     current = pair
     changed(pair)
   }
-  const timer = setInterval(look, intervalMs)
+  const timer = setInterval(poll, intervalMs)
   timer.unref()
-  if (known === undefined) look()
+  if (known === undefined) poll()
   return { stop: async () => clearInterval(timer) }
 }

@@ -15,14 +15,13 @@ interface Connection {
 }
 
 /**
- * The connections of one port. When there are too many, the oldest idle one is closed and the new one stays: whoever opens
- * connections and leaves them idle loses them to those who ask something. A connection is idle unless a request of it is
- * being answered: also while a handshake, headers or a body are still on their way.
+ * Limits the connections of one port by closing the oldest idle one. A connection is idle unless a complete request is
+ * being handled, so slow handshakes, headers and bodies count as idle.
  */
-export class Connections {
+export class ConnectionLimiter {
   readonly #limits: ConnectionLimits
   readonly #refused: (reason: "connections" | "connections-of-source") => void
-  /** By their two ends; the oldest first. */
+  /** Keyed by endpoints, oldest first. */
   readonly #open = new Map<unknown, Connection>()
 
   constructor(limits: ConnectionLimits, refused: (reason: "connections" | "connections-of-source") => void) {
@@ -38,16 +37,16 @@ export class Connections {
     socket.once("close", () => {
       if (this.#open.get(key) === connection) this.#open.delete(key)
     })
-    // Who opens the debug socket is the owner of this process.
+    // Only the owner of this process can open the Unix socket, so it has no limit.
     if (source === "") return
     const all = [...this.#open.values()]
     const own = all.filter((one) => one.source === source)
-    if (own.length > this.#limits.perSource) return this.#giveWay(own, connection, "connections-of-source")
-    if (all.length > this.#limits.total) this.#giveWay(ofGreediest(all), connection, "connections")
+    if (own.length > this.#limits.perSource) return this.#evict(own, connection, "connections-of-source")
+    if (all.length > this.#limits.total) this.#evict(ofBusiestSource(all), connection, "connections")
   }
 
-  /** A request has arrived in full. The connection stays until what is returned has been called. */
-  answering(socket: Ends): () => void {
+  /** Protects the connection from eviction until the returned function is called. */
+  answering(socket: Endpoints): () => void {
     const connection = this.#open.get(keyOf(socket))
     if (connection === undefined) return () => undefined
     connection.answering++
@@ -60,23 +59,26 @@ export class Connections {
     for (const { socket } of this.#open.values()) socket.destroy()
   }
 
-  #giveWay(among: readonly Connection[], newest: Connection, reason: "connections" | "connections-of-source"): void {
+  #evict(among: readonly Connection[], newest: Connection, reason: "connections" | "connections-of-source"): void {
     const { socket } = among.find(({ answering }) => answering === 0) ?? newest
     this.#refused(reason)
     socket.destroy()
   }
 }
 
-/** Of the address that has the most, so that many connections from one place do not push out those of others. */
-function ofGreediest(all: readonly Connection[]): readonly Connection[] {
+/** Returns the connections of the source address that has the most. */
+function ofBusiestSource(all: readonly Connection[]): readonly Connection[] {
   const bySource = Map.groupBy(all, ({ source }) => source)
-  return [...bySource.values()].reduce((most, own) => (own.length > most.length ? own : most))
+  return [...bySource.values()].reduce((largest, own) => (own.length > largest.length ? own : largest))
 }
 
-type Ends = Pick<Socket, "remoteAddress" | "remotePort" | "localAddress">
+type Endpoints = Pick<Socket, "remoteAddress" | "remotePort" | "localAddress">
 
-/** TLS and HTTP/2 hand out other objects for the same connection; its two ends are the same. A Unix socket has none. */
-const keyOf = (socket: Ends): unknown => {
+/**
+ * Identifies a connection by its endpoints, because TLS and HTTP/2 wrap the socket object. A Unix socket is its own
+ * key.
+ */
+const keyOf = (socket: Endpoints): unknown => {
   const { remoteAddress, remotePort, localAddress } = socket
   return remoteAddress === undefined ? socket : `${remoteAddress} ${remotePort} ${localAddress}`
 }

@@ -1,16 +1,20 @@
 import { hash, timingSafeEqual } from "node:crypto"
-import { accessCheck } from "../../kubernetes/client/access.ts"
+import { createAccessCheck } from "../../kubernetes/client/access.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { debugAudience } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
-import { type Handler, text } from "./serve.ts"
+import { type HttpHandler, text } from "./serve.ts"
 
 /**
  * Returns a handler that refuses POST requests (capture and probes) without a debug token, and passes on all others.
  * The Pod's own token is accepted too, for commands that run by `kubectl exec`.
  */
-export function requireDebugToken(cluster: Cluster, namespace: string): Handler {
-  const review = accessCheck({ cluster, audience: debugAudience, user: `system:serviceaccount:${namespace}:default` })
+export function requireDebugToken(cluster: Cluster, namespace: string): HttpHandler {
+  const review = createAccessCheck({
+    cluster,
+    audience: debugAudience,
+    user: `system:serviceaccount:${namespace}:default`,
+  })
   const hint = `Set TROUPE_TOKEN to the output of: kubectl -n ${namespace} create token default --audience=${debugAudience}`
   return async ({ method, header }) => {
     const authorization = header("authorization")

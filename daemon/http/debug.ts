@@ -1,18 +1,18 @@
 import pkg from "../../package.json" with { type: "json" }
 import type { System } from "../../supervision/system.ts"
-import { type Handler, json, text } from "./serve.ts"
+import { type HttpHandler, json, text } from "./serve.ts"
 
-/** The live tree as JSON; what `troupe actors` prints. */
+/** Serves the actor tree as JSON, for `troupe actors`. */
 export const actorsHandler =
-  (system: System): Handler =>
+  (system: System): HttpHandler =>
   async ({ path }) =>
     path === "/debug/actors"
       ? json({ version: pkg.version, counters: system.counters(), tree: await system.snapshot() })
       : undefined
 
-/** Ends one actor as if it had crashed. Only on the debug socket, and only where the process was told to allow it. */
+/** Serves `POST /debug/actors/kill`, which crashes one actor. It needs the debug socket and `--debug-kill`. */
 export const killHandler =
-  (system: System, allowed: boolean): Handler =>
+  (system: System, allowed: boolean): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/actors/kill") return undefined
     if (method !== "POST") return text("use POST", 405)

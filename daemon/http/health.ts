@@ -1,8 +1,11 @@
-import { type Handler, text } from "./serve.ts"
+import { type HttpHandler, text } from "./serve.ts"
 
-/** Live as long as the process answers; ready once `notReady` has nothing left to say: then `readyText` says how. */
+/** Serves `/healthz`, which always succeeds, and `/readyz`, which fails while `notReady` returns a reason. */
 export const healthHandler =
-  (notReady: () => string | undefined | Promise<string | undefined>, readyText: () => string = () => "ok"): Handler =>
+  (
+    notReady: () => string | undefined | Promise<string | undefined>,
+    readyText: () => string = () => "ok",
+  ): HttpHandler =>
   async ({ path }) => {
     if (path === "/healthz") return text("ok")
     if (path !== "/readyz") return undefined

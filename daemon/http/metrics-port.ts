@@ -6,25 +6,25 @@ import { orderSelfSigned } from "../../kubernetes/certificates/order.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { TlsSettings } from "../flags/tls.ts"
-import { type FollowedFiles, followCertificateFiles, readCertificateFiles } from "./certificate-files.ts"
-import { type Answer, type Handler, type Server, serve, text } from "./serve.ts"
+import { type CertificateWatcher, watchCertificateFiles, readCertificateFiles } from "./certificate-files.ts"
+import { type HandlerResponse, type HttpHandler, type HttpServer, serve, text } from "./serve.ts"
 
 export interface MetricsPort {
   readonly host: string
   readonly port: number
-  /** With `tls.crt` and `tls.key`; empty: a certificate that is made now and kept nowhere. */
+  /** Directory with `tls.crt` and `tls.key`. If empty, a self-signed certificate is kept in memory. */
   readonly certDirectory: string
   readonly settings: TlsSettings
   readonly access: AccessCheck
-  readonly metrics: Handler
-  /** For everybody. */
-  readonly others?: readonly Handler[]
+  readonly metrics: HttpHandler
+  /** Handlers that need no authorization. */
+  readonly others?: readonly HttpHandler[]
   readonly log: Log
   readonly time?: Time
 }
 
 /** Serves `/metrics` in Prometheus' text format. Concurrent requests share one scrape. */
-export function metricsHandler(read: () => Promise<string>): Handler {
+export function metricsHandler(read: () => Promise<string>): HttpHandler {
   let scrape: Promise<string> | undefined
   return async ({ path }) => {
     if (path !== "/metrics") return undefined
@@ -33,16 +33,19 @@ export function metricsHandler(read: () => Promise<string>): Handler {
   }
 }
 
-/** `/metrics` over HTTPS, for those whom the API server lets. The error is a sentence. */
+/**
+ * Serves `/metrics` over HTTPS to clients that the API server authorizes. Returns an error message if the port cannot
+ * be opened.
+ */
 export async function openMetrics({
   certDirectory,
   settings,
   time = realTime,
   ...port
-}: MetricsPort): Promise<Result<Server, string>> {
+}: MetricsPort): Promise<Result<HttpServer, string>> {
   const pair = certDirectory === "" ? await selfSigned(time) : readCertificateFiles(certDirectory)
   if (!pair.ok) return pair
-  const handlers = [guarded(port.access, port.metrics, port.log), ...(port.others ?? [])]
+  const handlers = [authorizeMetrics(port.access, port.metrics, port.log), ...(port.others ?? [])]
   const served = await serve({ host: port.host, port: port.port, tls: { settings, pair: pair.value } }, handlers)
   if (!served.ok) return served
   const server = served.value
@@ -53,7 +56,7 @@ export async function openMetrics({
   const followed =
     certDirectory === ""
       ? renewSelfSigned(pair.value, renewed, port.log, time)
-      : followCertificateFiles(certDirectory, pair.value, renewed, port.log)
+      : watchCertificateFiles(certDirectory, pair.value, renewed, port.log)
   return ok({
     ...server,
     async close() {
@@ -66,7 +69,7 @@ export async function openMetrics({
 const validityCheckMs = 60_000
 
 /** Replaces the certificate when it is not yet valid or about to expire, for example after the clock was corrected. */
-function renewSelfSigned(first: KeyPair, onRenewed: (pair: KeyPair) => void, log: Log, time: Time): FollowedFiles {
+function renewSelfSigned(first: KeyPair, onRenewed: (pair: KeyPair) => void, log: Log, time: Time): CertificateWatcher {
   const stopped = new AbortController()
   async function run(): Promise<void> {
     let certificate = new X509Certificate(first.cert)
@@ -92,16 +95,16 @@ async function selfSigned(time: Time): Promise<Result<KeyPair, string>> {
   }
 }
 
-/** Lets nobody see what `handler` answers but those with the right. Paths it does not know are nobody's secret. */
-export function guarded(allowing: AccessCheck, handler: Handler, log: Log): Handler {
-  let said = ""
-  return async (asked) => {
-    if (asked.path !== "/metrics") return undefined
-    if (asked.method !== "GET" && asked.method !== "HEAD") return text("use GET", 405)
-    const access = await allowing.check(asked.header("authorization"))
-    if (access.kind === "allowed") return handler(asked)
-    if (access.kind === "unavailable" && access.reason !== said) {
-      said = access.reason
+/** Requires authorization for `/metrics`. Other paths go to the next handler. */
+export function authorizeMetrics(authorizer: AccessCheck, handler: HttpHandler, log: Log): HttpHandler {
+  let lastLoggedReason = ""
+  return async (request) => {
+    if (request.path !== "/metrics") return undefined
+    if (request.method !== "GET" && request.method !== "HEAD") return text("use GET", 405)
+    const access = await authorizer.check(request.header("authorization"))
+    if (access.kind === "allowed") return handler(request)
+    if (access.kind === "unavailable" && access.reason !== lastLoggedReason) {
+      lastLoggedReason = access.reason
       log.warn(access.text, { op: "metrics", reason: access.reason })
     }
     return refusals[access.kind](access.text)
@@ -109,7 +112,10 @@ export function guarded(allowing: AccessCheck, handler: Handler, log: Log): Hand
 }
 
 const refusals = {
-  unauthenticated: (why: string): Answer => ({ ...text(why, 401), headers: { "www-authenticate": "Bearer" } }),
-  forbidden: (why: string): Answer => text(why, 403),
-  unavailable: (why: string): Answer => text(why, 503),
+  unauthenticated: (message: string): HandlerResponse => ({
+    ...text(message, 401),
+    headers: { "www-authenticate": "Bearer" },
+  }),
+  forbidden: (message: string): HandlerResponse => text(message, 403),
+  unavailable: (message: string): HandlerResponse => text(message, 503),
 }

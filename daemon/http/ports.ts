@@ -1,24 +1,24 @@
 import { err, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { reasonOf } from "./http-server.ts"
+import { formatListenError } from "./http-server.ts"
 import type { Exporter } from "../metrics/exporter.ts"
-import type { Server } from "./serve.ts"
+import type { HttpServer } from "./serve.ts"
 
 const retryMs = 10_000
 
-export interface Port {
+export interface HttpPort {
   /** Undefined while it is not open. */
-  readonly server: () => Server | undefined
+  readonly server: () => HttpServer | undefined
 }
 
 /**
- * The ports of a daemon. They are there for those who watch and ask; the daemon's own work waits for none of them. A port
- * that cannot be opened is named in the log, counts as closed in the metrics, and is tried again.
+ * Opens a daemon's HTTP ports in the background. A port that cannot be opened is logged, shown in the metrics and
+ * retried.
  */
-export class Ports {
+export class HttpPorts {
   readonly #log: Log
   readonly #retryMs: number
-  readonly #ports = new Map<string, KeptPort>()
+  readonly #ports = new Map<string, RetryingPort>()
 
   constructor(log: Log, retryAfterMs = retryMs) {
     this.#log = log
@@ -26,8 +26,12 @@ export class Ports {
   }
 
   /** `opened` is called each time the port has been opened. */
-  keepOpen(name: string, open: () => Promise<Result<Server, string>>, opened?: (server: Server) => void): Port {
-    const port = new KeptPort(name, { open, opened }, this.#log, this.#retryMs)
+  keepOpen(
+    name: string,
+    open: () => Promise<Result<HttpServer, string>>,
+    opened?: (server: HttpServer) => void,
+  ): HttpPort {
+    const port = new RetryingPort(name, { open, opened }, this.#log, this.#retryMs)
     this.#ports.set(name, port)
     return port
   }
@@ -42,7 +46,7 @@ export class Ports {
     )
     to.counter(
       "troupe_port_refused_total",
-      "What a port closed or refused to protect this process: idle connections beyond the limit of the port (connections) or of one address (connections-of-source), requests refused by their headers (headers), unfinished bodies beyond the memory for all (bodies) or the time for one (body-late), connections that pipeline requests (pipelining), and the oldest of too many open requests or unread responses (requests)",
+      "Connections and requests that were dropped, by reason: idle connections beyond the limit of the port (connections) or of one address (connections-of-source), requests refused by their headers (headers), unfinished bodies beyond the memory for all (bodies) or the time for one (body-late), connections that pipeline requests (pipelining), and the oldest of too many open requests or unread responses (requests)",
       ["port", "reason"],
       ports.flatMap(([name, port]) =>
         [...(port.server()?.refused() ?? [])].map(([reason, count]) => [[name, reason], count] as const),
@@ -56,18 +60,18 @@ export class Ports {
 }
 
 interface Opening {
-  readonly open: () => Promise<Result<Server, string>>
-  readonly opened: ((server: Server) => void) | undefined
+  readonly open: () => Promise<Result<HttpServer, string>>
+  readonly opened: ((server: HttpServer) => void) | undefined
 }
 
-class KeptPort implements Port {
+class RetryingPort implements HttpPort {
   readonly #name: string
   readonly #opening: Opening
   readonly #log: Log
   readonly #retryMs: number
-  #server: Server | undefined
+  #server: HttpServer | undefined
   #retry: NodeJS.Timeout | undefined
-  #complaint = ""
+  #lastLoggedError = ""
   #closed = false
 
   constructor(name: string, opening: Opening, log: Log, retryAfterMs: number) {
@@ -78,7 +82,7 @@ class KeptPort implements Port {
     void this.#open()
   }
 
-  server(): Server | undefined {
+  server(): HttpServer | undefined {
     return this.#server
   }
 
@@ -89,20 +93,20 @@ class KeptPort implements Port {
   }
 
   async #open(): Promise<void> {
-    const opened = await this.#opening.open().catch((error: unknown) => err(reasonOf(error)))
-    // To open it may take a minute where a certificate is made for it; nobody waits for that to stop.
+    const opened = await this.#opening.open().catch((error: unknown) => err(formatListenError(error)))
+    // Issuing a certificate can take a minute, and `close` does not wait for that.
     if (this.#closed) return opened.ok ? opened.value.close() : undefined
     if (opened.ok) {
       this.#server = opened.value
       this.#opening.opened?.(opened.value)
       return
     }
-    if (opened.error !== this.#complaint)
+    if (opened.error !== this.#lastLoggedError)
       this.#log.error(`the ${this.#name} port is closed: ${opened.error}; it is tried again`, {
         op: "ports",
         port: this.#name,
       })
-    this.#complaint = opened.error
+    this.#lastLoggedError = opened.error
     this.#retry = setTimeout(() => void this.#open(), this.#retryMs)
   }
 }

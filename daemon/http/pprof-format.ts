@@ -11,7 +11,7 @@ export interface StackSample {
 export interface Frame {
   readonly function: string
   readonly file: string
-  /** From 1; 0 where there is none. */
+  /** 1-based, or 0 if unknown. */
   readonly line: number
 }
 

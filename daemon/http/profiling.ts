@@ -2,41 +2,41 @@ import { Session } from "node:inspector/promises"
 import { gzipSync } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Frame, Profile, StackSample } from "./pprof-format.ts"
-import { type Answer, type Handler, type ListenAt, text } from "./serve.ts"
+import { type HandlerResponse, type HttpHandler, type ListenAt, text } from "./serve.ts"
 
-/** As Go's: a hundred times a second, and one of every 512 KiB. */
+/** Go's default sampling rates: 100 Hz for CPU, and every 512 KiB for the heap. */
 const cpuPeriodUs = 10_000
 const heapPeriodBytes = 512 * 1024
-const longestSeconds = 300
+const maxSeconds = 300
 
-/** `host:port`, or `:port` for every address. */
+/** Parses `host:port`, or `:port` for all addresses. */
 export function profilingAddress(address: string): Result<ListenAt, string> {
   const parts = /^(.*):(\d{1,5})$/.exec(address)
   const port = Number(parts?.[2])
-  if (!parts || port > 65_535) return err(`pprof-bind-address: ${JSON.stringify(address)} is no host:port`)
+  if (!parts || port > 65_535) return err(`pprof-bind-address: ${JSON.stringify(address)} is not host:port`)
   return ok({ host: (parts[1] ?? "").replace(/^\[(.*)\]$/, "$1") || "0.0.0.0", port })
 }
 
 export interface Profiling {
-  readonly handler: Handler
+  readonly handler: HttpHandler
   readonly stop: () => void
 }
 
 /**
- * What Go's `net/http/pprof` answers, of this process' main thread: `/debug/pprof/profile?seconds=N` and
- * `/debug/pprof/heap`, both for `go tool pprof`. Memory is sampled from the start on.
+ * Serves `/debug/pprof/profile?seconds=N` and `/debug/pprof/heap` for the main thread, like Go's `net/http/pprof`. Heap
+ * sampling starts at once.
  */
 export async function startProfiling(): Promise<Profiling> {
   const session = new Session()
   session.connect()
   await session.post("HeapProfiler.startSampling", { samplingInterval: heapPeriodBytes })
   let busy = false
-  const handler: Handler = async ({ path, query }) => {
+  const handler: HttpHandler = async ({ path, query }) => {
     if (path === "/debug/pprof/" || path === "/debug/pprof") return text("profile?seconds=30\nheap")
     if (path === "/debug/pprof/heap") return binary(await heapProfile(session))
     if (path !== "/debug/pprof/profile") return undefined
     const seconds = Number(query.get("seconds") ?? "30")
-    if (!(seconds > 0 && seconds <= longestSeconds)) return text(`seconds: give 1 to ${longestSeconds}`, 400)
+    if (!(seconds > 0 && seconds <= maxSeconds)) return text(`seconds: give 1 to ${maxSeconds}`, 400)
     if (busy) return text("Could not enable CPU profiling: cpu profiling already in use", 500)
     busy = true
     try {
@@ -48,7 +48,7 @@ export async function startProfiling(): Promise<Profiling> {
   return { handler, stop: () => session.disconnect() }
 }
 
-async function binary(profile: Profile): Promise<Answer> {
+async function binary(profile: Profile): Promise<HandlerResponse> {
   const { encodeProfile } = await import("./pprof-format.ts")
   return { status: 200, type: "application/octet-stream", body: "", bytes: gzipSync(encodeProfile(profile)) }
 }
@@ -80,7 +80,7 @@ async function cpuProfile(session: Session, durationMs: number): Promise<Profile
   for (const [i, id] of samples.entries()) {
     const one = measured.get(id) ?? { count: 0, us: 0 }
     one.count++
-    // What lies between this sample and the next is its own.
+    // A sample accounts for the time until the next one.
     one.us += Math.max(0, timeDeltas[i + 1] ?? 0)
     measured.set(id, one)
   }
@@ -89,7 +89,7 @@ async function cpuProfile(session: Session, durationMs: number): Promise<Profile
     const frames: Frame[] = []
     for (let at = byId.get(id); at !== undefined; at = byId.get(parents.get(at.id) ?? 0))
       if (at.callFrame.functionName !== "(root)") frames.push(frameOf(at.callFrame))
-    // Go's profiles know no waiting either.
+    // As in Go, idle time is left out.
     if (frames[0] !== undefined && frames[0].function !== "(idle)") stacks.push({ frames, values: [count, us * 1000] })
   }
   return {

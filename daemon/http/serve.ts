@@ -3,13 +3,14 @@ import type http from "node:http"
 import type { AddressInfo, Socket } from "node:net"
 import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { Bodies } from "./bodies.ts"
-import { Connections } from "./connections.ts"
-import { create, reasonOf, secureOptions, type Tls } from "./http-server.ts"
+import { BodyReader } from "./bodies.ts"
+import { ConnectionLimiter } from "./connections.ts"
+import { createHttpServer, formatListenError, secureOptions, type ServerTls } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
 import { RequestQueue, type RequestRefusal } from "./requests.ts"
 
-export interface Answer {
+/** The response of a handler. `type` is the Content-Type, and defaults to plain text. */
+export interface HandlerResponse {
   readonly status: number
   readonly type?: string
   readonly headers?: Readonly<Record<string, string>>
@@ -17,36 +18,52 @@ export interface Answer {
   /** Sent in place of `body`. */
   readonly bytes?: Uint8Array
 }
-/** A request by its headers. */
-export interface Head {
+/** A request without its body. */
+export interface RequestHead {
   readonly method: string
   readonly path: string
   readonly query: URLSearchParams
-  /** From this host itself: loopback or a Unix socket. */
+  /** True if the client uses loopback or a Unix socket. */
   readonly local: boolean
-  /** A header by its name in lower case; empty when there is none. */
+  /** Returns a header by its lower-case name, or an empty string. */
   readonly header: (name: string) => string
 }
-export interface Asked extends Head {
-  /** Empty where `bodies` is not given. */
+/** A request with its body. */
+export interface HandlerRequest extends RequestHead {
+  /** Empty on ports that accept no bodies. */
   readonly body: string
 }
-export type Handler = (request: Asked) => Answer | undefined | Promise<Answer | undefined>
+/** Handles a request, or returns undefined to pass it to the next handler. */
+export type HttpHandler = (
+  request: HandlerRequest,
+) => HandlerResponse | undefined | Promise<HandlerResponse | undefined>
 
-export interface Server {
+/** A listening HTTP server. */
+export interface HttpServer {
   /** The TCP port; 0 for a Unix socket. */
   readonly port: number
-  /** From the next connection on. Only over TLS; throws when the key does not belong to the certificate. */
+  /**
+   * Replaces the TLS certificate for new connections.
+   * @throws if the key does not match the certificate.
+   */
   readonly use: (pair: KeyPair) => void
-  /** What was closed or refused to protect this process, by its reason. */
-  readonly refused: () => ReadonlyMap<Refusal, number>
+  /** Counts dropped connections and requests by reason. */
+  readonly refused: () => ReadonlyMap<RefusalReason, number>
   readonly close: () => Promise<void>
 }
 
-export type Refusal = "connections" | "connections-of-source" | "headers" | "bodies" | "body-late" | RequestRefusal
+export type RefusalReason =
+  | "connections"
+  | "connections-of-source"
+  | "headers"
+  | "bodies"
+  | "body-late"
+  | RequestRefusal
 
-export const text = (body: string, status = 200): Answer => ({ status, body: `${body}\n` })
-export const json = (value: unknown, status = 200): Answer => ({
+/** Builds a plain-text response with a trailing newline. */
+export const text = (body: string, status = 200): HandlerResponse => ({ status, body: `${body}\n` })
+/** Builds a JSON response. */
+export const json = (value: unknown, status = 200): HandlerResponse => ({
   status,
   type: "application/json",
   body: `${JSON.stringify(value)}\n`,
@@ -57,35 +74,35 @@ export type ListenAt =
   | {
       readonly host: string
       readonly port: number
-      readonly tls?: Tls
+      readonly tls?: ServerTls
       /** Absent: requests with a body are refused. */
       readonly bodies?: BodyRules
     }
   | { readonly socket: string }
 
 export interface BodyRules {
-  /** Of one body. */
+  /** Maximum size of one body. */
   readonly limitBytes: number
-  /** Of all bodies together: those on their way, and those of requests that are being answered. */
+  /** Maximum total size of all bodies that are being received or handled. */
   readonly budgetBytes: number
-  /** An answer that needs no body, such as that there is nothing at this path. Then the body is not read. */
-  readonly refuse?: (head: Head) => Answer | undefined
+  /** Returns a response to reject a request before its body is read. */
+  readonly refuse?: (head: RequestHead) => HandlerResponse | undefined
 }
 
 const connectionLimits = { total: 500, perSource: 100 }
-/** How long a client may go on sending what nobody reads, so that it gets to read the answer. */
+/** How long an unwanted body is drained, so that the client can read the response. */
 const lingerMs = 1_000
 
 /**
- * A small HTTP server: the first handler that answers, wins; none is a 404, a throw a 500 without the details. The
- * error of the Result is a sentence that names the place and what is wrong.
+ * Starts an HTTP server. The first handler that returns a response wins. No response gives 404, and an exception gives
+ * 500. The error names the address and the cause.
  */
-export async function serve(at: ListenAt, handlers: readonly Handler[]): Promise<Result<Server, string>> {
-  const refused = new Map<Refusal, number>()
-  const refuse = (reason: Refusal) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
-  const connections = new Connections(connectionLimits, refuse)
+export async function serve(at: ListenAt, handlers: readonly HttpHandler[]): Promise<Result<HttpServer, string>> {
+  const refused = new Map<RefusalReason, number>()
+  const refuse = (reason: RefusalReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
+  const connections = new ConnectionLimiter(connectionLimits, refuse)
   const rules = "bodies" in at ? at.bodies : undefined
-  const bodies = new Bodies(rules?.budgetBytes ?? 0, refuse)
+  const bodies = new BodyReader(rules?.budgetBytes ?? 0, refuse)
   const requests = new RequestQueue(refuse)
 
   async function respond(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
@@ -96,7 +113,7 @@ export async function serve(at: ListenAt, handlers: readonly Handler[]): Promise
     const body = hasBody(request) ? await bodies.read(request) : { text: "", release: () => undefined }
     if (body === undefined) return
     const answered = connections.answering(request.socket)
-    const result = await answer({ ...head, body: body.text }, handlers)
+    const result = await dispatch({ ...head, body: body.text }, handlers)
     requests.reserve(response, (result.bytes ?? result.body).length)
     send(response, result)
     answered()
@@ -104,7 +121,7 @@ export async function serve(at: ListenAt, handlers: readonly Handler[]): Promise
   }
 
   const tls = "tls" in at ? at.tls : undefined
-  const made = await create(tls, (request, response) =>
+  const made = await createHttpServer(tls, (request, response) =>
     requests.add(request, response, () => void respond(request, response)),
   )
   if (!made.ok) return made
@@ -114,7 +131,7 @@ export async function serve(at: ListenAt, handlers: readonly Handler[]): Promise
   const place = "socket" in at ? at.socket : `${at.host}:${at.port}`
   return new Promise((resolve) => {
     server.once("error", (error: NodeJS.ErrnoException) =>
-      resolve(err(`cannot listen on ${place}: ${reasonOf(error)}`)),
+      resolve(err(`cannot listen on ${place}: ${formatListenError(error)}`)),
     )
     const listening = () => {
       server.removeAllListeners("error")
@@ -141,7 +158,7 @@ export async function serve(at: ListenAt, handlers: readonly Handler[]): Promise
   })
 }
 
-function headOf(request: http.IncomingMessage): Head | undefined {
+function headOf(request: http.IncomingMessage): RequestHead | undefined {
   const url = URL.parse(request.url ?? "/", "http://localhost")
   if (!url) return undefined
   const { remoteAddress } = request.socket
@@ -157,8 +174,12 @@ function headOf(request: http.IncomingMessage): Head | undefined {
 const hasBody = ({ headers }: http.IncomingMessage): boolean =>
   headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0
 
-/** By its headers alone: nobody has us read and keep what we would refuse afterwards. */
-function refusedByHead(request: http.IncomingMessage, head: Head, rules: BodyRules | undefined): Answer | undefined {
+/** Rejects a request by its headers, so that an unwanted body is never buffered. */
+function refusedByHead(
+  request: http.IncomingMessage,
+  head: RequestHead,
+  rules: BodyRules | undefined,
+): HandlerResponse | undefined {
   const early = rules?.refuse?.(head)
   if (early !== undefined || !hasBody(request)) return early
   if (rules === undefined) return text("this port takes no bodies", 413)
@@ -167,8 +188,8 @@ function refusedByHead(request: http.IncomingMessage, head: Head, rules: BodyRul
   return Number(length) > rules.limitBytes ? text("the body is too large", 413) : undefined
 }
 
-/** With `unread`, a request whose body is not wanted: its connection is closed. */
-function send(response: http.ServerResponse, answer: Answer, unread?: http.IncomingMessage): void {
+/** Sends the response. If `unread` has a body, its connection is closed. */
+function send(response: http.ServerResponse, answer: HandlerResponse, unread?: http.IncomingMessage): void {
   const { status, type, headers, body, bytes } = answer
   const closing = unread !== undefined && hasBody(unread)
   // HTTP/2 has no such header.
@@ -181,18 +202,21 @@ function send(response: http.ServerResponse, answer: Answer, unread?: http.Incom
   unread.once("close", () => clearTimeout(timer))
 }
 
-async function answer(asked: Asked, handlers: readonly Handler[]): Promise<Answer> {
+async function dispatch(request: HandlerRequest, handlers: readonly HttpHandler[]): Promise<HandlerResponse> {
   try {
-    return (await firstAnswer(handlers, asked)) ?? text("not found", 404)
+    return (await runHandlers(handlers, request)) ?? text("not found", 404)
   } catch {
     return text("internal error", 500)
   }
 }
 
-/** The first handler that answers, wins. */
-export async function firstAnswer(handlers: readonly Handler[], asked: Asked): Promise<Answer | undefined> {
+/** Returns the response of the first handler that has one. */
+export async function runHandlers(
+  handlers: readonly HttpHandler[],
+  request: HandlerRequest,
+): Promise<HandlerResponse | undefined> {
   for (const handler of handlers) {
-    const found = await handler(asked)
+    const found = await handler(request)
     if (found) return found
   }
   return undefined

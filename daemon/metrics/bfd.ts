@@ -1,17 +1,17 @@
 import type { BfdSessionReport } from "../../actors/bfd/messages.ts"
 import type { Exporter, Samples } from "./exporter.ts"
 
-/** What FRR's own numbers say of a session, too. */
-export type CountedPath = Pick<BfdSessionReport, "peer" | "vrf" | "state"> & {
+/** The fields of a BFD session that both the native backend and FRR provide. */
+export type BfdSessionCounters = Pick<BfdSessionReport, "peer" | "vrf" | "state"> & {
   readonly counters: Omit<BfdSessionReport["counters"], "pathLosses" | "sendErrors">
 }
 
-/** Names, labels and help of MetalLB's FRR mode. */
-export function bfdMetrics(to: Exporter, sessions: readonly CountedPath[]): void {
+/** Exports the BFD metrics of MetalLB's FRR mode. */
+export function bfdMetrics(to: Exporter, sessions: readonly BfdSessionCounters[]): void {
   const labels = ["peer", "vrf"]
-  // Two sessions with one peer, from different addresses of ours, are one to these labels.
+  // Sessions with the same peer and different source addresses share one label set.
   const byPeer = Map.groupBy(sessions, ({ peer, vrf = "default" }) => `${peer} ${vrf}`)
-  const samples = (value: (ofPeer: readonly CountedPath[]) => number): Samples =>
+  const samples = (value: (ofPeer: readonly BfdSessionCounters[]) => number): Samples =>
     [...byPeer.values()].map((ofPeer) => [[ofPeer[0]?.peer ?? "", ofPeer[0]?.vrf ?? "default"], value(ofPeer)])
   to.gauge(
     "metallb_bfd_session_up",

@@ -1,8 +1,8 @@
 import type { MessageCounts, SessionReport } from "../../actors/session/messages.ts"
 import type { Exporter, Samples } from "./exporter.ts"
 
-/** What FRR's own numbers say of a session, too. */
-export type CountedSession = Pick<
+/** The fields of a BGP session that both the native backend and FRR provide. */
+export type BgpSessionCounters = Pick<
   SessionReport,
   "address" | "port" | "state" | "prefixesSent" | "updatesSent" | "messages"
 > & { readonly transport: Pick<SessionReport["transport"], "vrf"> }
@@ -10,11 +10,11 @@ export type CountedSession = Pick<
 const labels = ["peer", "vrf"]
 
 /**
- * Names and help of MetalLB's native mode and of its FRR mode together, so that dashboards of either go on working. `peer`
- * is `<address>:<port>`; `vrf`, which only FRR mode has, is on all of them.
+ * Exports the BGP metrics of both MetalLB's native mode and its FRR mode, so that either dashboard works. `peer` is
+ * `<address>:<port>`.
  */
 export function bgpMetrics(to: Exporter, sessions: readonly SessionReport[]): void {
-  countedMetrics(to, sessions)
+  bgpSessionMetrics(to, sessions)
   const { samples, sum } = byPeer(sessions)
   to.gauge(
     "metallb_bgp_pending_prefixes_total",
@@ -26,8 +26,8 @@ export function bgpMetrics(to: Exporter, sessions: readonly SessionReport[]): vo
     "metallb_bgp_received_prefixes_total",
     "Number of prefixes currently taken from the peer, where they are imported",
     labels,
-    samples((alike) => {
-      const taken = alike.flatMap(({ imported }) => (imported === undefined ? [] : [imported.accepted]))
+    samples((group) => {
+      const taken = group.flatMap(({ imported }) => (imported === undefined ? [] : [imported.accepted]))
       return taken.length === 0 ? undefined : taken.reduce((a, b) => a + b, 0)
     }),
   )
@@ -45,14 +45,14 @@ export function bgpMetrics(to: Exporter, sessions: readonly SessionReport[]): vo
   )
 }
 
-/** Those of MetalLB's FRR mode. */
-export function countedMetrics(to: Exporter, sessions: readonly CountedSession[]): void {
+/** Exports the BGP metrics of MetalLB's FRR mode. */
+export function bgpSessionMetrics(to: Exporter, sessions: readonly BgpSessionCounters[]): void {
   const { samples, sum } = byPeer(sessions)
   to.gauge(
     "metallb_bgp_session_up",
     "BGP session state (1 is up, 0 is down)",
     labels,
-    samples((alike) => Number(alike.every(({ state }) => state === "established"))),
+    samples((group) => Number(group.every(({ state }) => state === "established"))),
   )
   to.gauge(
     "metallb_bgp_announced_prefixes_total",
@@ -60,8 +60,8 @@ export function countedMetrics(to: Exporter, sessions: readonly CountedSession[]
     labels,
     sum(({ prefixesSent }) => prefixesSent),
   )
-  // frr-k8s has counters of its own; it does not tell them here.
-  const counted = (value: (session: CountedSession) => number): Samples =>
+  // frr-k8s exports its message counters itself.
+  const counted = (value: (session: BgpSessionCounters) => number): Samples =>
     sessions.some(({ messages }) => messages !== undefined) ? sum(value) : []
   to.counter(
     "metallb_bgp_updates_total",
@@ -78,19 +78,19 @@ export function countedMetrics(to: Exporter, sessions: readonly CountedSession[]
     )
 }
 
-/** Two sessions with one peer, from different addresses of ours, are one to these labels. */
-function byPeer<Session extends CountedSession>(sessions: readonly Session[]) {
+/** Groups sessions by peer and VRF, because different source addresses share one label set. */
+function byPeer<Session extends BgpSessionCounters>(sessions: readonly Session[]) {
   const groups = Map.groupBy(sessions, ({ address, port, transport }) =>
     JSON.stringify([`${address}:${port}`, transport.vrf ?? "default"]),
   )
-  /** Undefined: no sample. */
-  const samples = (value: (alike: readonly Session[]) => number | undefined): Samples =>
-    [...groups].flatMap(([key, alike]) => {
-      const one = value(alike)
+  /** Omits the sample if `value` returns undefined. */
+  const samples = (value: (group: readonly Session[]) => number | undefined): Samples =>
+    [...groups].flatMap(([key, group]) => {
+      const one = value(group)
       return one === undefined ? [] : [[JSON.parse(key) as string[], one] as const]
     })
   const sum = (value: (session: Session) => number): Samples =>
-    samples((alike) => alike.reduce((total, session) => total + value(session), 0))
+    samples((group) => group.reduce((total, session) => total + value(session), 0))
   return { samples, sum }
 }
 

@@ -2,34 +2,37 @@ import type { AllocatorMetrics, WriterMetrics } from "../../actors/allocator/mes
 import type { Exporter, Samples } from "./exporter.ts"
 import type { Leadership } from "../leadership.ts"
 import { clientMetrics } from "./metrics.ts"
-import type { Work } from "./work.ts"
+import type { WorkQueueMetrics } from "./work.ts"
 
-/** Of a controller at work. */
-export interface AtWork {
+/** Metrics that only the leading controller has. */
+export interface ActiveControllerMetrics {
   readonly allocator: AllocatorMetrics
   readonly writer: WriterMetrics
 }
 
-/** The queues under the names of MetalLB's controllers; writing a Service's status is a queue of its own here. */
-export const controllerWork = ({ allocator: { deciding, configuring }, writer }: AtWork): readonly Work[] => [
+/** Returns the work queues under the names of MetalLB's controllers. Status writes have their own queue. */
+export const controllerWork = ({
+  allocator: { deciding, configuring },
+  writer,
+}: ActiveControllerMetrics): readonly WorkQueueMetrics[] => [
   { name: "service", counts: deciding, workers: 1 },
   { name: "service-status", counts: writer.writing, workers: writer.workers },
   { name: "ipaddresspool", counts: configuring, workers: 1, unqueued: true },
 ]
 
-/** A controller that stands by, or serves webhooks only, has handled nothing and loaded nothing. */
-export function controllerClientMetrics(to: Exporter, atWork: AtWork | undefined): void {
-  // A write that fails is tried again: an update and an error each time, as MetalLB counts.
-  const failedWrites = atWork?.writer.writing.results.error ?? 0
+/** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
+export function controllerClientMetrics(to: Exporter, active: ActiveControllerMetrics | undefined): void {
+  // As in MetalLB, each failed write counts as an update and as an error.
+  const failedWrites = active?.writer.writing.results.error ?? 0
   clientMetrics(to, {
-    updates: (atWork?.allocator.updates ?? 0) + failedWrites,
-    updateErrors: (atWork?.allocator.updateErrors ?? 0) + failedWrites,
-    loaded: atWork?.allocator.configuration.loaded ?? false,
-    stale: atWork?.allocator.configuration.stale ?? false,
+    updates: (active?.allocator.updates ?? 0) + failedWrites,
+    updateErrors: (active?.allocator.updateErrors ?? 0) + failedWrites,
+    loaded: active?.allocator.configuration.loaded ?? false,
+    stale: active?.allocator.configuration.stale ?? false,
   })
 }
 
-/** MetalLB's names and labels. Numbers past 2⁵³ come out as the nearest double, as MetalLB's do. */
+/** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
 export function controllerMetrics(
   to: Exporter,
   { pools, services, addresses, reconciles: turns, retention, probes }: AllocatorMetrics,
@@ -102,10 +105,10 @@ export function controllerMetrics(
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
   )
-  to.counter("troupe_allocator_reconciles_total", "How often a Service was looked at", [], [[[], turns]])
+  to.counter("troupe_allocator_reconciles_total", "Number of Service reconciles", [], [[[], turns]])
 }
 
-/** Ours, and client-go's where a Lease decides. */
+/** Exports `troupe_leader`, and client-go's gauge if leader election is on. */
 export function leaderMetrics(to: Exporter, { role, lease }: Pick<Leadership, "role" | "lease">): void {
   const leads = Number(role() === "leader")
   to.gauge("troupe_leader", "1 if this controller assigns addresses, 0 if it stands by", [], [[[], leads]])

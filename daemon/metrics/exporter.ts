@@ -1,8 +1,8 @@
 import type { Histogram } from "../../common/work-meter.ts"
 
-/** The numbers that every daemon exports. Each scrape reads what is; nothing is kept beside the actors. */
+/** Collects the metrics of one scrape. Values are read from the actors each time. */
 export interface Exporter {
-  /** `labels` in the order of the names given to `gauge` or `counter`. */
+  /** Each sample lists its label values in the order of `labels`. */
   readonly gauge: (name: string, help: string, labels: readonly string[], samples: Samples) => void
   readonly counter: (name: string, help: string, labels: readonly string[], samples: Samples) => void
   /** All samples have the same bounds. */

@@ -2,7 +2,7 @@ import type { BgpReport, SessionReport } from "../../actors/session/messages.ts"
 import { rejections } from "../../protocols/bgp/rib-in.ts"
 import type { Exporter, Samples } from "./exporter.ts"
 
-/** What MetalLB has no names for: routes that are taken from peers, and peers that connect to us. */
+/** Exports the metrics of imported routes and BGP listeners. */
 export function importMetrics(
   to: Exporter,
   sessions: readonly SessionReport[],
@@ -13,13 +13,13 @@ export function importMetrics(
   )
   to.gauge(
     "troupe_bgp_imported_prefixes",
-    "Number of routes taken from the peer",
+    "Number of routes imported from the peer",
     ["peer", "vrf"],
     importing.map(({ labels, imported }) => [labels, imported.accepted]),
   )
   to.counter(
     "troupe_bgp_import_rejected_total",
-    "Announcements of the peer that were not taken, by reason",
+    "Routes from the peer that were rejected, by reason",
     ["peer", "vrf", "reason"],
     importing.flatMap(({ labels, imported }) =>
       rejections.map((reason) => [[...labels, reason], imported.rejected[reason]] as const),
@@ -36,25 +36,25 @@ export function importMetrics(
   )
   to.counter(
     "troupe_bgp_connections_accepted_total",
-    "Connections of peers that may connect",
+    "Accepted connections from configured peers",
     labels,
     ofListeners(({ accepted }) => accepted),
   )
   to.counter(
     "troupe_bgp_connections_refused_total",
-    "Connections from addresses of which no peer is known",
+    "Refused connections from addresses that are not configured peers",
     labels,
     ofListeners(({ refused }) => refused),
   )
   if (kernel === undefined) return
   const plain = (value: number): Samples => [[[], value]]
   to.gauge("troupe_kernel_routes", "Imported routes in the kernel's tables", [], plain(kernel.routes))
-  to.gauge("troupe_kernel_rules", "Policy rules that lead to them", [], plain(kernel.rules))
+  to.gauge("troupe_kernel_rules", "Policy routing rules for imported routes", [], plain(kernel.rules))
   to.gauge(
     "troupe_kernel_routes_unreachable",
     "Imported routes whose next hop this host cannot reach",
     [],
     plain(kernel.unreachable),
   )
-  to.gauge("troupe_kernel_changes_failed", "Wanted changes that the kernel has refused", [], plain(kernel.failed))
+  to.gauge("troupe_kernel_changes_failed", "Route and rule changes that the kernel rejected", [], plain(kernel.failed))
 }

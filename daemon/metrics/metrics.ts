@@ -4,7 +4,7 @@ import type { System } from "../../supervision/system.ts"
 import type { Exporter, Samples } from "./exporter.ts"
 import { requestMetrics } from "./request.ts"
 
-/** One scrape: `fill` says the numbers, the text comes back in Prometheus' format. Its library is loaded by the first. */
+/** Returns the metrics that `fill` exports, in Prometheus' text format. The first call loads prom-client. */
 export async function scrape(fill: (to: Exporter) => Promise<void> | void): Promise<string> {
   return (await import("./prometheus-text.ts")).metricsText(fill)
 }
@@ -12,13 +12,13 @@ export async function scrape(fill: (to: Exporter) => Promise<void> | void): Prom
 export function eventMetrics(to: Exporter, counts: EventCounts): void {
   to.counter(
     "troupe_events_total",
-    "Events by what became of them: written, suppressed (one object has too many), gathered (many Services in one), lost",
+    "Kubernetes Events by outcome: written, suppressed (rate limit), gathered (aggregated) or lost",
     ["outcome"],
     Object.entries(counts).map(([outcome, count]) => [[outcome], count]),
   )
 }
 
-/** MetalLB's four about what the API server tells; there from the start, on both daemons. */
+/** Exports MetalLB's four `metallb_k8s_client_*` metrics. */
 export function clientMetrics(
   to: Exporter,
   client: {
@@ -55,7 +55,7 @@ export function clientMetrics(
   )
 }
 
-/** The process and its actors; the daemons add their own. */
+/** Exports the actor and API request metrics of both daemons. */
 export function commonMetrics(to: Exporter, system: System, cluster: Pick<Cluster, "server" | "counters">): void {
   const { actors, messages, restarts } = system.counters()
   const plain = (value: number): Samples => [[[], value]]

@@ -5,21 +5,21 @@ import type { Exporter } from "./exporter.ts"
 
 let watched: prom.Registry | undefined
 
-/** From now on how late the event loop is, and how long garbage collection takes, is measured. */
+/** Starts measuring event loop lag and garbage collection. */
 function watchProcess(): prom.Registry {
   const registry = new prom.Registry()
-  // Its own clock for the event loop would tick next to never; `watchEventLoop` has another.
+  // Effectively disables prom-client's event loop sampling. `watchEventLoop` replaces it.
   prom.collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 2 ** 31 - 1 })
   watchEventLoop(registry)
   return registry
 }
 
-/** prom-client looks every 10 ms, which costs half a per cent of a processor: more than all else that a daemon does at rest. */
-const lookEveryMs = 100
+/** prom-client's 10 ms would cost 0.5 % of a core, more than an idle daemon uses otherwise. */
+const sampleIntervalMs = 100
 
-/** The metrics of the same names, looked at less often. The time between two looks is no delay. */
+/** Replaces prom-client's event loop metrics. The sampling interval is subtracted from the lag. */
 function watchEventLoop(registry: prom.Registry): void {
-  const delay = monitorEventLoopDelay({ resolution: lookEveryMs })
+  const delay = monitorEventLoopDelay({ resolution: sampleIntervalMs })
   delay.enable()
   const values = {
     min: () => delay.min,
@@ -33,25 +33,22 @@ function watchEventLoop(registry: prom.Registry): void {
   for (const [which, read] of Object.entries(values)) {
     const name = `nodejs_eventloop_lag_${which}_seconds`
     registry.removeSingleMetric(name)
-    const help = `How late the event loop was since the last time: ${which}`
+    const help = `Event loop lag since the last scrape: ${which}`
     const collect = function (this: prom.Gauge) {
-      this.set(delay.count === 0 ? 0 : Math.max(0, read() / 1e9 - lookEveryMs / 1000))
+      this.set(delay.count === 0 ? 0 : Math.max(0, read() / 1e9 - sampleIntervalMs / 1000))
       if (which === "p99") delay.reset()
     }
     registry.registerMetric(new prom.Gauge({ name, help, registers: [], collect }))
   }
 }
 
-/**
- * Of this process and of its main thread: the usual `process_…` and Node's `nodejs_…`, since the last time. The first call
- * begins to measure what takes time: a daemon that nobody scrapes saves 5 MB.
- */
+/** Returns the `process_*` and `nodejs_*` metrics. Sampling starts at the first call, which saves 5 MB without scrapes. */
 export function processMetrics(): Promise<string> {
   watched ??= watchProcess()
   return watched.metrics()
 }
 
-/** What Go's client library exports besides, from the same files of the kernel. */
+/** Exports the `process_*` metrics that Go's client has and prom-client lacks. */
 export function kernelMetrics(to: Exporter): void {
   const [names = "", values = ""] = read("net/netstat").match(/^IpExt: .*$/gm) ?? []
   const octets = (name: string) => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0)

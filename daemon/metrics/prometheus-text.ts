@@ -3,7 +3,7 @@ import type { Histogram } from "../../common/work-meter.ts"
 import type { Exporter } from "./exporter.ts"
 import { kernelMetrics, processMetrics } from "./process.ts"
 
-/** The numbers that `fill` says and those of the process, in Prometheus' format. */
+/** Renders the metrics from `fill` and those of the process in Prometheus' text format. */
 export async function metricsText(fill: (to: Exporter) => Promise<void> | void): Promise<string> {
   const registry = new prom.Registry()
   const labelled = (names: readonly string[], values: readonly string[]) =>
@@ -19,7 +19,7 @@ export async function metricsText(fill: (to: Exporter) => Promise<void> | void):
     },
     histogram(name, help, labels, samples) {
       const all = [...samples].map(([values, value]) => [labelled(labels, values), value] as const)
-      registry.registerMetric(new Counted({ name, help, labelNames: [...labels], registers: [] }, all))
+      registry.registerMetric(new PrecomputedHistogram({ name, help, labelNames: [...labels], registers: [] }, all))
     },
   }
   await fill(to)
@@ -27,8 +27,8 @@ export async function metricsText(fill: (to: Exporter) => Promise<void> | void):
   return `${await registry.metrics()}${await processMetrics()}`
 }
 
-/** prom-client's histograms observe one value at a time; this one was counted elsewhere. */
-class Counted extends prom.Histogram {
+/** A histogram with precomputed buckets. prom-client's own can only observe single values. */
+class PrecomputedHistogram extends prom.Histogram {
   readonly #options: prom.HistogramConfiguration<string>
   readonly #samples: readonly (readonly [Labels, Histogram])[]
 
@@ -46,7 +46,7 @@ class Counted extends prom.Histogram {
 }
 type Labels = Readonly<Record<string, string>>
 
-/** Buckets add up in Prometheus' format. */
+/** Prometheus buckets are cumulative. */
 function linesOf(name: string, labels: Labels, { bounds, counts, sum }: Histogram) {
   let below = 0
   const buckets = counts.map((count, i) => {

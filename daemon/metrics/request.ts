@@ -3,7 +3,7 @@ import type { RequestCounter } from "../../kubernetes/client/counters.ts"
 import { methods } from "../../kubernetes/client/verbs.ts"
 import type { Exporter } from "./exporter.ts"
 
-/** What was asked of the API server: client-go's names and labels, and ours, which know the resource. */
+/** Exports API request metrics under client-go's names, and ours by resource. */
 export function requestMetrics(to: Exporter, host: string, requests: readonly RequestCounter[]): void {
   const byOutcome = Map.groupBy(requests, ({ verb, code }) => `${methods[verb]} ${code}`)
   to.counter(
@@ -12,7 +12,7 @@ export function requestMetrics(to: Exporter, host: string, requests: readonly Re
     ["code", "host", "method"],
     [...byOutcome].map(([key, same]) => {
       const [method = "", code = ""] = key.split(" ")
-      // client-go's word for a request without an answer.
+      // client-go uses `<error>` for a request without a response.
       return [[code === "unreachable" ? "<error>" : code, host, method], sum(same.map(({ count }) => count))]
     }),
   )
@@ -22,7 +22,7 @@ export function requestMetrics(to: Exporter, host: string, requests: readonly Re
     ["verb", "host"],
     [...Map.groupBy(requests, ({ verb }) => methods[verb])].flatMap(([method, same]) => {
       const [first, ...others] = same.map(({ seconds }) => seconds)
-      return first === undefined ? [] : [[[method, host], others.reduce(together, first)] as const]
+      return first === undefined ? [] : [[[method, host], others.reduce(mergeHistograms, first)] as const]
     }),
   )
   to.counter(
@@ -33,7 +33,7 @@ export function requestMetrics(to: Exporter, host: string, requests: readonly Re
   )
   to.counter(
     "troupe_api_request_seconds_total",
-    "Time until the answers of the Kubernetes API server began",
+    "Total time until the response headers of the Kubernetes API server arrived",
     ["verb", "resource", "code"],
     requests.map(({ verb, resource, code, seconds }) => [[verb, resource, code], seconds.sum]),
   )
@@ -41,7 +41,7 @@ export function requestMetrics(to: Exporter, host: string, requests: readonly Re
 
 const sum = (numbers: readonly number[]) => numbers.reduce((all, one) => all + one, 0)
 
-const together = (a: Histogram, b: Histogram): Histogram => ({
+const mergeHistograms = (a: Histogram, b: Histogram): Histogram => ({
   bounds: a.bounds,
   counts: a.counts.map((count, i) => count + (b.counts[i] ?? 0)),
   sum: a.sum + b.sum,

@@ -6,11 +6,11 @@ import type { Exporter, Samples } from "./exporter.ts"
 import { importMetrics } from "./import.ts"
 import { clientMetrics } from "./metrics.ts"
 import { witnessMetrics } from "./witness.ts"
-import type { Work } from "./work.ts"
+import type { WorkQueueMetrics } from "./work.ts"
 
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
 
-/** MetalLB's names, labels and help, so that its dashboards and alerts go on working. */
+/** Exports the speaker's metrics. Those of MetalLB keep their names and labels. */
 export function speakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
   const { node, announced, layer2, sessions } = metrics
   const byIp = (counts: Readonly<Record<string, number>>): Samples =>
@@ -42,19 +42,19 @@ export function speakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
   )
   to.counter(
     "troupe_layer2_frames_dropped_total",
-    "ARP and neighbour discovery frames that no honest host would have sent, by what was wrong with them",
+    "Invalid ARP and NDP frames that were dropped, by reason",
     ["reason"],
     byIp(layer2.dropped ?? {}),
   )
   to.gauge(
     "troupe_draining",
-    "1 while this node hands over what it announces and takes nothing, by the cause",
+    "1 while this node is draining, by cause",
     ["cause"],
     drainCauses.map((cause) => [[cause], Number(metrics.fault === cause)]),
   )
   to.counter(
     "troupe_layer2_handovers_total",
-    "Addresses that another node leads now, by whether that one was heard to take them in time",
+    "Addresses handed over to another node, by whether the takeover was confirmed in time",
     ["outcome"],
     Object.entries(metrics.handOvers).map(([outcome, count]) => [[outcome], count]),
   )
@@ -67,7 +67,7 @@ export function speakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
   bfdMetrics(to, metrics.bfd)
   to.counter(
     "troupe_bfd_packets_dropped_total",
-    "Packets to the ports of BFD that no session took, by reason",
+    "Dropped BFD packets, by reason",
     ["reason"],
     Object.entries(metrics.bfdDropped ?? {}).map(([reason, count = 0]) => [[reason], count]),
   )
@@ -79,15 +79,15 @@ export function speakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
   })
 }
 
-/** The queues under the names of MetalLB's controllers. */
-export function speakerWork({ deciding, configuring }: SpeakerMetrics): readonly Work[] {
+/** Returns the work queues under the names of MetalLB's controllers. */
+export function speakerWork({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
   return [
     ...(deciding ? [{ name: "service", counts: deciding, workers: 1 }] : []),
     ...(configuring ? [{ name: "bgppeer", counts: configuring, workers: 1, unqueued: true }] : []),
   ]
 }
 
-/** Our own: election policies, where an L2Advertisement asks for one. */
+/** Exports the metrics of election policies. */
 function policyMetrics(to: Exporter, { state, claims }: PoliciesStatus): void {
   const on = Number(state === "on")
   to.gauge(
@@ -99,7 +99,7 @@ function policyMetrics(to: Exporter, { state, claims }: PoliciesStatus): void {
   to.gauge("troupe_layer2_sticky_claims", "Addresses that this node keeps by the policy sticky", [], [[[], claims]])
 }
 
-/** Our own: what was heard and done on layer 2 besides gossip. */
+/** Exports the metrics of layer 2 failure detection. */
 function wireMetrics(
   to: Exporter,
   { counts, taken, yielded }: Layer2WireReport,
@@ -112,11 +112,11 @@ function wireMetrics(
     Object.entries(counts.takeovers).map(([reason, count]) => [[reason], count]),
   )
   const counters = [
-    ["yields", "Addresses given to a member that comes before this node"],
+    ["yields", "Addresses yielded to a higher-ranked speaker"],
     ["contests", "Claims of other members for addresses of this node"],
-    ["conflicts", "Claims of strangers for addresses of this node"],
+    ["conflicts", "Claims of hosts outside the cluster for addresses of this node"],
     ["splits", "Times that gossip called a member dead which had an address on the wire"],
-    ["pauses", "Times that the layer 2 thread was late and took back every doubt"],
+    ["pauses", "Times that the layer 2 thread was stalled and reset its suspicions"],
     ["probesSent", "Heartbeat pings sent to other speakers"],
     ["probesMissed", "Heartbeat pings that were repeated because no ack arrived in time"],
   ] as const
@@ -138,7 +138,7 @@ function wireMetrics(
   )
   to.gauge(
     "troupe_layer2_yielded_addresses",
-    "Addresses left to a member against gossip's word",
+    "Addresses yielded to another speaker although gossip elects this node",
     [],
     plain(yielded.length),
   )

@@ -1,21 +1,21 @@
 import { histogram } from "../../common/work-meter.ts"
 import type { Exporter } from "./exporter.ts"
-import type { Answer, Handler, Head } from "../http/serve.ts"
+import type { HandlerResponse, HttpHandler, RequestHead } from "../http/serve.ts"
 
 /** The Prometheus client's default bounds, in seconds: controller-runtime's for webhooks. */
 const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
 export interface MeasuredWebhooks {
-  readonly handler: Handler
-  readonly refuse: (head: Head) => Answer | undefined
+  readonly handler: HttpHandler
+  readonly refuse: (head: RequestHead) => HandlerResponse | undefined
   readonly metrics: (to: Exporter) => void
 }
 
-/**
- * Counts and times what `answer` and `refuse` answer, in controller-runtime's words. Paths that are not there count
- * nothing.
- */
-export function measuredWebhooks(answer: Handler, refuse: (head: Head) => Answer | undefined): MeasuredWebhooks {
+/** Wraps the webhook handlers with controller-runtime's metrics. Unknown paths are not counted. */
+export function instrumentWebhooks(
+  handle: HttpHandler,
+  refuse: (head: RequestHead) => HandlerResponse | undefined,
+): MeasuredWebhooks {
   const inFlight = new Map<string, number>()
   const requests = new Map<string, Map<number, number>>()
   const seconds = new Map<string, ReturnType<typeof histogram>>()
@@ -29,23 +29,23 @@ export function measuredWebhooks(answer: Handler, refuse: (head: Head) => Answer
     seconds.set(path, durations)
   }
 
-  function under(path: string, more: 1 | -1): void {
+  function addInFlight(path: string, more: 1 | -1): void {
     const now = (inFlight.get(path) ?? 0) + more
-    // Anybody may ask for any path: only what was answered once is remembered.
+    // Unknown paths are forgotten, so that clients cannot grow the map.
     if (now === 0 && !requests.has(path)) inFlight.delete(path)
     else inFlight.set(path, now)
   }
 
   return {
-    async handler(asked) {
+    async handler(request) {
       const sinceMs = performance.now()
-      under(asked.path, 1)
+      addInFlight(request.path, 1)
       try {
-        const answered = await answer(asked)
-        if (answered !== undefined) count(asked.path, answered.status, performance.now() - sinceMs)
-        return answered
+        const response = await handle(request)
+        if (response !== undefined) count(request.path, response.status, performance.now() - sinceMs)
+        return response
       } finally {
-        under(asked.path, -1)
+        addInFlight(request.path, -1)
       }
     },
     refuse(head) {

@@ -1,7 +1,7 @@
 import type { WitnessStatus } from "../../actors/announcer/messages.ts"
 import type { Exporter } from "./exporter.ts"
 
-/** What the witness shows; nothing where there is none. */
+/** Exports the witness metrics, if a witness is configured. */
 export function witnessMetrics(to: Exporter, witness: WitnessStatus | undefined): void {
   if (witness === undefined) return
   const { up, claims, unclaimed, conflicts, left, counts } = witness
@@ -23,5 +23,5 @@ export function witnessMetrics(to: Exporter, witness: WitnessStatus | undefined)
     "Times that the witness showed another node that announced an address of this one",
     counts.splits,
   )
-  counter("failures_total", "Questions that the witness did not answer", counts.failures)
+  counter("failures_total", "Failed requests to the witness", counts.failures)
 }

@@ -2,20 +2,24 @@ import type { WorkCounts } from "../../common/work-meter.ts"
 import type { ReconcilerCounts } from "../../kubernetes/client/reconciler.ts"
 import type { Exporter, Samples } from "./exporter.ts"
 
-/** One queue with its workers, by the name that MetalLB's controller for the same work has. */
-export interface Work {
+/** A work queue, named after the corresponding controller of MetalLB. */
+export interface WorkQueueMetrics {
   readonly name: string
   readonly counts: WorkCounts
   /** How many keys may be worked on at once. */
   readonly workers: number
-  /** Not a queue of its own: it is done as soon as its message is taken. */
+  /** True if the work is done inline, without a queue. */
   readonly unqueued?: boolean
 }
 
-export const workOf = (name: string, { work, workers }: ReconcilerCounts): Work => ({ name, counts: work, workers })
+export const workOf = (name: string, { work, workers }: ReconcilerCounts): WorkQueueMetrics => ({
+  name,
+  counts: work,
+  workers,
+})
 
-/** The work queues and reconciliations under the names of client-go and controller-runtime. */
-export function workMetrics(to: Exporter, all: readonly Work[]): void {
+/** Exports the work queue and reconcile metrics of client-go and controller-runtime. */
+export function workMetrics(to: Exporter, all: readonly WorkQueueMetrics[]): void {
   const queues = all.filter(({ unqueued }) => unqueued !== true)
   const labels = ["name", "controller"]
   const each = (value: (counts: WorkCounts) => number): Samples =>
@@ -24,7 +28,7 @@ export function workMetrics(to: Exporter, all: readonly Work[]): void {
     "workqueue_depth",
     "Current depth of workqueue by workqueue and priority",
     [...labels, "priority"],
-    // Empty: its items have none, as in MetalLB's.
+    // As in MetalLB, the priority label is empty.
     queues.map(({ name, counts }) => [[name, name, ""], counts.depth]),
   )
   to.counter(
@@ -66,7 +70,7 @@ export function workMetrics(to: Exporter, all: readonly Work[]): void {
   reconciliations(to, all)
 }
 
-function reconciliations(to: Exporter, all: readonly Work[]): void {
+function reconciliations(to: Exporter, all: readonly WorkQueueMetrics[]): void {
   to.counter(
     "controller_runtime_reconcile_total",
     "Total number of reconciliations per controller",
@@ -75,7 +79,7 @@ function reconciliations(to: Exporter, all: readonly Work[]): void {
       Object.entries(counts.results).map(([result, count]) => [[name, result], count] as const),
     ),
   )
-  const per = (value: (work: Work) => number): Samples => all.map((work) => [[work.name], value(work)])
+  const per = (value: (work: WorkQueueMetrics) => number): Samples => all.map((work) => [[work.name], value(work)])
   to.counter(
     "controller_runtime_reconcile_errors_total",
     "Total number of reconciliation errors per controller",

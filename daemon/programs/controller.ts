@@ -9,7 +9,7 @@ export const start = (args: readonly string[]): Promise<never> =>
       about: "assigns addresses to Services of type LoadBalancer",
       flags: controllerFlags,
       healthHost: "0.0.0.0",
-      run: async (begun) => (await import("../controller.ts")).controllerMain(begun),
+      run: async (context) => (await import("../controller.ts")).controllerMain(context),
     },
     args,
   )

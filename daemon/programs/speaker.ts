@@ -8,9 +8,9 @@ export const start = (args: readonly string[]): Promise<never> =>
       role: "speaker",
       about: "announces the addresses of Services from this node",
       flags: speakerFlags,
-      // A speaker has the node's network, where others may reach every port.
+      // The speaker uses the host network, so other addresses would expose the port.
       healthHost: "127.0.0.1",
-      run: async (begun) => (await import("../speaker.ts")).speakerMain(begun),
+      run: async (context) => (await import("../speaker.ts")).speakerMain(context),
     },
     args,
   )

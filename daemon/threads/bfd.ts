@@ -9,7 +9,7 @@ import { realTimeOf, type RealTimeThread } from "./real-time.ts"
 import { threadLog } from "./thread.ts"
 
 export interface BfdThreadConfig extends RealTimeThread {
-  /** `descriptorTable()`: the sockets of an incarnation that was terminated are closed by the next. */
+  /** From `descriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
   readonly descriptors: SharedArrayBuffer
 }
 

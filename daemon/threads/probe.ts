@@ -8,7 +8,7 @@ import { serveThread } from "../../supervision/thread.ts"
 import { type ThreadCommon, threadLog } from "./thread.ts"
 
 export interface ProbeThreadConfig extends ObserverConfig, ThreadCommon {
-  /** `descriptorTable()`: the sockets of an incarnation that was terminated are closed by the next. */
+  /** From `descriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
   readonly descriptors: SharedArrayBuffer
 }
 

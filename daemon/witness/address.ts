@@ -1,15 +1,15 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** Where the witness is, and how to get in. */
+/** Address and credentials of the Redis witness. */
 export interface WitnessAddress {
-  /** For people: no password. */
+  /** The URL without credentials, for display. */
   readonly where: string
-  /** Of all keys; `troupe:` unless another one is wanted, for several clusters with one Redis. */
+  /** Prefix of all keys, so that several clusters can share one Redis. */
   readonly prefix: string
   readonly host?: string
   readonly port?: number
-  /** Of a Unix socket. */
+  /** Path of a Unix socket. */
   readonly path?: string
   readonly db?: number
   readonly tls?: { readonly servername?: string; readonly ca?: string }
@@ -20,8 +20,8 @@ export interface WitnessAddress {
 const example = "redis://HOST[:PORT][/DB], rediss://HOST[:PORT][/DB] or unix:///PATH"
 
 /**
- * `redis://[USER[:PASSWORD]@]HOST[:PORT][/DB]`, `rediss://` for TLS, `unix:///path`. A password given apart wins. The
- * error never repeats the text: there may be a password in it.
+ * Parses `redis://[USER[:PASSWORD]@]HOST[:PORT][/DB]`, `rediss://…` or `unix:///PATH`. The `password` option overrides
+ * the URL's. The error never quotes the URL.
  */
 export function parseWitness(
   text: string,
@@ -40,7 +40,6 @@ export function parseWitness(
     return ok({ where: `unix://${url.pathname}`, prefix, path: url.pathname, ...login })
   }
   if (url.protocol !== "redis:" && url.protocol !== "rediss:") return err(`witness must be ${example}`)
-  // Redis has databases, and a URL may say so.
   const db = /^\/?(\d{0,3})$/.exec(url.pathname)?.[1]
   if (url.hostname === "" || db === undefined || url.search !== "" || url.hash !== "")
     return err(`witness must be ${example}`)

@@ -8,7 +8,10 @@ import { parseWitness } from "./address.ts"
 
 export const passwordVariable = "TROUPE_WITNESS_PASSWORD"
 
-/** The witness that the flags ask for. Undefined: none. Whether it answers plays no part in starting. */
+/**
+ * Returns the configured witness, or undefined if there is none. It connects on first use.
+ * @throws {UserError} if a flag is invalid.
+ */
 export function openWitness(
   flags: Pick<FlagValues, "text">,
   env: Readonly<Record<string, string | undefined>>,
@@ -24,7 +27,7 @@ export function openWitness(
   const address = parseWitness(text, { prefix })
   if (!address.ok) throw new UserError(address.error)
   const open = async () => {
-    // As a Secret is mounted, or as an editor leaves it: with the end of a line or without.
+    // A trailing newline is not part of the password.
     const password =
       contentOf(flags, "witness-password-file")?.replace(/\r?\n$/, "") ?? (env[passwordVariable] || undefined)
     const ca = contentOf(flags, "witness-ca-file")
@@ -33,14 +36,11 @@ export function openWitness(
     const { redisStore } = await import("./redis-store.ts")
     return redisStore(whole.value)
   }
-  return { store: openedWhenAsked(address.value.where, open), onSplit }
+  return { store: openLazily(address.value.where, open), onSplit }
 }
 
-/**
- * Password and certificates may come from a Secret that is not there yet. The speaker announces all the same; the witness
- * counts as one that does not answer, until the files are there. They may also change: so after a failure they are read again.
- */
-function openedWhenAsked(where: string, open: () => Promise<WitnessStore>): WitnessStore {
+/** Opens the store on first use, and again after each failure, because the credential files may appear late or change. */
+function openLazily(where: string, open: () => Promise<WitnessStore>): WitnessStore {
   let opened: Promise<WitnessStore> | undefined
   const close = () => {
     opened?.then(
@@ -51,10 +51,10 @@ function openedWhenAsked(where: string, open: () => Promise<WitnessStore>): Witn
   }
   return {
     where,
-    async exchange(by, questions) {
+    async exchange(by, queries) {
       const present = (opened ??= open())
       try {
-        return await (await present).exchange(by, questions)
+        return await (await present).exchange(by, queries)
       } catch (error) {
         if (opened === present) close()
         throw error
@@ -64,7 +64,7 @@ function openedWhenAsked(where: string, open: () => Promise<WitnessStore>): Witn
   }
 }
 
-/** Of the file that a flag names. */
+/** Reads the file that a flag names. Returns undefined if the flag is empty. */
 function contentOf(flags: Pick<FlagValues, "text">, flag: string): string | undefined {
   const file = flags.text(flag)
   if (file === "") return undefined

@@ -1,12 +1,11 @@
 /**
- * Runs in Redis, so that what it reads and writes is one step. For each address two keys: a hash of the living claims
- * by node, `epoch:since:renewed:MACs`, and the counter of epochs. An argument for each address says what is wanted: 0 a
- * new claim, above 0 one that had that epoch before, -1 only to look, -2 to release.
- *
- * A claim that is renewed keeps its epoch and its beginning. One that was not for half its life, as of a node that stood
- * still, keeps its epoch and begins anew: whoever has taken the address since has a higher one. A counter that was lost goes on from what the nodes remember.
+ * The Lua script that updates claims atomically. Each address has two keys: a hash of claims by node
+ * (`epoch:since:renewed:MACs`) and an epoch counter. The argument for an address is 0 for a new claim, the previous
+ * epoch to renew it, -1 to read, or -2 to release.
+ * A renewal keeps the epoch. It also keeps `since`, unless half of the TTL has passed. A lost counter resumes from the
+ * epochs that the nodes send.
  */
-export const script = `
+export const claimScript = `
 local node, macs, ttl, counterTtl = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
 local time = redis.call('TIME')
 local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)

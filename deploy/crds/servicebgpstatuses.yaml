@@ -67,7 +67,7 @@ spec:
                       rule: self == oldSelf
                 peers:
                   type: array
-                  description: BGPPeers that were told the route, sorted.
+                  description: BGPPeers to which the route is advertised, sorted.
                   items:
                     type: string
       served: true

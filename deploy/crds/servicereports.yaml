@@ -46,11 +46,11 @@ spec:
               properties:
                 node:
                   type: string
-                  description: The node whose speaker says it.
+                  description: The node of the reporting speaker.
                 renewTime:
                   type: string
                   format: date-time
-                  description: When the speaker last said so. It says so again every 15 seconds while something is wrong.
+                  description: Time of the last report. It is repeated every 15 seconds while something is wrong.
                 findings:
                   type: array
                   maxItems: 500
@@ -72,7 +72,7 @@ spec:
                         description: Name of the Service.
                       uid:
                         type: string
-                        description: "The Service's uid: another one of the same name is not meant."
+                        description: UID of the Service.
                       reason:
                         description: "GossipSplit, BothAnnounce: another node has an address of the Service as well, seen on the wire or by the
                           witness. NoReply: the node that should answer for an address is not heard. RequestsLost,
@@ -94,8 +94,7 @@ spec:
                       nodes:
                         type: integer
                         minimum: 1
-                        description: "The controller believes this only if the speakers of so many nodes report the same. Absent: one is
-                          enough."
+                        description: Number of nodes that must report this finding before the controller accepts it. Default 1.
       served: true
       storage: true
       subresources:

@@ -7,18 +7,21 @@ import path from "node:path"
 import { loadCluster } from "../../kubernetes/client/load.ts"
 import { installed } from "../../lab/run.ts"
 import { until } from "../../lab/wait.ts"
-import type { Call } from "../roles.ts"
+import type { ApiCall } from "../roles.ts"
 import { auditArguments, auditedCalls } from "./audit.ts"
 import { program, programsMissing } from "./build.ts"
 
-/** The two programs: paths, or how to get them. */
-export interface Programs {
+/** Paths of etcd and kube-apiserver. The latter may have to be built first. */
+export interface ApiServerBinaries {
   readonly etcd: string
   readonly kubeApiServer: () => Promise<string>
 }
 
-/** Those in `KUBEBUILDER_ASSETS`; else Debian's etcd and an API server that Go builds. A text says what is missing. */
-export async function programs(): Promise<Programs | string> {
+/**
+ * Finds the binaries in `KUBEBUILDER_ASSETS`, or else uses Debian's etcd and our Go build. Returns a message if they
+ * are unavailable.
+ */
+export async function findApiServerBinaries(): Promise<ApiServerBinaries | string> {
   const assets = process.env["KUBEBUILDER_ASSETS"]
   if (assets) {
     const [etcd = "", server = ""] = ["etcd", "kube-apiserver"].map((name) => path.join(assets, name))
@@ -27,30 +30,31 @@ export async function programs(): Promise<Programs | string> {
       : `needs etcd and kube-apiserver in KUBEBUILDER_ASSETS (${assets})`
   }
   if (!(await installed("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
-  const why = programsMissing()
-  return why === undefined
+  const reason = programsMissing()
+  return reason === undefined
     ? { etcd: "etcd", kubeApiServer: () => program("kube-apiserver") }
-    : `${why}, or KUBEBUILDER_ASSETS`
+    : `${reason}, or KUBEBUILDER_ASSETS`
 }
 
 export interface KubeApiServer {
-  /** Path; of an administrator. */
+  /** Path of the administrator's kubeconfig. */
   readonly kubeconfig: string
-  /** What the service accounts of controller and speaker have asked for so far. */
-  readonly calls: () => readonly Call[]
+  /** Returns the distinct API calls of controller and speaker from the audit log. */
+  readonly calls: () => readonly ApiCall[]
   readonly stop: () => Promise<void>
 }
 
 const startWithinMs = 180_000
 const portAttempts = 3
-/** The server makes it, signed by itself. */
+/** The API server generates this self-signed certificate. */
 const authority = "certificates/apiserver.crt"
 
 /**
- * etcd and kube-apiserver with an empty cluster, dual-stack Services, RBAC and the default admission plugins, on loopback
- * and in a directory of their own. There is no controller manager: nothing collects garbage or ends a namespace.
+ * Starts etcd and a dual-stack kube-apiserver with RBAC on loopback. There is no controller manager, and so no garbage
+ * collection.
+ * @throws if the API server does not become ready.
  */
-export async function startKubeApiServer(found: Programs): Promise<KubeApiServer> {
+export async function startKubeApiServer(found: ApiServerBinaries): Promise<KubeApiServer> {
   const server = await found.kubeApiServer()
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-kube-"))
   const children: ChildProcess[] = []
@@ -66,16 +70,17 @@ export async function startKubeApiServer(found: Programs): Promise<KubeApiServer
   }
   try {
     children.push(startEtcd(found.etcd, directory))
-    const [token = ""] = writeCredentials(directory, [administrator]).values()
+    const [token = ""] = writeCredentials(directory, [adminUser]).values()
     const audit = auditArguments(directory)
-    // The port may be taken between looking for it and listening.
+    // Another process may take the free port first.
     for (let attempt = 1; ; attempt++) {
       const port = await freePort()
       const child = launch(server, [...onLoopback(port), ...audit], directory, "kube-apiserver")
       children.push(child)
       const kubeconfig = path.join(directory, "kubeconfig")
       writeKubeconfig(kubeconfig, `https://127.0.0.1:${port}`, authority, token)
-      if (await ready(child, directory, kubeconfig)) return { kubeconfig, stop, calls: () => auditedCalls(directory) }
+      if (await waitUntilReady(child, directory, kubeconfig))
+        return { kubeconfig, stop, calls: () => auditedCalls(directory) }
       if (attempt === portAttempts)
         throw new Error(`kube-apiserver does not start:\n${tail(directory, "kube-apiserver")}`)
     }
@@ -85,7 +90,7 @@ export async function startKubeApiServer(found: Programs): Promise<KubeApiServer
   }
 }
 
-/** Its sockets are files in the directory: no port can be taken. */
+/** Starts etcd on Unix sockets, which avoids port conflicts. */
 function startEtcd(program: string, directory: string): ChildProcess {
   const peer = "http://127.0.0.1:2380"
   return launch(
@@ -109,9 +114,9 @@ export interface User {
   readonly group?: string
 }
 
-export const administrator: User = { name: "admin", group: "system:masters" }
+export const adminUser: User = { name: "admin", group: "system:masters" }
 
-/** The key for the tokens of service accounts, and a token for each user: name → token. */
+/** Writes the ServiceAccount signing key and the token file. Returns the tokens by user name. */
 export function writeCredentials(directory: string, users: readonly User[]): ReadonlyMap<string, string> {
   const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey
   const pem = key.export({ type: "pkcs1", format: "pem" })
@@ -122,7 +127,7 @@ export function writeCredentials(directory: string, users: readonly User[]): Rea
   return tokens
 }
 
-/** What every API server of the tests is started with; its files are in the directory that `writeCredentials` filled. */
+/** Returns the flags that all test API servers share. `directory` holds the files of `writeCredentials`. */
 export const serverArguments = (directory: string): readonly string[] => [
   `--cert-dir=${directory}/certificates`,
   "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112",
@@ -145,7 +150,7 @@ const onLoopback = (port: number): readonly string[] => [
 
 function launch(command: string, args: readonly string[], directory: string, name: string): ChildProcess {
   const log = openSync(path.join(directory, `${name}.log`), "a")
-  // A proxy of the environment is none of a server on loopback.
+  // Proxy variables are not passed on.
   const env = { PATH: process.env["PATH"] ?? "", HOME: directory }
   const child = spawn(command, args, { cwd: directory, env, stdio: ["ignore", log, log] })
   closeSync(log)
@@ -153,30 +158,30 @@ function launch(command: string, args: readonly string[], directory: string, nam
   return child
 }
 
-const gone = (child: ChildProcess): boolean =>
+const hasExited = (child: ChildProcess): boolean =>
   child.pid === undefined || child.exitCode !== null || child.signalCode !== null
 
-/** True once it answers with all that it starts with; false when it has ended. */
-async function ready(child: ChildProcess, directory: string, kubeconfig: string): Promise<boolean> {
+/** Waits for `/readyz`. Returns false if the process has exited. */
+async function waitUntilReady(child: ChildProcess, directory: string, kubeconfig: string): Promise<boolean> {
   const certificate = path.join(directory, authority)
   const written = () => existsSync(certificate) && readFileSync(certificate, "utf8").includes("END CERTIFICATE")
-  await until("the API server's certificate", startWithinMs, async () => gone(child) || written())
-  if (gone(child)) return false
+  await until("the API server's certificate", startWithinMs, async () => hasExited(child) || written())
+  if (hasExited(child)) return false
   const cluster = await loadCluster({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
   try {
     await until("the API server to be ready", startWithinMs, async () => {
       const answer = await cluster.value.open({ verb: "get", path: "/readyz", resource: "readyz" })
       if (answer.ok) answer.value.destroy()
-      return gone(child) || answer.ok
+      return hasExited(child) || answer.ok
     })
-    return !gone(child)
+    return !hasExited(child)
   } finally {
     await cluster.value.close()
   }
 }
 
-/** `authority` is the path of a certificate, from where the kubeconfig is. */
+/** Writes a kubeconfig. `authority` is the CA file's path, absolute or relative to the kubeconfig. */
 export function writeKubeconfig(file: string, server: string, authority: string, token: string): void {
   const content = {
     apiVersion: "v1",
@@ -201,7 +206,7 @@ function freePort(): Promise<number> {
 }
 
 async function end(child: ChildProcess): Promise<void> {
-  if (gone(child)) return
+  if (hasExited(child)) return
   const closed = new Promise<void>((resolve) => child.once("close", () => resolve()))
   child.kill("SIGKILL")
   await closed

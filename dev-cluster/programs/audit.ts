@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { systemNamespace } from "../../lab/objects.ts"
-import type { Call } from "../roles.ts"
+import type { ApiCall } from "../roles.ts"
 
 const policyFile = "audit-policy.json"
 const logFile = "audit.log"
@@ -21,26 +21,26 @@ export function auditArguments(directory: string): readonly string[] {
   return [`--audit-policy-file=${policyFile}`, `--audit-log-path=${logFile}`]
 }
 
-/** What controllers and speakers have asked the API server for, each kind of call once. */
-export function auditedCalls(directory: string): readonly Call[] {
-  const calls = new Map<string, Call>()
+/** Returns the distinct API calls of controller and speaker from the audit log. */
+export function auditedCalls(directory: string): readonly ApiCall[] {
+  const calls = new Map<string, ApiCall>()
   for (const line of readFileSync(path.join(directory, logFile), "utf8").split("\n").filter(Boolean)) {
     const event = objectAt(JSON.parse(line))
-    const about = objectAt(event, "objectRef")
+    const target = objectAt(event, "objectRef")
     // Paths such as /version are no resource, and open to every account.
-    if (textOf(about["resource"]) === "") continue
-    const subresource = textOf(about["subresource"])
+    if (textOf(target["resource"]) === "") continue
+    const subresource = textOf(target["subresource"])
     const verb = textOf(event["verb"])
-    // Server-side apply of an object that is not there: the API server asks for both rights.
+    // A server-side apply that creates the object needs both rights.
     const isCreated = verb === "patch" && objectAt(event, "responseStatus")["code"] === 201
     for (const each of isCreated ? [verb, "create"] : [verb]) {
-      const call: Call = {
+      const call: ApiCall = {
         account: textOf(objectAt(event, "user")["username"]).slice(accountPrefix.length),
         verb: each,
-        group: textOf(about["apiGroup"]),
-        resource: `${textOf(about["resource"])}${subresource && `/${subresource}`}`,
-        ...(textOf(about["namespace"]) !== "" && { namespace: textOf(about["namespace"]) }),
-        ...(textOf(about["name"]) !== "" && { name: textOf(about["name"]) }),
+        group: textOf(target["apiGroup"]),
+        resource: `${textOf(target["resource"])}${subresource && `/${subresource}`}`,
+        ...(textOf(target["namespace"]) !== "" && { namespace: textOf(target["namespace"]) }),
+        ...(textOf(target["name"]) !== "" && { name: textOf(target["name"]) }),
       }
       calls.set(JSON.stringify(call), call)
     }

@@ -12,12 +12,11 @@ export type ProgramName = (typeof kubernetes)[number] | "helm" | "pause"
 
 const modules = readFileSync(path.join(import.meta.dirname, "go.mod"), "utf8")
 const version = (module: string): string => new RegExp(`^\\s*${module} (v\\S+)`, "m").exec(modules)?.[1] ?? ""
-/** Of Kubernetes: `v1.34.4`. */
+/** The Kubernetes version in go.mod, such as `v1.34.4`. */
 export const kubernetesVersion = version("k8s.io/kubernetes")
 const minor = kubernetesVersion.split(".")[1] ?? ""
 
-// As the builds of both projects do it. Clients ask the API server for its version; Helm renders for this one when it has
-// no cluster to ask.
+// Version stamps, as in the upstream builds. Helm uses the Kubernetes version when it renders without a cluster.
 const stamped = {
   "k8s.io/component-base/version.gitVersion": kubernetesVersion,
   "k8s.io/component-base/version.gitMajor": "1",
@@ -43,7 +42,7 @@ export const kubernetesPrograms = goPrograms({
 
 export const programsMissing = kubernetesPrograms.missing
 export const programsBuilt = kubernetesPrograms.built
-/** The path of a program. */
+/** Returns the path of a binary, and builds all binaries first if they are not cached. */
 export const program = async (name: ProgramName): Promise<string> =>
   path.join(await kubernetesPrograms.directory(), name)
 

@@ -5,31 +5,31 @@ import { homedir } from "node:os"
 import path from "node:path"
 import { pathToFileURL } from "node:url"
 
-/** Programs that a Go module builds, once a machine. They are kept in a cache. */
+/** A Go module whose binaries are built once and cached. */
 export interface GoModule {
-  /** Where its go.mod is. */
+  /** The directory with go.mod. */
   readonly directory: string
-  /** Of its directory in the cache. */
+  /** Name of the cache directory. */
   readonly name: string
-  /** The files that make its programs what they are. Others of them have another directory in the cache. */
+  /** Files whose content is part of the cache key. */
   readonly sources: readonly string[]
   readonly flags: readonly string[]
-  /** Each gives a program, called by the last part of its name. */
+  /** Main packages. Each binary is named after the last path element. */
   readonly packages: readonly string[]
-  /** Puts more beside the programs. */
+  /** Adds files to the output directory after the build. */
   readonly finish?: (directory: string) => void
 }
 
 export interface GoPrograms {
-  /** Why there are no programs and none can be built; undefined: `directory` will give them. */
+  /** Returns the unmet prerequisite, or undefined if the binaries are cached or can be built. */
   readonly missing: () => string | undefined
-  /** They are in the cache: `directory` answers at once. */
+  /** Returns true if the binaries are cached. */
   readonly built: () => boolean
-  /** Where they are. Builds them where they are not there yet, which takes minutes. */
+  /** Returns the directory of the binaries. The first call builds them, which takes minutes. */
   readonly directory: () => Promise<string>
 }
 
-// What is left out makes the build cheaper and changes no behaviour: symbols, DWARF, inlining.
+// Returns flags for a faster build, without symbols, DWARF and inlining.
 export const cheapFlags = (stamps: readonly string[] = []): readonly string[] => [
   "-trimpath",
   `-ldflags=${["-s -w", ...stamps].join(" ")}`,
@@ -57,21 +57,21 @@ export function goPrograms(module: GoModule): GoPrograms {
     return enough ? undefined : `needs Go ${major}.${minor}, here is ${version.stdout.trim()}`
   }
 
-  /** Two at a time do twice the work and no harm. */
+  /** Concurrent builds are safe, because the result is renamed into place. */
   async function directory(): Promise<string> {
-    const there = target()
-    if (existsSync(there)) return there
-    mkdirSync(path.dirname(there), { recursive: true })
-    const own = mkdtempSync(path.join(path.dirname(there), "build-"))
+    const cached = target()
+    if (existsSync(cached)) return cached
+    mkdirSync(path.dirname(cached), { recursive: true })
+    const own = mkdtempSync(path.join(path.dirname(cached), "build-"))
     try {
       await runGo(module.directory, ["build", ...module.flags, "-o", `${own}/`, ...module.packages])
       module.finish?.(own)
       try {
-        renameSync(own, there)
+        renameSync(own, cached)
       } catch (error) {
-        if (!existsSync(there)) throw error
+        if (!existsSync(cached)) throw error
       }
-      return there
+      return cached
     } finally {
       rmSync(own, { recursive: true, force: true })
     }
@@ -80,12 +80,12 @@ export function goPrograms(module: GoModule): GoPrograms {
   return { missing, built: () => existsSync(target()), directory }
 }
 
-/** For a file that is run by itself: builds, and prints the directory. */
+/** If `url` is the main module, builds the binaries and prints their directory. */
 export async function buildIfMain(url: string, what: string, { missing, directory }: GoPrograms): Promise<void> {
   if (url !== pathToFileURL(process.argv[1] ?? "").href) return
-  const why = missing()
-  if (why !== undefined) {
-    console.error(`${what} cannot be built: ${why}`)
+  const reason = missing()
+  if (reason !== undefined) {
+    console.error(`${what} cannot be built: ${reason}`)
     process.exitCode = 1
   } else console.log(await directory())
 }
@@ -101,15 +101,15 @@ export const goEnvironment = () => ({
 function runGo(directory: string, args: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = spawn(go(), args, { cwd: directory, env: goEnvironment(), stdio: ["ignore", "ignore", "pipe"] })
-    let said = ""
+    let stderr = ""
     child.stderr.setEncoding("utf8")
     child.stderr.on("data", (text: string) => {
-      said = (said + text).slice(-4_000)
+      stderr = (stderr + text).slice(-4_000)
     })
     child.on("error", reject)
     child.on("close", (code) => {
       if (code === 0) resolve()
-      else reject(new Error(`go ${args.join(" ")} ended with ${code}:\n${said}`))
+      else reject(new Error(`go ${args.join(" ")} ended with ${code}:\n${stderr}`))
     })
   })
 }

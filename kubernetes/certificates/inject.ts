@@ -4,17 +4,17 @@ import type { Cluster } from "../client/cluster.ts"
 import type { Collection } from "../client/collections.ts"
 import type { ApiFailure } from "../client/failure.ts"
 import { isObject, type JsonObject, listOf, objectAt } from "../client/json.ts"
-import { asManager } from "./secret.ts"
+import { fieldManagerQuery } from "./secret.ts"
 
-/** An object that tells the API server whom to call, and by which CA to trust it. */
-export interface Target {
+/** An object with a `caBundle` for our webhooks. */
+export interface CaBundleTarget {
   readonly collection: Collection
   readonly name: string
-  /** The object with this CA everywhere; undefined when it has no place for one. */
+  /** Returns the object with this CA bundle, or undefined if it has no webhook. */
   readonly withBundle: (object: JsonObject, caBundle: string) => JsonObject | undefined
 }
 
-export type Injected = "written" | "unchanged" | "missing" | "no-webhook"
+export type InjectionResult = "written" | "unchanged" | "missing" | "no-webhook"
 
 const clusterWide = (group: string, resource: string, kind: string, name: string): Collection => ({
   path: `/apis/${group}/v1/${resource}`,
@@ -27,7 +27,7 @@ const clusterWide = (group: string, resource: string, kind: string, name: string
 const configurationName = "metallb-webhook-configuration"
 const definitionName = "bgppeers.metallb.io"
 
-export const targets: readonly Target[] = [
+export const caBundleTargets: readonly CaBundleTarget[] = [
   {
     collection: clusterWide(
       "admissionregistration.k8s.io",
@@ -65,22 +65,29 @@ export const targets: readonly Target[] = [
   },
 ]
 
-/** Makes the API server trust this CA where it does not yet. */
-export async function inject(
+/** Writes the CA into the target's `caBundle` fields, unless it is already there. */
+export async function injectCaBundle(
   cluster: Cluster,
-  { collection, name, withBundle }: Target,
+  { collection, name, withBundle }: CaBundleTarget,
   caCert: string,
   signal: AbortSignal,
-): Promise<Result<Injected, ApiFailure>> {
+): Promise<Result<InjectionResult, ApiFailure>> {
   const { resource } = collection
   const path = `${collection.path}/${name}`
-  // Exact: the schemas in a definition may hold numbers that are sent back as they came.
+  // A CRD's schema may contain int64 values that must survive the round trip.
   const got = await cluster.request({ verb: "get", path, resource, exact: true, signal })
   if (!got.ok) return got.error.kind === "refused" && got.error.status === 404 ? ok("missing") : got
   const object = objectAt(got.value)
   const wanted = withBundle(object, Buffer.from(caCert).toString("base64"))
   if (wanted === undefined) return ok("no-webhook")
   if (isDeepStrictEqual(object, wanted)) return ok("unchanged")
-  const written = await cluster.request({ verb: "update", path, resource, query: asManager, body: wanted, signal })
+  const written = await cluster.request({
+    verb: "update",
+    path,
+    resource,
+    query: fieldManagerQuery,
+    body: wanted,
+    signal,
+  })
   return written.ok ? ok("written") : written
 }

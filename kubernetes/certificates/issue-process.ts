@@ -2,13 +2,13 @@ import { text } from "node:stream/consumers"
 import { SecretText } from "../../config/secret-text.ts"
 import type { KeyPair } from "./certificates.ts"
 import { issueCertificates, issueSelfSigned, issueServerCertificate } from "./issue.ts"
-import type { Issued, Order, PlainPair } from "./order.ts"
+import type { IssuedCertificates, CertificateOrder, PlainPair } from "./order.ts"
 
-// The whole life of this process: one order from standard input, one answer on standard output.
-const order = JSON.parse(await text(process.stdin)) as Order
+// Reads one order from standard input, writes the certificates to standard output, and exits.
+const order = JSON.parse(await text(process.stdin)) as CertificateOrder
 const plain = ({ cert, key }: KeyPair): PlainPair => ({ cert, key: key.reveal() })
 
-async function fulfil(): Promise<Issued> {
+async function fulfil(): Promise<IssuedCertificates> {
   switch (order.kind) {
     case "ca-and-server": {
       const { ca, server } = await issueCertificates(order.dnsName, order.nowMs)

@@ -1,4 +1,4 @@
-// The library looks its parts up by decorators; this has to be there before it.
+// The X.509 library uses decorator metadata, so this import must come first.
 import "reflect-metadata"
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from "node:crypto"
 import * as x509 from "@peculiar/x509"
@@ -7,8 +7,7 @@ import { type Certificates, dayMs, type KeyPair } from "./certificates.ts"
 
 type Keys = webcrypto.CryptoKeyPair
 
-// RSA, because a cipher list that is copied from somewhere names RSA suites more often than ECDSA ones, and because
-// MetalLB, should one go back to it, reads its CA key as an RSA key only.
+// RSA works with most cipher lists, and MetalLB accepts only an RSA CA key after a rollback.
 const algorithm = {
   name: "RSASSA-PKCS1-v1_5",
   hash: "SHA-256",
@@ -16,10 +15,10 @@ const algorithm = {
   publicExponent: new Uint8Array([1, 0, 1]),
 }
 const validMs = 3650 * dayMs
-// Other clocks may be late.
-const backMs = 60 * 60 * 1000
+// Certificates are backdated to allow for clock skew.
+const backdateMs = 60 * 60 * 1000
 
-/** A CA and, signed by it, a certificate for the server called `dnsName`; both valid for ten years from `nowMs`. */
+/** Issues a CA and a server certificate for `dnsName`, both valid for ten years. */
 export async function issueCertificates(dnsName: string, nowMs: number): Promise<Certificates> {
   const keys = await generateKeys()
   const subject = [{ O: ["metallb"] }, { CN: ["cert"] }]
@@ -37,7 +36,7 @@ export async function issueCertificates(dnsName: string, nowMs: number): Promise
   return { ca, server: await issueServerCertificate(ca, dnsName, nowMs) }
 }
 
-/** A new server certificate from the CA that there is. */
+/** Issues a server certificate from an existing CA. */
 export async function issueServerCertificate(ca: KeyPair, dnsName: string, nowMs: number): Promise<KeyPair> {
   const keys = await generateKeys()
   const issuer = new x509.X509Certificate(ca.cert)
@@ -55,7 +54,7 @@ export async function issueServerCertificate(ca: KeyPair, dnsName: string, nowMs
   return pair(cert, keys)
 }
 
-/** For a port whose clients check nothing: /metrics, when no certificate was given. */
+/** Issues a self-signed certificate for the metrics port. */
 export async function issueSelfSigned(nowMs: number): Promise<KeyPair> {
   const keys = await generateKeys()
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
@@ -73,7 +72,7 @@ export async function issueSelfSigned(nowMs: number): Promise<KeyPair> {
 const common = (nowMs: number) => ({
   // RFC 5280 §4.1.2.2: positive, and not more than 20 octets.
   serialNumber: `0${randomBytes(16).toString("hex").slice(1)}`,
-  notBefore: new Date(nowMs - backMs),
+  notBefore: new Date(nowMs - backdateMs),
   notAfter: new Date(nowMs + validMs),
   signingAlgorithm: algorithm,
 })

@@ -3,68 +3,73 @@ import { secrets } from "../client/collections.ts"
 import { startFeed } from "../client/feed.ts"
 import { type JsonObject, objectAt } from "../client/json.ts"
 import type { Log } from "../client/log.ts"
-import { failedBy, type Reconciled, type ReconcilerCounts, startReconciler } from "../client/reconciler.ts"
+import {
+  toReconcileResult,
+  type ReconcileResult,
+  type ReconcilerCounts,
+  startReconciler,
+} from "../client/reconciler.ts"
 import { realTime, type Time } from "../client/time.ts"
 import type { KeyPair } from "./certificates.ts"
-import { inject, type Target, targets } from "./inject.ts"
-import { keepCertificates } from "./secret.ts"
+import { injectCaBundle, type CaBundleTarget, caBundleTargets } from "./inject.ts"
+import { ensureCertificates } from "./secret.ts"
 
 export interface RotationOptions {
   readonly cluster: Cluster
   readonly namespace: string
-  /** Of the Secret; created when it is missing. */
+  /** The Secret is created if it is missing. */
   readonly secretName: string
-  /** `<service>.<namespace>.svc`: what the API server calls. */
+  /** The name that the API server connects to: `<service>.<namespace>.svc`. */
   readonly dnsName: string
-  /** To serve with from now on. Called with the first pair, and with each that replaces it. */
+  /** Called with the first server certificate and with each replacement. */
   readonly serve: (pair: KeyPair) => void
   readonly log: Log
   readonly time?: Time
 }
 
-export interface Rotation {
+export interface CertificateRotator {
   counts(): ReconcilerCounts
   stop(): Promise<void>
 }
 
 const checkEveryMs = 12 * 60 * 60 * 1000
-const only = "certificates"
+const queueKey = "certificates"
 
 /**
- * Keeps the webhook server's certificates: in the Secret, renewed in time, and trusted by the API server. Looks at the
- * start, every twelve hours, and when somebody changes the Secret, the webhook configuration or the definition.
+ * Stores the webhook certificates in the Secret, renews them, and injects the CA. Reconciles at the start, every twelve
+ * hours, and when the Secret or a CA bundle target changes.
  */
-export function rotateCertificates(options: RotationOptions): Rotation {
+export function rotateCertificates(options: RotationOptions): CertificateRotator {
   const { cluster, namespace, secretName, dnsName, serve, log, time = realTime } = options
   const secret = { cluster, namespace, name: secretName, dnsName, log }
   let served: KeyPair | undefined
-  const said = new Map<Target, string>()
+  const lastOutcomes = new Map<CaBundleTarget, string>()
 
   const reconciler = startReconciler({ what: "webhook certificates", workers: 1, reconcile, log, time })
   const mine = { ...secrets(namespace), fieldSelector: `metadata.name=${secretName}` }
-  const feeds = [mine, ...targets.map(({ collection }) => collection)].map((collection) => {
-    const feed = startFeed({ cluster, collection, keep: essence, log, time })
-    feed.listen({ changed: () => reconciler.add(only) })
+  const feeds = [mine, ...caBundleTargets.map(({ collection }) => collection)].map((collection) => {
+    const feed = startFeed({ cluster, collection, keep: resourceVersionOf, log, time })
+    feed.listen({ changed: () => reconciler.add(queueKey) })
     return feed
   })
-  reconciler.add(only)
+  reconciler.add(queueKey)
 
-  async function reconcile(_: string, signal: AbortSignal): Promise<Reconciled> {
-    const kept = await keepCertificates(secret, time.wallMs(), signal)
-    if (!kept.ok) return failedBy(kept.error)
+  async function reconcile(_: string, signal: AbortSignal): Promise<ReconcileResult> {
+    const kept = await ensureCertificates(secret, time.wallMs(), signal)
+    if (!kept.ok) return toReconcileResult(kept.error)
     const { certificates } = kept.value
     let wrote = kept.value.wrote
-    let failed: Reconciled | undefined
-    for (const target of targets) {
-      const injected = await inject(cluster, target, certificates.ca.cert, signal)
-      if (!injected.ok) failed = failedBy(injected.error)
+    let failed: ReconcileResult | undefined
+    for (const target of caBundleTargets) {
+      const injected = await injectCaBundle(cluster, target, certificates.ca.cert, signal)
+      if (!injected.ok) failed = toReconcileResult(injected.error)
       else {
         wrote ||= injected.value === "written"
-        say(target, injected.value)
+        logOutcome(target, injected.value)
       }
     }
     if (signal.aborted) return { kind: "conflict" }
-    // After the CA is known to the API server, and also when it could not be told: it may know it from before.
+    // Serve after the injection, even if it failed: the API server may already trust this CA.
     const { server } = certificates
     if (served?.cert !== server.cert || !served.key.holds(server.key.reveal())) {
       served = server
@@ -73,13 +78,14 @@ export function rotateCertificates(options: RotationOptions): Rotation {
     return failed ?? { kind: "done", wrote, againMs: checkEveryMs }
   }
 
-  function say(target: Target, outcome: string): void {
-    if (said.get(target) === outcome) return
-    said.set(target, outcome)
+  function logOutcome(target: CaBundleTarget, outcome: string): void {
+    if (lastOutcomes.get(target) === outcome) return
+    lastOutcomes.set(target, outcome)
     const { name, collection } = target
     const fields = { op: "certRotation", name }
     if (outcome === "written") log.info(`the CA is injected into ${collection.kind} ${name}`, fields)
-    if (outcome === "missing") log.warn(`there is no ${collection.kind} ${name}: nobody calls its webhooks`, fields)
+    if (outcome === "missing")
+      log.warn(`there is no ${collection.kind} ${name}: the API server will not call these webhooks`, fields)
     if (outcome === "no-webhook") log.warn(`${collection.kind} ${name} names no webhook`, fields)
   }
 
@@ -91,5 +97,5 @@ export function rotateCertificates(options: RotationOptions): Rotation {
   }
 }
 
-/** To see that something changed: no content, which may be a key or large. */
-const essence = (object: JsonObject) => objectAt(object, "metadata")["resourceVersion"]
+/** Caches only the resourceVersion, because the content may be secret or large. */
+const resourceVersionOf = (object: JsonObject) => objectAt(object, "metadata")["resourceVersion"]

@@ -13,25 +13,25 @@ export interface CertificateSecret {
   readonly namespace: string
   /** Created when it is missing. */
   readonly name: string
-  /** What the server is called by. */
+  /** The DNS name of the server certificate. */
   readonly dnsName: string
   readonly log: Log
 }
 
-export interface Kept {
+export interface StoredCertificates {
   readonly certificates: Certificates
   readonly wrote: boolean
 }
 
 const fieldManager = "MetalLB"
-export const asManager = { fieldManager }
+export const fieldManagerQuery = { fieldManager }
 
-/** Reads the certificates in the Secret, and renews there what the verdict says. A conflict is a failure: read again. */
-export async function keepCertificates(
+/** Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict. */
+export async function ensureCertificates(
   { cluster, namespace, name, dnsName, log }: CertificateSecret,
   nowMs: number,
   signal: AbortSignal,
-): Promise<Result<Kept, ApiFailure>> {
+): Promise<Result<StoredCertificates, ApiFailure>> {
   const collection = `/api/v1/namespaces/${namespace}/secrets`
   const got = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
   const missing = !got.ok && got.error.kind === "refused" && got.error.status === 404
@@ -49,7 +49,7 @@ export async function keepCertificates(
       ? await orderCertificates(dnsName, nowMs)
       : { ca: present.ca, server: await orderServerCertificate(present.ca, dnsName, nowMs) }
   const body = withCertificates(secret, namespace, name, certificates)
-  const common = { resource: "secrets", query: asManager, body, signal }
+  const common = { resource: "secrets", query: fieldManagerQuery, body, signal }
   const written = await cluster.request(
     secret === undefined
       ? { verb: "create", path: collection, ...common }
@@ -71,7 +71,7 @@ function certificatesOf(pems: Pems): Certificates {
   return { ca: pair("ca.crt", "ca.key"), server: pair("tls.crt", "tls.key") }
 }
 
-/** The whole Secret with its version, so that of two controllers only one writes. What else it holds stays. */
+/** Builds the updated Secret. Its resourceVersion ensures that only one controller's write succeeds. */
 function withCertificates(
   secret: JsonObject | undefined,
   namespace: string,

@@ -4,10 +4,10 @@ import { dayMs, type SecretFile } from "./certificates.ts"
 /** PEM files by name; empty counts as missing. */
 export type Pems = Readonly<Partial<Record<SecretFile, string>>>
 
-/** What is to be made anew: nothing, the server certificate, or the CA and with it the server certificate. */
+/** Which certificates must be renewed. */
 export interface CertificateVerdict {
   readonly decision: "keep" | "renew-server" | "renew-all"
-  /** Empty exactly for `keep`. The first ones about the CA, if it is that. */
+  /** Empty only for `keep`. Reasons about the CA come first. */
   readonly because: readonly CertificateReason[]
 }
 
@@ -25,15 +25,15 @@ export type CertificateReason =
   | { readonly kind: "no-ca" | "not-signed-by-ca" | "not-for-servers" | "unusable-ca-key" }
   | { readonly kind: "wrong-name"; readonly dnsName: string }
 
-/** Renewed this long before the end, so that nobody notices a renewal that fails for weeks. */
+/** Renewal starts early, so that it can fail for weeks without an outage. */
 const renewBeforeMs = 90 * dayMs
 const serverUse = "1.3.6.1.5.5.7.3.1"
 
-/** Are these certificates good for a server that is called by `dnsName`? Pure and total, whatever the files hold. */
+/** Decides whether the certificates are valid for `dnsName`. Never throws. */
 export function certificateVerdict(pems: Pems, dnsName: string, nowMs: number): CertificateVerdict {
   const ca = read(pems, "ca.crt", "ca.key", nowMs)
   const aboutCa = [...ca.reasons]
-  // RFC 5280 §4.2.1.9: whoever signs others must say that it is a CA.
+  // RFC 5280 §4.2.1.9: an issuer must have the CA flag.
   if (ca.certificate?.ca === false) aboutCa.push({ kind: "no-ca" })
   if (aboutCa.length > 0) return { decision: "renew-all", because: aboutCa }
 
@@ -60,7 +60,7 @@ function read(pems: Pems, certFile: CertificateFile, keyFile: "ca.key" | "tls.ke
     try {
       return parser(pem)
     } catch {
-      // What the parser says may quote the file.
+      // The parser's message may quote the key.
       return void reasons.push({ kind: "unreadable", file })
     }
   }
@@ -80,13 +80,13 @@ function signedBy(certificate: X509Certificate, ca: X509Certificate): boolean {
   return certificate.checkIssued(ca) && certificate.verify(ca.publicKey)
 }
 
-/** For the log. */
+/** Formats a reason for the log. */
 export function certificateReasonText(reason: CertificateReason): string {
   switch (reason.kind) {
     case "missing":
       return `there is no ${reason.file}`
     case "unreadable":
-      return `${reason.file} is no PEM that can be read`
+      return `${reason.file} is not valid PEM`
     case "not-yet-valid":
       return `${reason.file} is not valid before ${new Date(reason.atMs).toISOString()}`
     case "expires-soon":
@@ -97,7 +97,7 @@ export function certificateReasonText(reason: CertificateReason): string {
     case "no-ca":
       return "ca.crt is not the certificate of a CA"
     case "unusable-ca-key":
-      return "ca.key is no RSA key to sign with"
+      return "ca.key is not an RSA key"
     case "not-signed-by-ca":
       return "tls.crt is not signed by ca.crt"
     case "not-for-servers":

@@ -5,35 +5,35 @@ import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, objectAt, textOf, textsOf } from "./json.ts"
 import { realTime, type Time } from "./time.ts"
 
-/** May whoever shows this credential do this? `text` is for the one who asked and holds no secret. */
-export type Access =
+/** The result of an authorization check. `text` is safe to send to the client. */
+export type AccessResult =
   | { readonly kind: "allowed"; readonly user: string }
   | { readonly kind: "unauthenticated" | "forbidden"; readonly text: string }
-  /** `reason` is for our log: it may tell more than a stranger should know. */
+  /** `reason` is for the log, and may reveal details of the cluster. */
   | { readonly kind: "unavailable"; readonly text: string; readonly reason: string }
 
+/** The rule to enforce: the right to `get` a non-resource URL such as `/metrics`, or one user and audience. */
 export type AccessOptions = {
   readonly cluster: Cluster
   readonly time?: Time
-} & /** Allows users who may `get` this path, such as `/metrics`. */
-(
+} & (
   | { readonly nonResourceURL: string }
   /** Allows only this user, with a token for this audience. */
   | { readonly user: string; readonly audience: string }
 )
 
 export interface AccessCheck {
-  /** Of a request's `Authorization` header, empty when there is none. */
-  check(authorization: string): Promise<Access>
+  /** Checks the value of an `Authorization` header, which may be empty. */
+  check(authorization: string): Promise<AccessResult>
   counts(): AccessCounts
 }
 
 export interface AccessCounts {
-  /** Answers that were asked for, by the way they came. */
+  /** Checks that needed a TokenReview. */
   readonly reviews: number
   readonly remembered: number
   readonly refusedAsBusy: number
-  /** Credentials that are remembered now. */
+  /** Current number of cached credentials. */
   readonly entries: number
 }
 
@@ -41,68 +41,67 @@ const allowedMs = 60_000
 // A role that was just granted should not have to wait long.
 const refusedMs = 10_000
 const maxEntries = 1000
-const maxUnderWay = 8
+const maxInFlight = 8
 const maxTokenLength = 16_384
 const timeoutMs = 5_000
 
 /**
- * Asks the API server who it is (TokenReview) and whether they may (SubjectAccessReview). Answers are remembered for a
- * minute, refusals for ten seconds, failures not at all; of the credential only a hash is kept. Whoever sends made-up tokens
- * without end keeps out other newcomers, and nobody who was let in before.
+ * Creates an authorizer that uses TokenReview and SubjectAccessReview. Results are cached by token hash: a minute if
+ * allowed, ten seconds if denied. A flood of invalid tokens can delay new clients, but not previously authorized ones.
  */
-export function accessCheck({ cluster, time = realTime, ...rule }: AccessOptions): AccessCheck {
-  const remembered = new Map<string, { readonly access: Access; readonly untilMs: number }>()
-  const underWay = new Map<string, Promise<Access>>()
+export function createAccessCheck({ cluster, time = realTime, ...rule }: AccessOptions): AccessCheck {
+  const cache = new Map<string, { readonly access: AccessResult; readonly untilMs: number }>()
+  const inFlight = new Map<string, Promise<AccessResult>>()
   let newcomers = 0
   const counts = { reviews: 0, remembered: 0, refusedAsBusy: 0 }
 
-  async function check(authorization: string): Promise<Access> {
+  async function check(authorization: string): Promise<AccessResult> {
     const token = /^Bearer +(\S+) *$/i.exec(authorization)?.[1]
     if (token === undefined || token.length > maxTokenLength) {
       return { kind: "unauthenticated", text: "Unauthorized: the request has no bearer token" }
     }
     const key = createHash("sha256").update(token).digest("base64")
-    const known = remembered.get(key)
+    const known = cache.get(key)
     if (known !== undefined && known.untilMs > time.monotonicMs()) {
       counts.remembered++
       return known.access
     }
-    const asked = underWay.get(key)
-    if (asked !== undefined) return asked
+    const pending = inFlight.get(key)
+    if (pending !== undefined) return pending
     const isNew = known?.access.kind !== "allowed"
-    if (isNew && newcomers >= maxUnderWay) {
+    if (isNew && newcomers >= maxInFlight) {
       counts.refusedAsBusy++
-      const reason = `${maxUnderWay} credentials are being looked at`
+      const reason = `${maxInFlight} token reviews are already in progress`
       return { kind: "unavailable", text: "Authentication failed: too many at once", reason }
     }
     counts.reviews++
     if (isNew) newcomers++
-    const asking = ask(token)
-    underWay.set(key, asking)
+    const reviewing = review(token)
+    inFlight.set(key, reviewing)
     try {
-      const access = await asking
+      const access = await reviewing
       remember(key, access)
       return access
     } finally {
-      underWay.delete(key)
+      inFlight.delete(key)
       if (isNew) newcomers--
     }
   }
 
-  function remember(key: string, access: Access): void {
+  function remember(key: string, access: AccessResult): void {
     if (access.kind === "unavailable") return
-    remembered.delete(key)
+    cache.delete(key)
     const forMs = access.kind === "allowed" ? allowedMs : refusedMs
-    remembered.set(key, { access, untilMs: time.monotonicMs() + forMs })
-    if (remembered.size <= maxEntries) return
-    const [oldest] = remembered.keys()
-    const [refused = oldest] = remembered
+    cache.set(key, { access, untilMs: time.monotonicMs() + forMs })
+    if (cache.size <= maxEntries) return
+    const [oldest] = cache.keys()
+    const [refused = oldest] = cache
       .entries()
       .flatMap(([each, { access }]) => (access.kind === "allowed" ? [] : [each]))
-    if (refused !== undefined) remembered.delete(refused)
+    if (refused !== undefined) cache.delete(refused)
   }
 
-  async function ask(token: string): Promise<Access> {
+  async function review(token: string): Promise<AccessResult> {
     const reviewed = await cluster.request({
       verb: "create",
       path: "/apis/authentication.k8s.io/v1/tokenreviews",
@@ -115,20 +114,20 @@ export function accessCheck({ cluster, time = realTime, ...rule }: AccessOptions
       },
     })
     if (!reviewed.ok) return unavailable("Authentication", reviewed.error)
-    const who = objectAt(reviewed.value, "status")
-    const user = objectAt(who, "user")
+    const status = objectAt(reviewed.value, "status")
+    const user = objectAt(status, "user")
     const name = textOf(user["username"])
-    if (who["authenticated"] !== true || name === "") {
+    if (status["authenticated"] !== true || name === "") {
       return { kind: "unauthenticated", text: "Unauthorized: the API server does not accept the bearer token" }
     }
     if ("audience" in rule) {
-      const isAllowed = name === rule.user && textsOf(who["audiences"]).includes(rule.audience)
+      const isAllowed = name === rule.user && textsOf(status["audiences"]).includes(rule.audience)
       return isAllowed
         ? { kind: "allowed", user: name }
         : { kind: "forbidden", text: `Authorization denied for user ${name}` }
     }
     const { nonResourceURL } = rule
-    const answered = await cluster.request({
+    const authorized = await cluster.request({
       verb: "create",
       path: "/apis/authorization.k8s.io/v1/subjectaccessreviews",
       resource: "subjectaccessreviews",
@@ -145,16 +144,16 @@ export function accessCheck({ cluster, time = realTime, ...rule }: AccessOptions
         }),
       },
     })
-    if (!answered.ok) return unavailable(`Authorization for user ${name}`, answered.error)
-    if (objectAt(answered.value, "status")["allowed"] === true) return { kind: "allowed", user: name }
+    if (!authorized.ok) return unavailable(`Authorization for user ${name}`, authorized.error)
+    if (objectAt(authorized.value, "status")["allowed"] === true) return { kind: "allowed", user: name }
     return { kind: "forbidden", text: `Authorization denied for user ${name}: may not get ${nonResourceURL}` }
   }
 
-  return { check, counts: () => ({ ...counts, entries: remembered.size }) }
+  return { check, counts: () => ({ ...counts, entries: cache.size }) }
 }
 
-// MetalLB's plain manifests lack the right to ask: the reason says so.
-const unavailable = (what: string, { message }: ApiFailure): Access => ({
+// MetalLB's plain manifests lack the right to create reviews. The reason then shows that.
+const unavailable = (what: string, { message }: ApiFailure): AccessResult => ({
   kind: "unavailable",
   text: `${what} failed`,
   reason: message,

@@ -1,6 +1,6 @@
 import type { KubeConfig } from "@kubernetes/client-node"
 
-/** Why the credentials of a kubeconfig could not be had, as a sentence. Their content never appears in it. */
+/** Formats an error from loading a kubeconfig's credentials, without revealing them. */
 export function authenticationFailure(config: KubeConfig, thrown: unknown): string {
   const user = config.getCurrentUser()
   const command = textAt(user?.exec, "command")
@@ -9,7 +9,7 @@ export function authenticationFailure(config: KubeConfig, thrown: unknown): stri
     const plugin = `the credential plugin "${command}" of user "${user?.name}"`
     if (code === "ENOENT") return `${plugin} is not installed`
     if (code === "EACCES") return `${plugin} may not be run`
-    // What it printed was no ExecCredential. The parser's own message would quote it, token and all.
+    // The parser's message would quote the plugin's output, including the token.
     if (thrown instanceof SyntaxError || thrown instanceof TypeError) return `${plugin} printed no ExecCredential`
     return `${plugin} failed: ${firstLine(message) || "it said nothing"}`
   }

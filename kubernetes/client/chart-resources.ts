@@ -12,7 +12,7 @@ import { type Feed, startFeed } from "./feed.ts"
 import { isObject, type JsonObject, listOf, objectAt, parseJson, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { uidOf, versionOf } from "./metadata.ts"
-import { failedBy, type Reconciled, type Reconciler, startReconciler } from "./reconciler.ts"
+import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import { type Time, timestamp } from "./time.ts"
 
 export interface ChartResourcesOptions {
@@ -70,12 +70,12 @@ export class ChartResources {
     await this.#reconciler.stop()
   }
 
-  async #reconcile(signal: AbortSignal): Promise<Reconciled> {
+  async #reconcile(signal: AbortSignal): Promise<ReconcileResult> {
     const [secret] = this.#secret.values.values()
     if (secret === undefined) return { kind: "done", wrote: false }
     if (!this.#options.isLeader()) return { kind: "done", wrote: false, againMs: leaderPollMs }
     const problems = await this.#sync(secret, signal)
-    if (!problems.ok) return failedBy(problems.error)
+    if (!problems.ok) return toReconcileResult(problems.error)
     await this.#report(secret, problems.value, signal)
     return { kind: "done", wrote: false, againMs: resyncMs }
   }
@@ -144,9 +144,9 @@ export class ChartResources {
     const resources = new Map<string, Resource>()
     for (const collection of Object.values(this.#collections)) {
       const { path, resource, kind } = collection
-      const answer = await this.#options.cluster.request({ verb: "list", path, resource, signal })
-      if (!answer.ok) return answer
-      for (const object of listOf(objectAt(answer.value)["items"]).filter(isObject)) {
+      const response = await this.#options.cluster.request({ verb: "list", path, resource, signal })
+      if (!response.ok) return response
+      for (const object of listOf(objectAt(response.value)["items"]).filter(isObject)) {
         const name = textOf(objectAt(object, "metadata")["name"])
         resources.set(`${kind} ${name}`, { collection, name, object })
       }
@@ -187,10 +187,15 @@ export class ChartResources {
       if (this.#writtenVersions.get(id) === versionsOf(current)) continue
       const { resourceVersion, finalizers } = objectAt(current, "metadata")
       const metadata = { ...objectAt(resource.object, "metadata"), resourceVersion, finalizers }
-      const answer = await this.#send(current ? "update" : "create", resource, { ...resource.object, metadata }, signal)
-      if (answer.ok) this.#writtenVersions.set(id, versionsOf(answer.value))
-      else if (isRejection(answer.error)) rejections.set(id, answer.error.message)
-      else return err(answer.error)
+      const response = await this.#send(
+        current ? "update" : "create",
+        resource,
+        { ...resource.object, metadata },
+        signal,
+      )
+      if (response.ok) this.#writtenVersions.set(id, versionsOf(response.value))
+      else if (isRejection(response.error)) rejections.set(id, response.error.message)
+      else return err(response.error)
     }
     return ok(rejections)
   }

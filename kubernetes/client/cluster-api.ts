@@ -15,7 +15,7 @@ import type {
 } from "../../config/cluster-api.ts"
 import type { FrrHost } from "../../config/frr-host.ts"
 import type { Cluster } from "./cluster.ts"
-import { serviceReports, heardServiceReport } from "./service-reports.ts"
+import { createServiceReportWriter, parseServiceReport } from "./service-reports.ts"
 import {
   serviceReportCollection,
   type Collection,
@@ -27,9 +27,9 @@ import {
   services,
   silentNodeCollection,
 } from "./collections.ts"
-import { configurationStates } from "./configuration-state.ts"
-import { keyOf } from "./copy.ts"
-import { type EventCounts, eventRecorder } from "./events.ts"
+import { createConfigurationStateWriter } from "./configuration-state.ts"
+import { keyOf } from "./object-cache.ts"
+import { type EventCounts, createEventRecorder } from "./events.ts"
 import { namespaceFacts, nodeFacts, speakerPodFacts } from "./facts/cluster.ts"
 import {
   configurationCollections,
@@ -40,30 +40,30 @@ import {
 import { sliceFacts } from "./facts/endpoints.ts"
 import { keepSecret } from "./facts/secret.ts"
 import { serviceFacts } from "./facts/service.ts"
-import { noticeExtras } from "./extras.ts"
+import { watchBgpExtras } from "./extras.ts"
 import { frrK8sHost } from "./frr-k8s.ts"
 import { type Feed, type FeedOptions, startFeed } from "./feed.ts"
 import { type JsonObject, objectAt, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { ownPod } from "./own-pod.ts"
-import { type FencedService, podReadiness } from "./pod-readiness.ts"
+import { type FencedService, createPodReadinessWriter } from "./pod-readiness.ts"
 import { poolStatusWriter } from "./pool-status.ts"
 import type { ReconcilerCounts } from "./reconciler.ts"
-import { serviceConditions } from "./service-conditions.ts"
-import { serviceStatuses } from "./service-statuses.ts"
-import { sessionStates } from "./session-states.ts"
-import { heardSilentNodes, silentNodeReports } from "./silent-node-reports.ts"
+import { createServiceConditionWriter } from "./service-conditions.ts"
+import { createServiceStatusWriter } from "./service-statuses.ts"
+import { createSessionStateWriter } from "./session-states.ts"
+import { parseSilentNodeReport, createSilentNodeReportWriter } from "./silent-node-reports.ts"
 import { statusWriter } from "./status-write.ts"
 import { realTime, type Time } from "./time.ts"
 import { endpointsTopic, objectTopic, type Topic, wholeSetTopic } from "./topics.ts"
 import { joinTopics } from "./watch.ts"
 
 export interface ClusterApiOptions {
-  /** Ours: where the configuration and the speakers are. */
+  /** The namespace in which Troupe is installed. */
   readonly namespace: string
-  /** Our own Pod, in `namespace`: what we write then goes when it goes. */
+  /** The name of this Pod, which becomes the owner of the objects that it writes. */
   readonly podName?: string
-  /** Hears the text of the ConfigMap `bgpextras`, empty where there is none. Absent: it has no effect. */
+  /** Receives the text of the ConfigMap `bgpextras`, or an empty string. If absent, the ConfigMap is ignored. */
   readonly readExtras?: (text: string) => void
   /** A speaker writes no Services, and gets only LoadBalancer Services and their endpoints. That saves memory. */
   readonly isSpeaker?: boolean
@@ -73,16 +73,13 @@ export interface ClusterApiOptions {
 
 export interface KubernetesClusterApi extends ClusterApi {
   eventCounts(): EventCounts
-  /**
-   * Resolves when all Services have been read once more. A watch whose connection has died unnoticed may be silent for most of a
-   * minute, and then what is known is as old.
-   */
+  /** Relists all Services. The cache can be stale if a watch connection has died unnoticed. */
   readServicesAgain(): Promise<void>
-  /** The controller's ConfigurationState is there, and says what others report in it; for one that has nothing to report. */
+  /** Maintains the controller's ConfigurationState without reporting a condition. */
   keepConfigurationState(): void
-  /** Of each writer of wishes, by the resource that it writes. */
+  /** Returns the counters of each reconciler, by the resource that it writes. */
   writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>
-  /** frr-k8s, which reads FRRConfigurations in that namespace, for one node. To be called once. */
+  /** Creates the frr-k8s backend of one node. Call it at most once. */
   frrK8s(at: { readonly namespace: string; readonly nodeName: string }): FrrHost
   /** Ends every watch; resolves when none is open. */
   stop(): Promise<void>
@@ -99,42 +96,42 @@ type WrittenResource =
   | "pods/status"
   | "services/status"
 
-interface KnownService extends FencedService {
+interface CachedService extends FencedService {
   /** The whole object, which a status write sends back. If it is undefined, the writer reads the Service first. */
   readonly object: JsonObject | undefined
 }
 
 /**
- * The cluster over a real API server. Each collection is listed and watched once, from the first `watch` that wants it
- * until `stop`: an actor that restarts and watches again is told from memory.
+ * Implements `ClusterApi` on an API server. Each collection is watched once, from its first use until `stop`. A
+ * restarted actor is served from the cache.
  */
 export function kubernetesClusterApi(
   cluster: Cluster,
   { namespace, podName, readExtras, isSpeaker = false, log, time = realTime }: ClusterApiOptions,
 ): KubernetesClusterApi {
   const feeds: { stop(): Promise<void> }[] = []
-  const events = eventRecorder(cluster, time)
+  const events = createEventRecorder(cluster, time)
   const knownService = (key: string) => started.service?.values.get(key)?.object
-  const knownServices = () => started.service?.values ?? new Map<string, KnownService>()
+  const knownServices = () => started.service?.values ?? new Map<string, CachedService>()
   const writer = statusWriter(cluster, time, knownService)
-  const started: { service?: Feed<KnownService> } = {}
+  const started: { service?: Feed<CachedService> } = {}
   const topics = new Map<string, Topic>()
-  const ownPodAsked = ownPod(cluster, namespace, podName, log)
-  const writing = { cluster, namespace, ownPod: ownPodAsked, feed, log, time }
+  const getOwnPod = ownPod(cluster, namespace, podName, log)
+  const writing = { cluster, namespace, ownPod: getOwnPod, feed, log, time }
   const poolStatuses = poolStatusWriter(cluster, namespace, log, time)
-  const states = configurationStates({
+  const states = createConfigurationStateWriter({
     ...writing,
-    follow: (collection, changed) => feed(collection, essence).listen({ changed }),
+    follow: (collection, changed) => feed(collection, reconciledFields).listen({ changed }),
   })
   const statuses = {
-    layer2: serviceStatuses({ ...writing, kind: "layer2" }),
-    bgp: serviceStatuses({ ...writing, kind: "bgp" }),
+    layer2: createServiceStatusWriter({ ...writing, kind: "layer2" }),
+    bgp: createServiceStatusWriter({ ...writing, kind: "bgp" }),
   }
-  const sessions = sessionStates(writing)
-  const findings = serviceReports(writing)
-  const silentNodes = silentNodeReports(writing)
-  const conditions = serviceConditions(writer, log, time)
-  const readiness = podReadiness(cluster, knownServices, log, time)
+  const sessions = createSessionStateWriter(writing)
+  const findings = createServiceReportWriter(writing)
+  const silentNodes = createSilentNodeReportWriter(writing)
+  const conditions = createServiceConditionWriter(writer, log, time)
+  const readiness = createPodReadinessWriter(cluster, knownServices, log, time)
   const reports = [findings, silentNodes]
   const writers = [poolStatuses, states, statuses.layer2, statuses.bgp, sessions, ...reports, conditions, readiness]
 
@@ -145,7 +142,7 @@ export function kubernetesClusterApi(
   }
 
   const serviceTopic = () => {
-    const feeding = feed<KnownService>(services, (object, previous) => {
+    const feeding = feed<CachedService>(services, (object, previous) => {
       const isLoadBalancer = objectAt(object, "spec")["type"] === "LoadBalancer"
       // A Service whose type changes is still delivered, so that it does not look deleted.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
@@ -177,7 +174,7 @@ export function kubernetesClusterApi(
     const collections = Object.entries(configurationCollections(namespace))
     const feeds = collections.map(([name, collection]) => {
       const keep = keepResource(collection, log)
-      // The only feed whose objects' status matters to us: somebody may have edited it.
+      // Pools are checked for edits of their status.
       const watched: typeof keep = (object, previous) => {
         if (name === "pools") poolStatuses.seen(object)
         return keep(object, previous)
@@ -188,8 +185,8 @@ export function kubernetesClusterApi(
   })
   const namespaceFeed = once(() => feed(namespaces, namespaceFacts))
   const secretFeed = once(() => {
-    // Who speaks BGP reads passwords, and is the one whom FRR's text would have concerned.
-    feeds.push(noticeExtras({ cluster, namespace, log, time, read: readExtras }))
+    // Only the speaker reads Secrets, and only the speaker needs `bgpextras`.
+    feeds.push(watchBgpExtras({ cluster, namespace, log, time, read: readExtras }))
     return feed(secrets(namespace), keepSecret())
   })
 
@@ -207,18 +204,18 @@ export function kubernetesClusterApi(
     )
   }
 
-  /** After each change, `tell` gets all objects of the collection. */
+  /** Creates a topic that delivers the whole collection after each change. */
   const allOf = <T>(
     collection: Collection,
     keep: FeedOptions<T>["keep"],
-    tell: (on: ClusterHandlers, all: readonly T[]) => void,
+    deliver: (on: ClusterHandlers, all: readonly T[]) => void,
   ) => {
     const objects = feed(collection, keep)
     return wholeSetTopic(
       [objects],
       () => {
         const all = [...objects.values.values()]
-        return (on) => tell(on, all)
+        return (on) => deliver(on, all)
       },
       time,
     )
@@ -226,14 +223,14 @@ export function kubernetesClusterApi(
   const podTopic = (labelSelector: string) =>
     allOf(pods(namespace, labelSelector), speakerPodFacts, (on, all) => on.speakerPods?.(all))
   const reportTopic = () =>
-    allOf(serviceReportCollection(namespace), heardServiceReport, (on, all) => on.serviceReports?.(all))
+    allOf(serviceReportCollection(namespace), parseServiceReport, (on, all) => on.serviceReports?.(all))
   const silentNodeTopic = () =>
-    allOf(silentNodeCollection(namespace), heardSilentNodes, (on, all) => on.silentNodes?.(all))
+    allOf(silentNodeCollection(namespace), parseSilentNodeReport, (on, all) => on.silentNodes?.(all))
 
   async function kubeletRenewed(node: string): Promise<string | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`
-    const answer = await cluster.request({ verb: "get", path, resource: "leases", timeoutMs: 2_000 })
-    return answer.ok ? textOf(objectAt(objectAt(answer.value), "spec")["renewTime"]) : undefined
+    const response = await cluster.request({ verb: "get", path, resource: "leases", timeoutMs: 2_000 })
+    return response.ok ? textOf(objectAt(objectAt(response.value), "spec")["renewTime"]) : undefined
   }
 
   function topic(name: string, start: () => Topic): Topic {
@@ -269,7 +266,7 @@ export function kubernetesClusterApi(
     desiredServiceConditions: (desired: DesiredServiceConditions) => conditions.desire(desired),
     reportServices: (report: ServiceReport) => findings.report(report),
     reportSilentNodes: (report: SilentNodeReport) => silentNodes.report(report),
-    desiredPodReadiness: (node, wish) => readiness.wish(node, wish),
+    desiredPodReadiness: (node, desired) => readiness.desire(node, desired),
     kubeletRenewed,
     checkConnection: () => cluster.checkConnection(),
     forgetWishes() {
@@ -301,8 +298,8 @@ export function kubernetesClusterApi(
   }
 }
 
-/** All that we would repair in an object, without what changes on every write. */
-function essence(object: JsonObject): JsonObject {
+/** Returns the fields that the reconciler repairs, without those that change on every write. */
+function reconciledFields(object: JsonObject): JsonObject {
   const { labels, ownerReferences, uid } = objectAt(object, "metadata")
   return { labels, ownerReferences, uid, status: object["status"] }
 }

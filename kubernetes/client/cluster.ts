@@ -3,55 +3,57 @@ import { createGunzip } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type RequestCounter, requestCounters } from "./counters.ts"
 import { exactJsonText, parseExactJson } from "../../common/exact-json.ts"
-import { type ApiFailure, refusal, transportFailure, unreachable } from "./failure.ts"
-import type { Answer, HttpRequest } from "./exchange.ts"
-import { keepConnections } from "./http.ts"
+import { type ApiFailure, responseFailure, transportFailure, unreachable } from "./failure.ts"
+import type { HttpResponse, HttpRequest } from "./exchange.ts"
+import { createConnectionPool } from "./http.ts"
 import { parseJson } from "./json.ts"
 import type { Login, PodPort } from "./login.ts"
 import type { Time } from "./time.ts"
 import { methods, type Verb } from "./verbs.ts"
 
-/** A connection to one API server, with everything a request needs to be let in. */
+/** An authenticated client for one API server. */
 export interface Cluster {
   readonly server: string
   readonly context: string
-  /** The context's, when it names one. In a Pod: the Pod's. */
+  /** The namespace of the kubeconfig context, or of this Pod. */
   readonly namespace: string | undefined
-  /** The answer's body as JSON. */
+  /** Sends a request, and returns the parsed JSON body. */
   request(request: ApiRequest): Promise<Result<unknown, ApiFailure>>
-  /** The answer's body as it comes; ends when the signal aborts. */
+  /** Sends a request, and returns the body as a stream that ends when the signal aborts. */
   open(request: ApiRequest): Promise<Result<Readable, ApiFailure>>
-  /** A connection of its own to a port of a Pod, as that Pod's loopback sees it. */
+  /** Opens a port-forward connection to a Pod's loopback address. */
   forward(at: PodPort): Promise<Result<Duplex, ApiFailure>>
   /** Pings the API server, and fails over to a new connection if it is unresponsive. Has no effect over HTTP/1.1. */
   checkConnection(): void
   counters(): readonly RequestCounter[]
-  /** Drops all connections; requests under way fail. */
+  /** Closes all connections. Pending requests fail. */
   close(): Promise<void>
 }
 
+/** A request to the Kubernetes API. */
 export interface ApiRequest {
   readonly verb: Verb
   readonly path: string
   /** Plural name, for the counters; `services/status` for a subresource. */
   readonly resource: string
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>>
-  /** May hold BigInts; they are written as the numbers that they are. */
+  /** BigInts are serialized as JSON numbers. */
   readonly body?: unknown
-  /** Whole numbers in the answer that a number cannot hold come as BigInt. Slower. */
+  /** Parses unsafe integers in the response as BigInt, which is slower. */
   readonly exact?: boolean
   readonly contentType?: string
   readonly signal?: AbortSignal
-  /** For the whole answer, of `open` for its beginning. Default 30 s. */
+  /** Timeout for the whole response or, with `open`, for its headers. Default 30 s. */
   readonly timeoutMs?: number
 }
 
-// A page of a list with objects of the largest size etcd takes would be some 700 MB; nobody has that.
-const bodyLimit = 256 * 1024 * 1024
+// Far above any realistic list page, although 500 objects of etcd's maximum size would exceed it.
+const maxBodyBytes = 256 * 1024 * 1024
 
+/** Creates a client, which connects on its first request. */
 export function connectCluster(login: Login, time: Time): Cluster {
   const { server, context, namespace } = login
-  const connections = keepConnections(time)
+  const connections = createConnectionPool(time)
   const counters = requestCounters()
 
   async function send(request: ApiRequest, signal: AbortSignal): Promise<Result<Readable, ApiFailure>> {
@@ -70,15 +72,15 @@ export function connectCluster(login: Login, time: Time): Cluster {
       const body = decompress(response)
       count(String(status))
       if (status < 300) return ok(body)
-      return err(refusal(status, await readText(body), headers["retry-after"]))
+      return err(responseFailure(status, await readText(body), headers["retry-after"]))
     } catch (thrown) {
       count("unreachable")
       return err(transportFailure(server, thrown))
     }
   }
 
-  /** Runs with a signal that aborts with the caller's or after the timeout; says which it was. */
-  async function limited<T>(
+  /** Runs with the caller's signal and the request's timeout. The error states which one ended the request. */
+  async function withTimeout<T>(
     request: ApiRequest,
     run: (signal: AbortSignal) => Promise<Result<T, ApiFailure>>,
   ): Promise<Result<T, ApiFailure>> {
@@ -99,17 +101,17 @@ export function connectCluster(login: Login, time: Time): Cluster {
     context,
     namespace,
     request: (request) =>
-      limited(request, async (signal) => {
+      withTimeout(request, async (signal) => {
         const response = await send(request, signal)
         if (!response.ok) return response
         try {
           const body = (request.exact ? parseExactJson : parseJson)(await readText(response.value))
-          return body === undefined ? err(unreachable(`${server} answered with something that is no JSON`)) : ok(body)
+          return body === undefined ? err(unreachable(`${server} returned invalid JSON`)) : ok(body)
         } catch (thrown) {
           return err(transportFailure(server, thrown))
         }
       }),
-    open: (request) => limited(request, (signal) => send(request, signal)),
+    open: (request) => withTimeout(request, (signal) => send(request, signal)),
     forward: (at) => login.forward(time, at),
     checkConnection: () => connections.check(),
     counters: () => counters.read(),
@@ -134,18 +136,18 @@ function httpRequest(server: string, request: ApiRequest, signal: AbortSignal): 
 }
 
 /** Errors of the connection reach the reader through the returned stream. */
-const decompress = ({ headers, body }: Answer): Readable =>
+const decompress = ({ headers, body }: HttpResponse): Readable =>
   headers["content-encoding"] === "gzip"
     ? pipeline(body, createGunzip({ chunkSize: 64 * 1024 }), () => undefined)
     : body
 
-async function readText(answer: Readable): Promise<string> {
+async function readText(response: Readable): Promise<string> {
   const decoder = new TextDecoder()
   const parts: string[] = []
   let size = 0
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
+  for await (const chunk of response as AsyncIterable<Buffer>) {
     size += chunk.length
-    if (size > bodyLimit) throw new Error(`the answer is larger than ${bodyLimit} bytes`)
+    if (size > maxBodyBytes) throw new Error(`the answer is larger than ${maxBodyBytes} bytes`)
     parts.push(decoder.decode(chunk, { stream: true }))
   }
   return parts.join("") + decoder.decode()

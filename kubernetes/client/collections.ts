@@ -1,6 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
 
-/** Where the lists are that this room watches. */
+/** An API collection that can be listed and watched, with optional selectors. */
 export interface Collection<Kind extends string = string> {
   readonly path: string
   /** Plural name. */
@@ -9,7 +9,7 @@ export interface Collection<Kind extends string = string> {
   readonly apiVersion: string
   readonly labelSelector?: string
   readonly fieldSelector?: string
-  /** What installs the kind, where that is not `deploy/crds`. */
+  /** The project that installs this CRD, if it is not Troupe. */
   readonly comesWith?: string
 }
 
@@ -38,8 +38,8 @@ export const endpointSlices: Collection = {
   apiVersion: "discovery.k8s.io/v1",
 }
 
-/** A `metallb.io` kind in our namespace; peers are read in the version that has every field. */
-export const custom = <Kind extends string>(
+/** Returns the collection of a `metallb.io` kind in a namespace. */
+export const metallbCollection = <Kind extends string>(
   namespace: string,
   resource: string,
   kind: Kind,
@@ -51,8 +51,8 @@ export const custom = <Kind extends string>(
   apiVersion: `metallb.io/${version}`,
 })
 
-/** Of a kind of ours: a cluster may not have it. */
-const own = (namespace: string, resource: string, kind: string): Collection => ({
+/** Returns the collection of a Troupe kind. Its CRD may not be installed. */
+const troupeCollection = (namespace: string, resource: string, kind: string): Collection => ({
   path: `/apis/${apiGroup}/v1beta1/namespaces/${namespace}/${resource}`,
   resource,
   kind,
@@ -60,13 +60,13 @@ const own = (namespace: string, resource: string, kind: string): Collection => (
 })
 
 export const sessionStateCollection = (namespace: string): Collection =>
-  own(namespace, "bgpsessionstates", "BGPSessionState")
+  troupeCollection(namespace, "bgpsessionstates", "BGPSessionState")
 
 export const serviceReportCollection = (namespace: string): Collection =>
-  own(namespace, "servicereports", "ServiceReport")
+  troupeCollection(namespace, "servicereports", "ServiceReport")
 
 export const silentNodeCollection = (namespace: string): Collection =>
-  own(namespace, "silentnodereports", "SilentNodeReport")
+  troupeCollection(namespace, "silentnodereports", "SilentNodeReport")
 
 const ofFrrK8s = (resource: string, kind: string, namespace?: string): Collection => ({
   path: `/apis/frrk8s.metallb.io/v1beta1${namespace === undefined ? "" : `/namespaces/${namespace}`}/${resource}`,

@@ -2,16 +2,19 @@ import type { ConfigurationCondition, ConfigurationReport } from "../../config/c
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, custom } from "./collections.ts"
+import { type Collection, metallbCollection } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { ownedBy, type OwnerReference, uidOf, versionOf } from "./metadata.ts"
 import type { OwnPod } from "./own-pod.ts"
-import { failedBy, type Reconciled, startReconciler } from "./reconciler.ts"
+import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { type Time, timestamp } from "./time.ts"
 
-/** Conditions and field managers are MetalLB's, so that either can go on with the other's object; `frr` is ours. */
+/**
+ * Condition types and field managers. They match MetalLB's, so either program can take over the object. Only `frr` is
+ * ours.
+ */
 const reporters = {
   controller: { type: "poolReconcilerValid", fieldManager: "poolReconciler" },
   speaker: { type: "configReconcilerValid", fieldManager: "configReconciler" },
@@ -21,45 +24,52 @@ type Reporter = keyof typeof reporters
 
 const messageLimit = 32_768
 
-interface Wish {
+interface DesiredState {
   readonly labels: Readonly<Record<string, string>>
-  /** Empty: there is nothing to report; the object is kept all the same. */
-  readonly said: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
+  /** The conditions by reporter. The object is maintained even if there are none. */
+  readonly reports: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
 }
 
 export interface ConfigurationStateOptions {
   readonly cluster: Cluster
   readonly namespace: string
   readonly ownPod: OwnPod
-  /** Follows the object and calls back when it changed. */
+  /** Watches the object, and calls `changed` on each change. */
   readonly follow: (collection: Collection, changed: () => void) => void
   readonly log: Log
   readonly time: Time
 }
 
-/** Keeps our ConfigurationState: that it exists, whose it is, our condition, and the verdict over all conditions. */
-export function configurationStates({ cluster, namespace, ownPod, follow, log, time }: ConfigurationStateOptions) {
-  const collection = custom(namespace, "configurationstates", "ConfigurationState")
+/** Reconciles this daemon's ConfigurationState: existence, owner, conditions and overall result. */
+export function createConfigurationStateWriter({
+  cluster,
+  namespace,
+  ownPod,
+  follow,
+  log,
+  time,
+}: ConfigurationStateOptions) {
+  const collection = metallbCollection(namespace, "configurationstates", "ConfigurationState")
   const { path, resource, apiVersion, kind } = collection
-  const wishes = new Map<string, Wish>()
+  const desiredByName = new Map<string, DesiredState>()
   const followed = new Set<string>()
   const reconciler = startReconciler({ what: "ConfigurationState", workers: 1, reconcile, log, time })
 
-  async function reconcile(name: string, signal: AbortSignal): Promise<Reconciled> {
-    const wish = wishes.get(name)
-    if (wish === undefined) return { kind: "done", wrote: false }
+  async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
+    const desired = desiredByName.get(name)
+    if (desired === undefined) return { kind: "done", wrote: false }
     let wrote = false
     const send = async (request: Omit<ApiRequest, "signal">): Promise<Result<JsonObject, ApiFailure>> => {
-      const answer = await cluster.request({ ...request, signal })
-      if (!answer.ok) return answer
+      const response = await cluster.request({ ...request, signal })
+      if (!response.ok) return response
       wrote ||= request.verb !== "get"
-      return ok(objectAt(answer.value))
+      return ok(objectAt(response.value))
     }
-    const steps = [existing, owned, reported, summed]
+    const steps = [ensureExists, ensureMetadata, applyConditions, updateSummary]
     let object: JsonObject = {}
     for (const step of steps) {
-      const next = await step({ name, wish, signal, send }, object)
-      if (!next.ok) return failedBy(next.error)
+      const next = await step({ name, desired, signal, send }, object)
+      if (!next.ok) return toReconcileResult(next.error)
       object = next.value
     }
     return { kind: "done", wrote }
@@ -67,12 +77,12 @@ export function configurationStates({ cluster, namespace, ownPod, follow, log, t
 
   interface Round {
     readonly name: string
-    readonly wish: Wish
+    readonly desired: DesiredState
     readonly signal: AbortSignal
     readonly send: (request: Omit<ApiRequest, "signal">) => Promise<Result<JsonObject, ApiFailure>>
   }
 
-  async function existing({ name, wish, signal, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
+  async function ensureExists({ name, desired, signal, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
     const got = await send({ verb: "get", path: `${path}/${name}`, resource })
     if (got.ok || got.error.kind !== "refused" || got.error.status !== 404) return got
     const owner = await ownPod(signal)
@@ -80,31 +90,34 @@ export function configurationStates({ cluster, namespace, ownPod, follow, log, t
     const metadata: JsonObject = omitUndefined({
       name,
       namespace,
-      labels: wish.labels,
+      labels: desired.labels,
       ownerReferences: ownedBy([], owner.value),
     })
     return send({ verb: "create", path, resource, body: { apiVersion, kind, metadata } })
   }
 
-  async function owned(
-    { name, wish, signal, send }: Round,
+  async function ensureMetadata(
+    { name, desired, signal, send }: Round,
     object: JsonObject,
   ): Promise<Result<JsonObject, ApiFailure>> {
     const owner = await ownPod(signal)
     if (!owner.ok) return owner
-    const patch = metadataPatch(object, wish, owner.value)
+    const patch = metadataPatch(object, desired, owner.value)
     if (patch === undefined) return ok(object)
     const metadata = { ...patch, uid: uidOf(object), resourceVersion: versionOf(object) }
     return send({ verb: "patch", path: `${path}/${name}`, resource, contentType: mergePatch, body: { metadata } })
   }
 
   /** Server-side apply: conditions of other reporters in the same list stay theirs. */
-  async function reported({ name, wish, send }: Round, object: JsonObject): Promise<Result<JsonObject, ApiFailure>> {
+  async function applyConditions(
+    { name, desired, send }: Round,
+    object: JsonObject,
+  ): Promise<Result<JsonObject, ApiFailure>> {
     let latest = object
-    for (const [reporter, said] of wish.said) {
+    for (const [reporter, reports] of desired.reports) {
       const { type, fieldManager } = reporters[reporter]
-      const message = said.condition.message.slice(0, messageLimit)
-      const condition = { type, ...said.condition, message, lastTransitionTime: said.reported }
+      const message = reports.condition.message.slice(0, messageLimit)
+      const condition = { type, ...reports.condition, message, lastTransitionTime: reports.reported }
       const present = conditionsOf(latest).find((entry) => entry["type"] === type)
       if (Object.entries(condition).every(([field, value]) => present?.[field] === value)) continue
       const written = await send({
@@ -121,8 +134,8 @@ export function configurationStates({ cluster, namespace, ownPod, follow, log, t
     return ok(latest)
   }
 
-  async function summed({ name, send }: Round, object: JsonObject): Promise<Result<JsonObject, ApiFailure>> {
-    const { result, errorSummary } = summaryOf(conditionsOf(object))
+  async function updateSummary({ name, send }: Round, object: JsonObject): Promise<Result<JsonObject, ApiFailure>> {
+    const { result, errorSummary } = summarizeConditions(conditionsOf(object))
     const status = objectAt(object, "status")
     if (status["result"] === result && textOf(status["errorSummary"]) === errorSummary) return ok(object)
     return send({
@@ -137,11 +150,11 @@ export function configurationStates({ cluster, namespace, ownPod, follow, log, t
     })
   }
 
-  function keep(component: ConfigurationReport["component"], nodeName: string, said: Wish["said"]): void {
+  function keep(component: ConfigurationReport["component"], nodeName: string, reports: DesiredState["reports"]): void {
     const name = component === "controller" ? component : `speaker-${nodeName}`
     const node = component === "speaker" ? { "metallb.io/node-name": nodeName } : {}
     const labels = { "metallb.io/component-type": component, ...node }
-    wishes.set(name, { labels, said: new Map([...(wishes.get(name)?.said ?? []), ...said]) })
+    desiredByName.set(name, { labels, reports: new Map([...(desiredByName.get(name)?.reports ?? []), ...reports]) })
     reconciler.want(name)
     if (followed.has(name)) return
     followed.add(name)
@@ -151,15 +164,15 @@ export function configurationStates({ cluster, namespace, ownPod, follow, log, t
   return {
     reconciler,
     report({ component, nodeName = "", condition, about }: ConfigurationReport): void {
-      const said = { condition, reported: timestamp(time.wallMs()) }
-      keep(component, nodeName, new Map([[about ?? component, said]]))
+      const reports = { condition, reported: timestamp(time.wallMs()) }
+      keep(component, nodeName, new Map([[about ?? component, reports]]))
     },
-    /** The controller's object with its owner, and the verdict over what others report in it. */
+    /** Maintains the controller's object without adding a condition. */
     keepWithoutReport(): void {
       keep("controller", "", new Map())
     },
     forget(): void {
-      wishes.clear()
+      desiredByName.clear()
       reconciler.forget()
     },
   }
@@ -171,7 +184,7 @@ const conditionsOf = (object: JsonObject) => listOf(objectAt(object, "status")["
 
 function metadataPatch(
   object: JsonObject,
-  { labels }: Wish,
+  { labels }: DesiredState,
   owner: OwnerReference | undefined,
 ): JsonObject | undefined {
   const metadata = objectAt(object, "metadata")
@@ -182,8 +195,8 @@ function metadataPatch(
   return omitUndefined({ labels, ownerReferences })
 }
 
-/** Only what is wrong with the configuration makes it invalid; a failure of ours does not. */
-export function summaryOf(conditions: readonly JsonObject[]): {
+/** Computes the overall result. Only configuration errors make it Invalid, internal errors do not. */
+export function summarizeConditions(conditions: readonly JsonObject[]): {
   readonly result: "Valid" | "Invalid" | "Unknown"
   readonly errorSummary: string
 } {

@@ -11,11 +11,11 @@ export interface RequestCounter {
   /** HTTP status, or `unreachable` when there was no answer. */
   readonly code: string
   readonly count: number
-  /** Until the answer began; a watch may go on for minutes after that. */
+  /** Time until the response headers arrived. */
   readonly seconds: Histogram
 }
 
-/** Verbs and resources are this room's own, codes are HTTP's: the set stays small. */
+/** Creates the request counters. Their keys come from our code and HTTP, so their number is bounded. */
 export function requestCounters(): {
   count(verb: Verb, resource: string, code: string, seconds: number): void
   read(): readonly RequestCounter[]

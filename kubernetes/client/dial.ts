@@ -1,7 +1,7 @@
 import { isIP } from "node:net"
 import { setImmediate } from "node:timers/promises"
 import tls, { type TLSSocket } from "node:tls"
-import type { Tls } from "./exchange.ts"
+import type { ClientTls } from "./exchange.ts"
 import { pause, type Time } from "./time.ts"
 
 const timeoutMs = 30_000
@@ -14,7 +14,7 @@ const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
  * Opens a TLS connection to an API server. Staggered attempts run side by side, and the first handshake wins (as in RFC 8305 §5).
  * Rejects with the system's error when all started attempts have failed, after 30 s, or when `signal` aborts.
  */
-export async function dial(server: URL, options: Tls, time: Time, signal: AbortSignal): Promise<TLSSocket> {
+export async function dial(server: URL, options: ClientTls, time: Time, signal: AbortSignal): Promise<TLSSocket> {
   signal.throwIfAborted()
   const host = server.hostname.replace(/^\[(.*)\]$/, "$1")
   const pending = new Set<TLSSocket>()

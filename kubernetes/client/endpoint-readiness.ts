@@ -1,7 +1,7 @@
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type JsonObject, listOf, objectAt, textOf } from "./json.ts"
 import { uidOf } from "./metadata.ts"
-import { failedBy, type Reconciled } from "./reconciler.ts"
+import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 
 const resource = "endpointslices"
 /** Only these slices follow the readiness of Pods, so Kubernetes later corrects whatever is written here. */
@@ -23,7 +23,7 @@ export async function setEndpointReadiness(
   cluster: Cluster,
   update: EndpointUpdate,
   signal: AbortSignal,
-): Promise<Reconciled> {
+): Promise<ReconcileResult> {
   const namespaces = new Set(update.pods.map((pod) => textOf(objectAt(pod, "metadata")["namespace"])))
   const podUids = new Set(update.pods.map(uidOf))
   const patches: ApiRequest[] = []
@@ -31,7 +31,7 @@ export async function setEndpointReadiness(
     const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/${resource}`
     const query = { labelSelector, resourceVersion: 0 }
     const listed = await cluster.request({ verb: "list", path, resource, query, signal })
-    if (!listed.ok) return failedBy(listed.error)
+    if (!listed.ok) return toReconcileResult(listed.error)
     for (const slice of listOf(objectAt(listed.value)["items"])) {
       const { name, labels } = objectAt(slice, "metadata")
       const service = `${namespace}/${textOf(objectAt(labels)["kubernetes.io/service-name"])}`
@@ -45,7 +45,7 @@ export async function setEndpointReadiness(
     const responses = await Promise.all(patches.slice(i, i + maxParallelWrites).map((patch) => cluster.request(patch)))
     const error = responses.find((response) => !response.ok)?.error
     // 422: a `test` operation failed, because the endpoints were reordered.
-    if (error) return error.kind === "refused" && error.status === 422 ? { kind: "conflict" } : failedBy(error)
+    if (error) return error.kind === "refused" && error.status === 422 ? { kind: "conflict" } : toReconcileResult(error)
   }
   return { kind: "done", wrote: patches.length > 0 }
 }

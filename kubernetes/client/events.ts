@@ -4,13 +4,12 @@ import { plainText } from "../../common/plain-text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Cluster } from "./cluster.ts"
 import type { JsonObject } from "./json.ts"
-import { gathering } from "./gathering.ts"
+import { createEventAggregator } from "./event-aggregator.ts"
 import { backOffMs, pause, type Time, timestamp } from "./time.ts"
 
 /**
- * Records Events the way client-go does: what is identical becomes one Event whose `count` and `lastTimestamp` grow,
- * and each Service has a token bucket (25 at once, one more every five minutes) against floods. What concerns many
- * Services of a node at once is gathered (`gathering.ts`). Nobody waits for it.
+ * Records Events asynchronously, like client-go. Identical Events raise a `count`. Each object has a token bucket of
+ * 25, with one more every five minutes. Bursts across Services are aggregated (`event-aggregator.ts`).
  */
 export interface EventRecorder {
   record(event: ServiceEvent): void
@@ -23,41 +22,41 @@ export interface EventCounts {
   readonly written: number
   /** Held back by a Service's token bucket. */
   readonly suppressed: number
-  /** Told together with others, in an Event of a Node. */
+  /** Aggregated into an Event of a Node. */
   readonly gathered: number
-  /** Lost: the queue was full, or the API server did not take it. */
+  /** Dropped because the queue was full or the API server rejected them. */
   readonly lost: number
 }
 
-/** What an Event is about, and what it says. */
-interface About extends Pick<ServiceEvent, "type" | "reason" | "message" | "component"> {
+/** An Event with its involved object. */
+interface ObjectEvent extends Pick<ServiceEvent, "type" | "reason" | "message" | "component"> {
   readonly object: {
     readonly kind: "Service" | "Node"
-    /** Of a Service. */
+    /** Absent for a Node. */
     readonly namespace?: string
     readonly name: string
     readonly uid: string
   }
 }
 
-interface Known {
+interface EventSeries {
   readonly namespace: string
-  /** Of the Event object; a new one is made when the server does not have it any more. */
+  /** The name of the Event object. It changes if the object has expired. */
   name: string
   readonly first: string
   count: number
   created: boolean
 }
 
-interface Work {
-  readonly event: About
-  readonly known: Known
+interface QueuedEvent {
+  readonly event: ObjectEvent
+  readonly known: EventSeries
   readonly count: number
   readonly last: string
 }
 
 interface Lane {
-  readonly queue: Work[]
+  readonly queue: QueuedEvent[]
   sending: Promise<void> | undefined
 }
 
@@ -68,33 +67,33 @@ interface Bucket {
 
 const burst = 25
 const refillMs = 300_000
-// As many as a controller has to say when it meets a cluster full of Services.
+// Enough for a controller's initial sync of a large cluster.
 const queueLimit = 20_000
 const laneCount = 4
 const rememberedEvents = 4096
 const messageLimit = 1024
-/** Where Kubernetes keeps those of objects without a namespace. */
+/** The namespace for Events of cluster-scoped objects. */
 const nodeEventNamespace = "default"
 const attempts = 6
 
-export function eventRecorder(cluster: Cluster, time: Time): EventRecorder {
-  const known = new Map<string, Known>()
+export function createEventRecorder(cluster: Cluster, time: Time): EventRecorder {
+  const known = new Map<string, EventSeries>()
   const buckets = new Map<string, Bucket>()
-  // What concerns one Service keeps its order.
+  // Events of one object always use the same lane, which keeps their order.
   const lanes: Lane[] = Array.from({ length: laneCount }, () => ({ queue: [], sending: undefined }))
   let waiting = 0
   const stopped = new AbortController()
   const counts = { written: 0, suppressed: 0, gathered: 0, lost: 0 }
-  const gathered = gathering(time, recordOnNode)
+  const aggregator = createEventAggregator(time, recordOnNode)
 
-  /** As the kubelet does: a Node's Events name it by its name alone. */
+  /** Like kubelet, uses the Node's name as its UID. */
   function recordOnNode({ node, ...event }: NodeEvent): void {
     enqueue({ ...event, object: { kind: "Node", name: node, uid: node } })
   }
 
   function record({ key, uid, ...event }: ServiceEvent): void {
     if (stopped.signal.aborted) return
-    if (!gathered.alone({ key, uid, ...event })) {
+    if (!aggregator.alone({ key, uid, ...event })) {
       counts.gathered++
       return
     }
@@ -102,7 +101,7 @@ export function eventRecorder(cluster: Cluster, time: Time): EventRecorder {
     enqueue({ ...event, object: { kind: "Service", namespace, name, uid } })
   }
 
-  function enqueue(event: About): void {
+  function enqueue(event: ObjectEvent): void {
     if (stopped.signal.aborted) return
     const last = timestamp(time.wallMs())
     const { kind, namespace = "", name, uid } = event.object
@@ -111,7 +110,7 @@ export function eventRecorder(cluster: Cluster, time: Time): EventRecorder {
     const one = known.get(identity) ?? newEvent(event, last)
     one.count++
     remember(known, identity, one)
-    // Counted, though not sent: the next one that is carries the whole count.
+    // A suppressed Event still raises the count that the next one carries.
     if (!take(`${event.component}\0${object}`)) counts.suppressed++
     else if (waiting >= queueLimit) counts.lost++
     else {
@@ -122,7 +121,7 @@ export function eventRecorder(cluster: Cluster, time: Time): EventRecorder {
     }
   }
 
-  function newEvent({ object }: About, first: string): Known {
+  function newEvent({ object }: ObjectEvent, first: string): EventSeries {
     const name = `${object.name}.${randomBytes(8).toString("hex")}`
     return { namespace: object.namespace ?? nodeEventNamespace, name, first, count: 0, created: false }
   }
@@ -151,21 +150,21 @@ export function eventRecorder(cluster: Cluster, time: Time): EventRecorder {
       const done = await write(work)
       counts[done ? "written" : "lost"]++
     }
-    // In the same turn as the queue was found empty: what is recorded from now on starts a new run.
+    // Cleared synchronously, so that the next Event starts a new sender.
     lane.sending = undefined
   }
 
-  async function write(work: Work): Promise<boolean> {
+  async function write(work: QueuedEvent): Promise<boolean> {
     for (let attempt = 0; attempt < attempts && !stopped.signal.aborted; attempt++) {
-      const answer = work.known.created ? await raiseCount(work) : await create(work)
-      if (answer.ok) {
+      const response = work.known.created ? await raiseCount(work) : await create(work)
+      if (response.ok) {
         work.known.created = true
         return true
       }
-      const { error } = answer
+      const { error } = response
       if (error.kind === "refused") {
         if (error.status === 404 && work.known.created) {
-          // Events live for an hour; this one is over. The same thing is told anew.
+          // The Event object has expired, so a new one is created.
           work.known.created = false
           work.known.name = newEvent(work.event, work.last).name
           continue
@@ -175,7 +174,7 @@ export function eventRecorder(cluster: Cluster, time: Time): EventRecorder {
           work.known.created = true
           continue
         }
-        // Forbidden, a namespace that is going away, …: asking again changes nothing.
+        // A retry cannot fix a client error, such as a terminating namespace.
         if (error.status < 500 && error.status !== 429) return false
       }
       const retryAfterMs = error.kind === "refused" ? (error.retryAfterMs ?? 0) : 0
@@ -184,7 +183,7 @@ export function eventRecorder(cluster: Cluster, time: Time): EventRecorder {
     return false
   }
 
-  const create = ({ event, known, count, last }: Work) =>
+  const create = ({ event, known, count, last }: QueuedEvent) =>
     cluster.request({
       verb: "create",
       path: `/api/v1/namespaces/${known.namespace}/events`,
@@ -193,7 +192,7 @@ export function eventRecorder(cluster: Cluster, time: Time): EventRecorder {
       signal: stopped.signal,
     })
 
-  const raiseCount = ({ known, count, last }: Work) =>
+  const raiseCount = ({ known, count, last }: QueuedEvent) =>
     cluster.request({
       verb: "patch",
       path: `/api/v1/namespaces/${known.namespace}/events/${known.name}`,
@@ -209,13 +208,13 @@ export function eventRecorder(cluster: Cluster, time: Time): EventRecorder {
     counts: () => ({ ...counts }),
     async stop() {
       stopped.abort()
-      gathered.stop()
+      aggregator.stop()
       await Promise.all(lanes.flatMap(({ sending }) => sending ?? []))
     },
   }
 }
 
-function eventObject(event: About, known: Known, count: number, last: string): JsonObject {
+function eventObject(event: ObjectEvent, known: EventSeries, count: number, last: string): JsonObject {
   const { kind, namespace, name, uid } = event.object
   return {
     apiVersion: "v1",

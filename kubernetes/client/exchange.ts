@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from "node:http"
 import type { Readable } from "node:stream"
 
 /** The options of `tls.connect` that a kubeconfig can set. */
-export interface Tls {
+export interface ClientTls {
   readonly ca?: string | Buffer
   readonly cert?: string | Buffer
   readonly key?: string | Buffer
@@ -15,12 +15,12 @@ export interface HttpRequest {
   readonly method: string
   readonly headers: Readonly<Record<string, string>>
   readonly body: string | undefined
-  /** Ends the request, and the answer when that has begun. */
+  /** Aborts the request and the response stream. */
   readonly signal: AbortSignal
 }
 
-/** What a server answers, by HTTP/1.1 or HTTP/2. */
-export interface Answer {
+/** An HTTP/1.1 or HTTP/2 response. */
+export interface HttpResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly body: Readable

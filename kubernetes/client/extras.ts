@@ -3,10 +3,10 @@ import { type FeedOptions, startFeed } from "./feed.ts"
 import { objectAt, textOf } from "./json.ts"
 
 /**
- * MetalLB's ConfigMap `bgpextras` is text for FRR, added to what it makes of the resources. `read` is told it, or the empty
- * text. Where nobody reads it, whoever relies on it is told.
+ * Watches MetalLB's ConfigMap `bgpextras`, which holds raw FRR configuration, and passes its text to `read`. Without
+ * `read`, logs that the ConfigMap has no effect.
  */
-export function noticeExtras({
+export function watchBgpExtras({
   cluster,
   namespace,
   log,
@@ -28,7 +28,7 @@ export function noticeExtras({
     changed(key, text) {
       if (read !== undefined) {
         if (feed.listed) read(text ?? "")
-        // Said as in MetalLB: what somebody adds here can break every session.
+        // MetalLB logs this too, because raw configuration can break every session.
         if (text) log.info(`ConfigMap ${key} is added to the configuration of FRR; this is not supported`)
         return
       }

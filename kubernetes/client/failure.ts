@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isObject, objectAt, parseJson, textOf } from "./json.ts"
 
-/** Why a call to the API server brought no result. `message` is a sentence for people and holds no secret. */
+/** A failed API request. `message` is human-readable and contains no secret. */
 export type ApiFailure =
-  /** No answer, or one that cannot be understood. */
+  /** There was no response, or a malformed one. */
   | { readonly kind: "unreachable"; readonly message: string }
-  /** The server said no. `reason` is its word for it: `NotFound`, `Conflict`, `Forbidden`. */
+  /** An error status. `reason` is that of the Status object: `NotFound`, `Conflict`, `Forbidden`. */
   | {
       readonly kind: "refused"
       readonly status: number
@@ -16,12 +16,12 @@ export type ApiFailure =
 
 export const unreachable = (message: string): ApiFailure => ({ kind: "unreachable", message })
 
-/** From what `fetch` threw: the system's code is somewhere down the chain of causes. */
+/** Converts a network or TLS exception to an `ApiFailure`. */
 export function transportFailure(server: string, thrown: unknown): ApiFailure {
-  return unreachable(transportSentence(server, thrown))
+  return unreachable(formatTransportError(server, thrown))
 }
 
-function transportSentence(server: string, thrown: unknown): string {
+function formatTransportError(server: string, thrown: unknown): string {
   const { code, message } = rootCause(thrown)
   switch (code) {
     case "ECONNREFUSED":
@@ -33,14 +33,9 @@ function transportSentence(server: string, thrown: unknown): string {
     case "ENETUNREACH":
       return `there is no route to ${server}`
     case "ETIMEDOUT":
-    case "UND_ERR_CONNECT_TIMEOUT":
-    case "UND_ERR_HEADERS_TIMEOUT":
-    case "UND_ERR_BODY_TIMEOUT":
       return `${server} did not answer in time`
     case "ECONNRESET":
     case "EPIPE":
-    case "UND_ERR_SOCKET":
-    case "UND_ERR_ABORTED":
       return `the connection to ${server} broke`
     default:
       if (/CERT|SELF_SIGNED|UNABLE_TO_|ERR_TLS|ERR_SSL/.test(code)) return `${server} cannot be trusted: ${message}`
@@ -59,15 +54,15 @@ function rootCause(thrown: unknown): { code: string; message: string } {
   return found
 }
 
-/** From an answer that is no success: a Status object, or whatever a proxy in between wrote. */
-export function refusal(status: number, body: string, retryAfter: string | undefined): ApiFailure {
-  const answer = parseJson(body)
-  const seconds = Number(retryAfter ?? objectAt(answer, "details")["retryAfterSeconds"])
+/** Converts an error response to an `ApiFailure`. The body may be a Status object or a proxy's text. */
+export function responseFailure(status: number, body: string, retryAfter: string | undefined): ApiFailure {
+  const response = parseJson(body)
+  const seconds = Number(retryAfter ?? objectAt(response, "details")["retryAfterSeconds"])
   return omitUndefined({
     kind: "refused",
     status,
-    reason: isObject(answer) ? textOf(answer["reason"]) : "",
-    message: (isObject(answer) && textOf(answer["message"])) || `the API server answered with status ${status}`,
+    reason: isObject(response) ? textOf(response["reason"]) : "",
+    message: (isObject(response) && textOf(response["message"])) || `the API server answered with status ${status}`,
     retryAfterMs: seconds > 0 ? Math.min(seconds, 300) * 1000 : undefined,
   })
 }

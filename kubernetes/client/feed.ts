@@ -5,22 +5,22 @@ import type { Log } from "./log.ts"
 import { Reflector } from "./reflector.ts"
 import type { Time } from "./time.ts"
 
-/** One collection, followed once and told to many. */
+/** A cached collection with one watch and many listeners, like client-go's shared informer. */
 export interface Feed<T> {
   readonly values: ReadonlyMap<string, T>
   /** The first list is complete. */
   readonly listed: boolean
-  readonly connection: Connection
-  /** The server does not know the kind, as of the last time that it was asked. */
+  readonly connection: FeedConnection
+  /** True if the last request found that the CRD is not installed. */
   readonly missing: boolean
-  /** Reads everything once more; see `Reflector`. */
+  /** Forces a relist, and resolves when it has been delivered. */
   listAgain(): Promise<void>
   /** Listeners live as long as the feed. */
   listen(listener: FeedListener<T>): void
   stop(): Promise<void>
 }
 
-export type Connection =
+export type FeedConnection =
   | { readonly kind: "connecting" | "connected" }
   | { readonly kind: "lost"; readonly reason: string }
 
@@ -38,13 +38,14 @@ export interface FeedOptions<T> {
   readonly time: Time
 }
 
+/** Starts to list and watch a collection. Logs changes of the connection state. */
 export function startFeed<T>({ cluster, collection, keep, log, time }: FeedOptions<T>): Feed<T> {
   const listeners: FeedListener<T>[] = []
   let listed = false
   let missing = false
   let warned = false
   let unwatchable = false
-  let connection: Connection = { kind: "connecting" }
+  let connection: FeedConnection = { kind: "connecting" }
   const { resource, kind, apiVersion, comesWith } = collection
 
   const reflector: Reflector<T> = new Reflector({
@@ -83,14 +84,14 @@ export function startFeed<T>({ cluster, collection, keep, log, time }: FeedOptio
       disconnected(reason) {
         if (connection.kind === "lost" && connection.reason === reason) return
         connection = { kind: "lost", reason }
-        log.warn(`cannot follow ${resource}; what is known stays in force`, { reason })
+        log.warn(`cannot follow ${resource}; using cached state`, { reason })
         each((listener) => listener.connection?.())
       },
     },
   })
 
-  function each(tell: (listener: FeedListener<T>) => void): void {
-    for (const listener of listeners) tell(listener)
+  function each(notify: (listener: FeedListener<T>) => void): void {
+    for (const listener of listeners) notify(listener)
   }
 
   return {

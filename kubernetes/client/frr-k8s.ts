@@ -8,11 +8,11 @@ import type { Cluster } from "./cluster.ts"
 import { type Collection, frrK8s } from "./collections.ts"
 import type { Feed } from "./feed.ts"
 import type { ApiFailure } from "./failure.ts"
-import { frrConfigurationRivals } from "./frr-k8s-rivals.ts"
+import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { uidOf, versionOf } from "./metadata.ts"
-import { failedBy, type Reconciled, type Reconciler, startReconciler } from "./reconciler.ts"
+import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import type { Time } from "./time.ts"
 
 export interface FrrK8sOptions {
@@ -25,16 +25,16 @@ export interface FrrK8sOptions {
   readonly time: Time
 }
 
-/** A change is written when no other change has come for this time. It is longer after a write, when more changes are likely. */
+/** Debounce times. More changes are likely right after a write. */
 const quietMs = { first: 50, afterWrite: 500 }
-/** Changes that do not end are written after this time. frr-k8s itself waits as long before it tells FRR. */
-const longestWaitMs = 3_000
-/** Whether frr-k8s has been installed meanwhile. */
-const lookAgainMs = 90_000
+/** Maximum debounce time, the same as frr-k8s's own. */
+const maxDebounceMs = 3_000
+/** Retry interval while frr-k8s is not installed. */
+const crdRetryMs = 90_000
 
 /**
- * Keeps the FRRConfiguration of this node, and says what frr-k8s makes of it. Nothing is watched before the object is
- * there: a cluster without a BGPPeer costs one request.
+ * Reconciles this node's FRRConfiguration, and reports the status from frr-k8s. Watches start only when the object
+ * exists.
  */
 export function frrK8sHost({
   cluster,
@@ -48,20 +48,20 @@ export function frrK8sHost({
   const { path, resource, apiVersion, kind } = frrK8s.configurations(namespace)
   const reconciler = startReconciler({ what: "FRRConfiguration", workers: 1, reconcile, log, time })
   const listeners = new Set<(seen: FrrSeen) => void>()
-  /** `wanted` is the newest that the speaker wants. It becomes `desired`, which is written, when no more changes come. */
+  /** The speaker's latest spec. It becomes `desired` after the debounce time. */
   let wanted: { readonly spec: FrrConfigurationSpec | undefined } | undefined
   let desired: typeof wanted
   /** Changes that are not in `desired` yet. */
   let burst: { readonly sinceMs: number; readonly calmMs: number; readonly cancel: () => void } | undefined
   let wroteAtMs = Number.NEGATIVE_INFINITY
   let watching: { readonly sessions: Feed<SessionState>; readonly nodes: Feed<NodeState> } | undefined
-  /** Why the API server does not take the object. */
+  /** The API server's reason for rejecting the object. */
   let refusal: string | undefined
-  /** Who else configures our neighbours, asked for when frr-k8s has refused them together. */
-  let rivals: { readonly of: string; readonly names: readonly string[] } | undefined
-  let told: FrrSeen | undefined
+  /** Conflicting FRRConfigurations, listed after frr-k8s has reported the error `of`. */
+  let conflicts: { readonly of: string; readonly names: readonly string[] } | undefined
+  let lastPublished: FrrSeen | undefined
 
-  async function reconcile(_key: string, signal: AbortSignal): Promise<Reconciled> {
+  async function reconcile(_key: string, signal: AbortSignal): Promise<ReconcileResult> {
     if (desired === undefined) return { kind: "done", wrote: false }
     const { spec } = desired
     const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
@@ -88,26 +88,26 @@ export function frrK8sHost({
     const missing = `the cluster has no ${kind} (${apiVersion}) in namespace ${namespace}: install frr-k8s, or let the speaker speak BGP itself (METALLB_BGP_TYPE=native)`
     if (refusal !== missing) {
       refusal = missing
-      tell()
+      publish()
     }
-    return { kind: "done", wrote: false, againMs: lookAgainMs }
+    return { kind: "done", wrote: false, againMs: crdRetryMs }
   }
 
-  function settled(wrote: boolean): Reconciled {
+  function settled(wrote: boolean): ReconcileResult {
     refusal = undefined
-    tell()
+    publish()
     return { kind: "done", wrote }
   }
 
-  function refused(error: ApiFailure): Reconciled {
+  function refused(error: ApiFailure): ReconcileResult {
     if (error.kind === "refused" && error.status !== 409) {
       refusal = `the API server refuses ${kind} ${namespace}/${name}: ${error.message}`
-      tell()
+      publish()
     }
-    return failedBy(error)
+    return toReconcileResult(error)
   }
 
-  async function remove(present: JsonObject, signal: AbortSignal): Promise<Reconciled> {
+  async function remove(present: JsonObject, signal: AbortSignal): Promise<ReconcileResult> {
     const preconditions = { uid: uidOf(present), resourceVersion: versionOf(present) }
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions }
     const deleted = await cluster.request({ verb: "delete", path: `${path}/${name}`, resource, body, signal })
@@ -122,35 +122,35 @@ export function frrK8sHost({
     const sessions = feed({ ...frrK8s.sessionStates(namespace), labelSelector }, sessionIn)
     const nodes = feed({ ...frrK8s.nodeStates, fieldSelector: `metadata.name=${nodeName}` }, nodeStateIn)
     watching = { sessions, nodes }
-    sessions.listen({ changed: tell, listed: tell })
-    nodes.listen({ changed: tell, listed: tell })
+    sessions.listen({ changed: publish, listed: publish })
+    nodes.listen({ changed: publish, listed: publish })
   }
 
-  function tell(): void {
+  function publish(): void {
     const node = watching?.nodes.values.get(nodeName)
     const problem = refusal ?? node?.problem
-    // Told once it is known who stands against ours: nobody wants the same Event twice.
-    if (refusal === undefined && problem !== undefined && rivals?.of !== problem) return void findRivals(problem)
-    const others = refusal === undefined ? (rivals?.names ?? []) : []
+    // Find the conflicting objects first, so that only one Event is recorded.
+    if (refusal === undefined && problem !== undefined && conflicts?.of !== problem) return void findConflicts(problem)
+    const others = refusal === undefined ? (conflicts?.names ?? []) : []
     const named = others.length === 0 ? "" : `; other settings are in FRRConfiguration ${others.join(", ")}`
     const seen: FrrSeen = {
       sessions: new Map(watching?.sessions.values.values().map(({ id, session }) => [id, session])),
       announced: node?.announced ?? new Set(),
       ...(problem !== undefined && { problem: `${problem}${named}` }),
     }
-    if (isDeepStrictEqual(seen, told)) return
-    told = seen
+    if (isDeepStrictEqual(seen, lastPublished)) return
+    lastPublished = seen
     for (const listener of listeners) listener(seen)
   }
 
-  /** frr-k8s does not name the object that stands against ours. */
-  async function findRivals(of: string): Promise<void> {
-    rivals = { of, names: [] }
+  /** Lists the conflicting objects, because frr-k8s does not name them. */
+  async function findConflicts(of: string): Promise<void> {
+    conflicts = { of, names: [] }
     const listed = await cluster.request({ verb: "list", path, resource })
     const spec = desired?.spec
     const others = listed.ok ? listOf(objectAt(listed.value)["items"]).filter(isObject) : []
-    if (spec !== undefined) rivals = { of, names: frrConfigurationRivals(spec, name, others) }
-    tell()
+    if (spec !== undefined) conflicts = { of, names: findConflictingFrrConfigurations(spec, name, others) }
+    publish()
   }
 
   function writeSoon(): void {
@@ -158,7 +158,7 @@ export function frrK8sHost({
     const justWritten = nowMs - wroteAtMs < quietMs.afterWrite
     const { sinceMs = nowMs, calmMs = justWritten ? quietMs.afterWrite : quietMs.first } = burst ?? {}
     burst?.cancel()
-    const waitMs = Math.max(0, Math.min(calmMs, sinceMs + longestWaitMs - nowMs))
+    const waitMs = Math.max(0, Math.min(calmMs, sinceMs + maxDebounceMs - nowMs))
     const cancel = time.after(waitMs, () => {
       burst = undefined
       desired = wanted
@@ -177,7 +177,7 @@ export function frrK8sHost({
     },
     follow(changed) {
       listeners.add(changed)
-      if (told !== undefined) changed(told)
+      if (lastPublished !== undefined) changed(lastPublished)
       return { stop: () => void listeners.delete(changed) }
     },
   }
@@ -190,13 +190,13 @@ interface NodeState {
   readonly problem?: string
 }
 
-const longestProblem = 1000
+const maxProblemLength = 1000
 
 function nodeStateIn(object: JsonObject): NodeState {
   const { runningConfig, lastConversionResult, lastReloadResult } = objectAt(object, "status")
   const failed = (result: unknown): string | undefined => {
     const text = textOf(result).trim()
-    return text === "" || text === "success" ? undefined : text.slice(0, longestProblem)
+    return text === "" || text === "success" ? undefined : text.slice(0, maxProblemLength)
   }
   const [conversion, reload] = [failed(lastConversionResult), failed(lastReloadResult)]
   const problem =
@@ -227,7 +227,7 @@ function sessionIn(object: JsonObject): SessionState | undefined {
   return { id: neighbourId(at, textOf(vrf) || undefined), session: frrSession(textOf(bgpStatus), textOf(bfdStatus)) }
 }
 
-/** The API server adds defaults to what is written. */
+/** Compares two specs, ignoring the defaults that the API server adds. */
 export const isSameSpec = (present: unknown, wanted: FrrConfigurationSpec): boolean =>
   isDeepStrictEqual(withoutDefaults(present), withoutDefaults(wanted))
 

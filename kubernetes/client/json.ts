@@ -1,28 +1,33 @@
-/** Reading JSON that may be anything. None of these throws. */
+/** A JSON object of unknown shape. None of the accessors in this file throws. */
 
 export type JsonObject = Readonly<Record<string, unknown>>
 
+/** Returns true for an object that is not null or an array. */
 export const isObject = (value: unknown): value is JsonObject =>
   typeof value === "object" && value !== null && !Array.isArray(value)
 
 const nothing: JsonObject = {}
 
-/** The object at a path, empty when something on the way is missing or no object. */
+/** Returns the object at a path, or an empty object if there is none. */
 export function objectAt(value: unknown, ...path: string[]): JsonObject {
   let at = value
   for (const name of path) at = isObject(at) ? at[name] : undefined
   return isObject(at) ? at : nothing
 }
 
+/** Returns the value if it is an array, and `[]` otherwise. */
 export const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])
 
+/** Returns the value if it is a string, and `""` otherwise. */
 export const textOf = (value: unknown): string => (typeof value === "string" ? value : "")
 
+/** Returns the value if it is a number, and 0 otherwise. */
 export const numberOf = (value: unknown): number => (typeof value === "number" ? value : 0)
 
+/** Returns the strings in an array, or `[]` for any other value. */
 export const textsOf = (value: unknown): readonly string[] => listOf(value).filter((item) => typeof item === "string")
 
-/** Labels, annotations, selectors: entries whose value is no text are left out. */
+/** Returns the string-valued entries of an object, such as labels. */
 export function textMap(value: unknown): Readonly<Record<string, string>> {
   if (!isObject(value)) return {}
   return Object.fromEntries(
@@ -30,16 +35,17 @@ export function textMap(value: unknown): Readonly<Record<string, string>> {
   )
 }
 
-/** `{ name: text }` when it is a non-empty text, else nothing: for optional fields. */
+/** Returns `{ [name]: value }` for a non-empty string, and `{}` otherwise. */
 export function optionalText<Name extends string>(name: Name, value: unknown): { readonly [K in Name]?: string } {
   return typeof value === "string" && value !== "" ? ({ [name]: value } as { readonly [K in Name]?: string }) : {}
 }
 
+/** Returns `{ [name]: value }` for a boolean, and `{}` otherwise. */
 export function optionalFlag<Name extends string>(name: Name, value: unknown): { readonly [K in Name]?: boolean } {
   return typeof value === "boolean" ? ({ [name]: value } as { readonly [K in Name]?: boolean }) : {}
 }
 
-/** JSON or undefined; what is undefined is never JSON. */
+/** Parses JSON. Returns undefined if it is invalid. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)

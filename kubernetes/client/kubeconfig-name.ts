@@ -1,4 +1,4 @@
 import path from "node:path"
 
-/** For error messages. */
-export const nameOf = (files: readonly string[]): string => `kubeconfig ${files.join(path.delimiter)}`
+/** Names kubeconfig files in an error message. */
+export const describeKubeconfig = (files: readonly string[]): string => `kubeconfig ${files.join(path.delimiter)}`

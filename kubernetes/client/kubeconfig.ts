@@ -7,18 +7,18 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { authenticationFailure } from "./authentication.ts"
 import type { Credentials } from "./http.ts"
-import { nameOf } from "./kubeconfig-name.ts"
+import { describeKubeconfig } from "./kubeconfig-name.ts"
 import type { Login, PodPort } from "./login.ts"
 import { forwardPort } from "./port-forward.ts"
 import type { Time } from "./time.ts"
 import { proxyFromEnvironment } from "./proxy.ts"
 
-/** By kubeconfig files, merged as kubectl does. `wanted` is a context; absent: the current one. */
+/** Loads a login from kubeconfig files, merged as kubectl does. `wanted` overrides the current context. */
 export function kubeconfigLogin(files: readonly string[], wanted: string | undefined): Result<Login, string> {
   const found = readConfigs(files)
   if (!found.ok) return found
   const config = found.value
-  const chosen = chooseContext(config, wanted, nameOf(files))
+  const chosen = chooseContext(config, wanted, describeKubeconfig(files))
   if (!chosen.ok) return chosen
   config.clusters = config.clusters.map((cluster) => {
     const proxyUrl = cluster.proxyUrl || proxyFromEnvironment(cluster.server)
@@ -35,7 +35,7 @@ export function kubeconfigLogin(files: readonly string[], wanted: string | undef
   })
 }
 
-/** `Login.forward` of a Pod, whose other requests need nothing of this module. */
+/** Forwards a port with the Pod's ServiceAccount. */
 export function forwardFromPod(root: string, time: Time, at: PodPort): ReturnType<Login["forward"]> {
   const config = new KubeConfig()
   config.loadFromCluster(root)
@@ -56,7 +56,7 @@ async function credentialsOf(config: KubeConfig): Promise<Credentials> {
   return omitUndefined({ headers, tls: Object.fromEntries(set), proxy: proxied ? agent : undefined })
 }
 
-/** The first file that says something wins, as with kubectl. */
+/** Merges the files. As with kubectl, the first definition wins. */
 function readConfigs(files: readonly string[]): Result<KubeConfig, string> {
   const merged = new KubeConfig()
   const missing = <T extends { readonly name: string }>(have: readonly T[], more: readonly T[]) =>
@@ -86,10 +86,10 @@ function readConfig(file: string): Result<KubeConfig, string> {
     return err(`kubeconfig ${file} cannot be read (${code})`)
   }
   const lines = new LineCounter()
-  // Without the excerpt of the source: a kubeconfig is full of secrets.
+  // Errors must not quote the source, which contains secrets.
   const document = parseDocument(text, { prettyErrors: false, lineCounter: lines })
-  const [mistake] = document.errors
-  if (mistake) return err(`kubeconfig ${file} is not YAML: line ${lines.linePos(mistake.pos[0]).line}`)
+  const [syntaxError] = document.errors
+  if (syntaxError) return err(`kubeconfig ${file} is not YAML: line ${lines.linePos(syntaxError.pos[0]).line}`)
   const value: unknown = document.toJS()
   if (typeof value !== "object" || value === null || !("clusters" in value))
     return err(`kubeconfig ${file} names no clusters`)
@@ -100,8 +100,8 @@ function readConfig(file: string): Result<KubeConfig, string> {
     return ok(config)
   } catch (thrown) {
     // The library's own YAML parser quotes the source in its messages; its other errors name a field.
-    const said = thrown instanceof Error && thrown.name !== "YAMLException" ? thrown.message : "cannot be understood"
-    return err(`kubeconfig ${file}: ${said}`)
+    const reason = thrown instanceof Error && thrown.name !== "YAMLException" ? thrown.message : "cannot be understood"
+    return err(`kubeconfig ${file}: ${reason}`)
   }
 }
 
@@ -118,7 +118,7 @@ function chooseContext(config: KubeConfig, wanted: string | undefined, from: str
     return err(`${from}: context "${name}" names user "${context.user}", which is not there`)
   if (!URL.canParse(cluster.server))
     return err(`${from}: server "${cluster.server}" of cluster "${cluster.name}" is no URL`)
-  // The library wants this said for plain HTTP, where there is no TLS to verify.
+  // The library requires this setting for plain HTTP.
   if (cluster.server.startsWith("http:")) Object.assign(cluster, { skipTLSVerify: true })
   return ok(undefined)
 }

@@ -5,8 +5,8 @@ import type { ApiRequest, Cluster } from "./cluster.ts"
 export type LeaseAccess = { readonly yes: true } | { readonly yes: false; readonly reason: string }
 
 /**
- * Asked by doing it without effect (`dryRun`): a role that lets us do one of the three alone is of no use, and nothing
- * else says for sure. The error of the Result: the API server could not tell, ask again.
+ * Checks the rights to get, create and update the Lease by dry runs. An error means that the result is unknown, and the
+ * caller should retry.
  */
 export async function mayHoldLease(
   cluster: Pick<Cluster, "request">,
@@ -22,13 +22,13 @@ export async function mayHoldLease(
     { verb: "update", path: `${collection}/${name}`, query, body },
   ]
   for (const attempt of attempts) {
-    const answer = await cluster.request({ ...attempt, resource: "leases", signal })
-    if (answer.ok) continue
-    const { error } = answer
-    // 401: the API server does not know who asks, so it has not looked at the role.
+    const response = await cluster.request({ ...attempt, resource: "leases", signal })
+    if (response.ok) continue
+    const { error } = response
+    // With 401, the request never reached authorization.
     if (error.kind === "unreachable" || [401, 429].includes(error.status) || error.status >= 500)
       return err(error.message)
-    // It is there, or it is not, or our empty one is invalid: so much only those hear who may do it.
+    // Other statuses, such as 404, 409 and 422, imply that the request was authorized.
     if (error.status === 403) return ok({ yes: false, reason: error.message })
   }
   return ok({ yes: true })

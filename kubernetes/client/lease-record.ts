@@ -3,12 +3,12 @@ import { microTimestamp } from "./time.ts"
 
 /** A `coordination.k8s.io/v1` Lease as the election reads and writes it. */
 export interface LeaseRecord {
-  /** Empty: nobody, it was given up in order. */
+  /** Empty if the Lease was released. */
   readonly holder: string
   readonly durationMs: number
-  /** How often the lease began anew. */
+  /** The Lease's `leaseTransitions`. */
   readonly term: number
-  /** Whatever it is, a holder that lives changes it. Never compared with a clock of ours. */
+  /** Any change proves that the holder is alive. Its timestamps are never compared with our clock. */
   readonly spec: JsonObject
 }
 
@@ -22,17 +22,17 @@ export function leaseRecord(lease: JsonObject): LeaseRecord {
   }
 }
 
-export interface Claim {
+export interface LeaseClaim {
   readonly identity: string
   readonly durationMs: number
   readonly wallMs: number
-  /** Of a lease that goes on: as it was. */
+  /** Unchanged by a renewal. */
   readonly term: number
   readonly acquireTime: unknown
 }
 
-/** Seconds are all that the field holds; rounding up keeps others waiting, not us too sure. */
-export const claimed = ({ identity, durationMs, wallMs, term, acquireTime }: Claim): JsonObject => ({
+/** Builds the spec of a held Lease. The duration is rounded up to whole seconds, which is the safe direction. */
+export const claimedSpec = ({ identity, durationMs, wallMs, term, acquireTime }: LeaseClaim): JsonObject => ({
   holderIdentity: identity,
   leaseDurationSeconds: Math.ceil(durationMs / 1000),
   acquireTime,
@@ -40,8 +40,8 @@ export const claimed = ({ identity, durationMs, wallMs, term, acquireTime }: Cla
   leaseTransitions: term,
 })
 
-/** Given up: whoever sees it takes it at once. */
-export const released = (spec: JsonObject, wallMs: number): JsonObject => ({
+/** Builds the spec of a released Lease, which any candidate may take at once. */
+export const releasedSpec = (spec: JsonObject, wallMs: number): JsonObject => ({
   ...spec,
   holderIdentity: "",
   leaseDurationSeconds: 1,

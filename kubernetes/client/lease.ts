@@ -4,34 +4,33 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
 import { type JsonObject, objectAt } from "./json.ts"
-import { claimed, type LeaseRecord, leaseRecord, released } from "./lease-record.ts"
+import { claimedSpec, type LeaseRecord, leaseRecord, releasedSpec } from "./lease-record.ts"
 import type { Log } from "./log.ts"
 import { microTimestamp, pause, realTime, type Time } from "./time.ts"
 
 /**
- * Leader election as client-go does it. A candidate never compares clocks: it takes a lease over once it has not seen it
- * change for the lease's whole duration on its own monotonic clock. A leader counts from before it sent the renewal that
- * succeeded, and stops `renewDeadline` after that, so it is out before anybody else can be in: with 15 s and 10 s the
- * clocks may run at rates that differ by a fifth.
+ * Options for client-go's leader election algorithm. A candidate takes over when the Lease has not changed for
+ * `leaseDurationMs` on its own monotonic clock. A leader steps down `renewDeadlineMs` after it sent its last successful
+ * renewal. The defaults tolerate clock rates that differ by a fifth.
  */
 export interface ElectionOptions {
   readonly namespace: string
-  /** Of the Lease. */
+  /** The name of the Lease. */
   readonly name: string
-  /** Another one for every start of a process: who bears the holder's is taken for the holder. */
+  /** Must be unique for each process start. */
   readonly identity: string
-  /** What others wait before they take over. Default 15 s. */
+  /** How long candidates wait before they take over. Default 15 s. */
   readonly leaseDurationMs?: number
   /** A leader that could not renew for so long stops. Default 10 s. */
   readonly renewDeadlineMs?: number
-  /** Between two attempts. Default 2 s. */
+  /** Interval between attempts. Default 2 s. */
   readonly retryPeriodMs?: number
 }
 
 export interface ElectionHandlers {
-  /** We lead. `term` grows with every start, whoever it is. */
+  /** Leadership was acquired. `term` increases with every new leadership. */
   started(term: number): void
-  /** We lead no more, as of now. The lease is given up, or asked for again, when what this returns has resolved. */
+  /** Leadership was lost. The Lease is released or requested again only after the returned promise resolves. */
   stopped(reason: string): void | Promise<void>
 }
 
@@ -251,7 +250,7 @@ class Election {
     const previous = current ?? this.#observed
     const term = previous === undefined ? 0 : previous.record.term + (isSameTerm ? 0 : 1)
     const acquireTime = isSameTerm ? previous?.record.spec["acquireTime"] : microTimestamp(wallMs)
-    const spec = claimed({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
+    const spec = claimedSpec({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
     const body = current
       ? { ...current.lease, spec: { ...current.record.spec, ...spec } }
       : { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec }
@@ -263,7 +262,7 @@ class Election {
   async #release(): Promise<void> {
     if (this.#observed?.record.holder !== this.#options.identity) return
     const { lease, record } = this.#observed
-    await this.#request("update", { ...lease, spec: released(record.spec, this.#time.wallMs()) })
+    await this.#request("update", { ...lease, spec: releasedSpec(record.spec, this.#time.wallMs()) })
   }
 
   /** Sends a request, and remembers the Lease in the response. The timeout leaves time for a second request before the deadline. */

@@ -1,12 +1,15 @@
-/** A line longer than this is no watch event: etcd takes objects of some 1.5 MB. */
+/** Far above etcd's object size limit of about 1.5 MB. */
 const lineLimit = 16 * 1024 * 1024
 
-/** The lines of a watch stream. `heard` is called for every chunk. Throws when a line exceeds the limit. */
-export async function* lines(stream: AsyncIterable<Uint8Array>, heard: () => void): AsyncGenerator<string> {
+/**
+ * Splits a watch stream into lines, and calls `onChunk` for every chunk.
+ * @throws if a line exceeds the limit.
+ */
+export async function* readLines(stream: AsyncIterable<Uint8Array>, onChunk: () => void): AsyncGenerator<string> {
   const decoder = new TextDecoder()
   let rest = ""
   for await (const chunk of stream) {
-    heard()
+    onChunk()
     rest += decoder.decode(chunk, { stream: true })
     let start = 0
     for (let end = rest.indexOf("\n"); end >= 0; end = rest.indexOf("\n", start)) {
@@ -14,6 +17,6 @@ export async function* lines(stream: AsyncIterable<Uint8Array>, heard: () => voi
       start = end + 1
     }
     rest = rest.slice(start)
-    if (rest.length > lineLimit) throw new Error("a watch event without end")
+    if (rest.length > lineLimit) throw new Error("a watch event exceeds the size limit")
   }
 }

@@ -1,11 +1,11 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type Cluster, connectCluster } from "./cluster.ts"
-import { nameOf } from "./kubeconfig-name.ts"
+import { describeKubeconfig } from "./kubeconfig-name.ts"
 import type { Login } from "./login.ts"
 import { plainLogin } from "./plain-kubeconfig.ts"
-import { serviceAccount } from "./service-account.ts"
+import { serviceAccountLogin } from "./service-account.ts"
 import { realTime, type Time } from "./time.ts"
-import { homeConfig, usualConfig } from "./usual-config.ts"
+import { homeConfig, findDefaultConfig } from "./default-config.ts"
 import { proxyFromEnvironment } from "./proxy.ts"
 
 export interface LoadOptions {
@@ -14,25 +14,22 @@ export interface LoadOptions {
   /** Absent: the kubeconfig's current context. */
   readonly context?: string
   readonly time?: Time
-  /** Where the service account's files are looked for; empty is the real place. */
+  /** Path prefix of the ServiceAccount files, for tests. */
   readonly root?: string
 }
 
 // A credential plugin may wait for a person at a browser, but not for ever.
 const credentialTimeoutMs = 120_000
 
-/**
- * Finds out which API server to talk to and gets the credentials for it, without talking to it yet. Every failure is a
- * sentence that names the file, context or plugin.
- */
+/** Finds the API server and loads its credentials, without connecting. The error names the file, context or plugin. */
 export async function loadCluster(options: LoadOptions = {}): Promise<Result<Cluster, string>> {
   const time = options.time ?? realTime
   const found = await findLogin(options)
   if (!found.ok) return found
   const { login, from } = found.value
   try {
-    // Fetches tokens and certificates once, so that a broken plugin or a missing file is told here and not by every watch.
-    const failed = await within(time, credentialTimeoutMs, login.credentials())
+    // Loads the credentials once, so that a broken plugin or missing file fails here and not in every watch.
+    const failed = await timesOut(time, credentialTimeoutMs, login.credentials())
     if (failed) return err(`${from}: no credentials after ${credentialTimeoutMs / 1000} s`)
   } catch (thrown) {
     return err(`${from}: ${login.failure(thrown)}`)
@@ -42,17 +39,17 @@ export async function loadCluster(options: LoadOptions = {}): Promise<Result<Clu
 
 interface Found {
   readonly login: Login
-  /** For error messages. */
+  /** The source of the login, for error messages. */
   readonly from: string
 }
 
 async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promise<Result<Found, string>> {
   if (kubeconfig !== undefined) return byKubeconfig([kubeconfig], context)
-  const usual = usualConfig(root)
+  const usual = findDefaultConfig(root)
   if (usual === "pod") {
     const from = "the Pod's service account"
     if (context !== undefined) return err(`${from} has no context "${context}"; contexts are those of a kubeconfig`)
-    return ok({ login: serviceAccount(process.env, root), from })
+    return ok({ login: serviceAccountLogin(process.env, root), from })
   }
   if (usual !== undefined) return byKubeconfig(usual, context)
   return err(
@@ -60,19 +57,19 @@ async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promi
   )
 }
 
-/** The library for kubeconfigs takes 70 MB of memory and most of the time to start: who can, does without. */
+/** Avoids the kubeconfig library if possible, because it takes 70 MB and most of the start-up time. */
 async function byKubeconfig(files: readonly string[], context: string | undefined): Promise<Result<Found, string>> {
   const [file, ...others] = files
   const plain = file === undefined || others.length > 0 ? undefined : plainLogin(file, context)
   if (plain !== undefined && proxyFromEnvironment(plain.server) === undefined)
-    return ok({ login: plain, from: nameOf(files) })
+    return ok({ login: plain, from: describeKubeconfig(files) })
   const { kubeconfigLogin } = await import("./kubeconfig.ts")
   const login = kubeconfigLogin(files, context)
-  return login.ok ? ok({ login: login.value, from: nameOf(files) }) : login
+  return login.ok ? ok({ login: login.value, from: describeKubeconfig(files) }) : login
 }
 
-/** True when the time is up first. */
-async function within(time: Time, limitMs: number, work: Promise<unknown>): Promise<boolean> {
+/** Returns true if `work` does not complete within the limit. */
+async function timesOut(time: Time, limitMs: number, work: Promise<unknown>): Promise<boolean> {
   let cancel = () => {}
   const late = new Promise<boolean>((resolve) => {
     cancel = time.after(limitMs, () => resolve(true))

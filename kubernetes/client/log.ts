@@ -1,4 +1,4 @@
-/** Where this room's log lines go: a message in words, then fields. */
+/** A structured logger. */
 export interface Log {
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void
   info(message: string, fields?: Readonly<Record<string, unknown>>): void

@@ -4,15 +4,15 @@ import type { ApiFailure } from "./failure.ts"
 import type { Credentials } from "./http.ts"
 import type { Time } from "./time.ts"
 
-/** Which API server to talk to, and how to be let in: by a kubeconfig, or as the Pod that this is. */
+/** An API server and its credentials, from a kubeconfig or the Pod's ServiceAccount. */
 export interface Login {
   readonly server: string
   readonly context: string
-  /** The context's, when it names one. In a Pod: the Pod's. */
+  /** The namespace of the kubeconfig context, or of this Pod. */
   readonly namespace: string | undefined
-  /** Asked for each request, because tokens and certificates are replaced while we run. May throw. */
+  /** Called for each request, because tokens and certificates rotate. Rejects if they cannot be loaded. */
   credentials(): Promise<Credentials>
-  /** What `credentials` threw, as a sentence without secrets. */
+  /** Formats an error of `credentials` without secrets. */
   failure(thrown: unknown): string
   forward(time: Time, at: PodPort): Promise<Result<Duplex, ApiFailure>>
 }

@@ -10,16 +10,16 @@ import { backOffMs, pause, realTime, type Time } from "./time.ts"
 export interface MemberlistSecret {
   readonly namespace: string
   readonly name: string
-  /** The controller's own: the Secret goes with it. */
+  /** The controller's Deployment, which owns the Secret. */
   readonly deployment: string
 }
 
 const attempts = 6
-const permanent = (error: ApiFailure) => error.kind === "refused" && error.status < 500 && error.status !== 429
+const isPermanent = (error: ApiFailure) => error.kind === "refused" && error.status < 500 && error.status !== 429
 
 /**
- * The key that the speakers encrypt their gossip with, made once and never changed: 16 random bytes as unpadded base64
- * under `secretkey`, as MetalLB makes it. What the server refuses for good is an error in words; the rest is tried again.
+ * Creates the gossip Secret if it is missing. As in MetalLB, `secretkey` is 16 random bytes in unpadded base64.
+ * Transient errors are retried.
  */
 export async function ensureMemberlistSecret(
   cluster: Pick<Cluster, "request">,
@@ -28,21 +28,21 @@ export async function ensureMemberlistSecret(
 ): Promise<Result<"present" | "created", string>> {
   const { path, resource } = secrets(namespace)
 
-  // By a list, because a role may name the Secret that is not there yet only in that way.
+  // Uses a list, which is the verb that a role restricted to this Secret grants.
   const query = { fieldSelector: `metadata.name=${name}` }
-  const listed = await persistently({ verb: "list", path, resource, query })
+  const listed = await requestWithRetries({ verb: "list", path, resource, query })
   if (!listed.ok) return failure("read", listed.error)
   if (listOf(objectAt(listed.value)["items"]).length > 0) return ok("present")
   if (deployment === "")
     return err(`the memberlist Secret ${namespace}/${name} is to be made: its Deployment has no name`)
 
   const owners = `/apis/apps/v1/namespaces/${namespace}/deployments/${deployment}`
-  const owner = await persistently({ verb: "get", path: owners, resource: "deployments" })
+  const owner = await requestWithRetries({ verb: "get", path: owners, resource: "deployments" })
   if (!owner.ok) return err(`cannot read Deployment ${namespace}/${deployment}: ${owner.error.message}`)
 
   const secretkey = randomBytes(16).toString("base64").replace(/=+$/, "")
   const uid = uidOf(objectAt(owner.value))
-  const created = await persistently({
+  const created = await requestWithRetries({
     verb: "create",
     path,
     resource,
@@ -58,7 +58,7 @@ export async function ensureMemberlistSecret(
     },
   })
   if (created.ok) return ok("created")
-  // Another replica was faster, or our own attempt had come through without an answer.
+  // Another replica was faster, or the response to an earlier attempt was lost.
   if (created.error.kind === "refused" && created.error.reason === "AlreadyExists") return ok("present")
   return failure("create", created.error)
 
@@ -66,11 +66,11 @@ export async function ensureMemberlistSecret(
     return err(`cannot ${verb} the memberlist Secret ${namespace}/${name}: ${error.message}`)
   }
 
-  async function persistently(request: ApiRequest): Promise<Result<unknown, ApiFailure>> {
+  async function requestWithRetries(request: ApiRequest): Promise<Result<unknown, ApiFailure>> {
     for (let attempt = 0; ; attempt++) {
-      const answer = await cluster.request(request)
-      if (answer.ok || permanent(answer.error) || attempt === attempts - 1) return answer
-      const retryAfterMs = answer.error.kind === "refused" ? (answer.error.retryAfterMs ?? 0) : 0
+      const response = await cluster.request(request)
+      if (response.ok || isPermanent(response.error) || attempt === attempts - 1) return response
+      const retryAfterMs = response.error.kind === "refused" ? (response.error.retryAfterMs ?? 0) : 0
       const waitMs = Math.max(retryAfterMs, backOffMs(attempt, time.random()))
       await pause(time, waitMs, new AbortController().signal)
     }

@@ -1,9 +1,11 @@
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "./json.ts"
 
+/** Returns `metadata.resourceVersion`, or an empty string. */
 export const versionOf = (object: JsonObject) => textOf(objectAt(object, "metadata")["resourceVersion"])
+/** Returns `metadata.uid`, or an empty string. */
 export const uidOf = (object: JsonObject) => textOf(objectAt(object, "metadata")["uid"])
 
-/** Versions of one resource are decimal numbers that grow (Kubernetes KEP 5504). */
+/** Compares two resourceVersions of one resource, which are increasing decimal numbers (KEP 5504). */
 export function isAtLeast(version: string, other: string): boolean {
   return version.length === other.length ? version >= other : version.length > other.length
 }
@@ -15,10 +17,7 @@ export interface OwnerReference {
   readonly uid: string
 }
 
-/**
- * The owner references that an object of ours should have, or undefined when it has them. Other Pods, which were here
- * before us, go: the object shall live exactly as long as its present author.
- */
+/** Returns the owner references with `owner` as the only Pod, or undefined if no change is needed. */
 export function ownedBy(present: unknown, owner: OwnerReference | undefined): readonly unknown[] | undefined {
   if (owner === undefined) return undefined
   const references = listOf(present).filter(isObject)

@@ -5,28 +5,30 @@ import { objectAt } from "./json.ts"
 import type { Log } from "./log.ts"
 import { type OwnerReference, uidOf } from "./metadata.ts"
 
-type Answer = Result<OwnerReference | undefined, ApiFailure>
+type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
 
-/** Our own Pod as an owner: what we write goes with it. Undefined when we run in no Pod. */
-export type OwnPod = (signal: AbortSignal) => Promise<Answer>
+/** Returns an owner reference to this Pod, or undefined outside a Pod. */
+export type OwnPod = (signal: AbortSignal) => Promise<OwnerResult>
 
-/** Asks once, when it is first needed; a failure is asked again the next time. */
+/** Reads the Pod on first use, and caches a successful result. */
 export function ownPod(cluster: Cluster, namespace: string, podName: string | undefined, log: Log): OwnPod {
   if (podName === undefined || podName === "") return async () => ok(undefined)
-  let known: Promise<Answer> | undefined
+  let known: Promise<OwnerResult> | undefined
   return async (signal) => {
-    known ??= ask(podName, signal)
-    const answer = await known
-    if (!answer.ok) known = undefined
-    return answer
+    known ??= readPod(podName, signal)
+    const response = await known
+    if (!response.ok) known = undefined
+    return response
   }
 
-  async function ask(name: string, signal: AbortSignal): Promise<Answer> {
+  async function readPod(name: string, signal: AbortSignal): Promise<OwnerResult> {
     const path = `/api/v1/namespaces/${namespace}/pods/${name}`
     const got = await cluster.request({ verb: "get", path, resource: "pods", signal })
     if (got.ok) return ok({ apiVersion: "v1", kind: "Pod", name, uid: uidOf(objectAt(got.value)) })
     if (got.error.kind === "unreachable" || got.error.status !== 404) return got
-    log.warn(`there is no Pod ${namespace}/${name}: what we write will have no owner, and stay when we are gone`)
+    log.warn(
+      `there is no Pod ${namespace}/${name}: status objects will have no owner, and will not be garbage-collected`,
+    )
     return ok(undefined)
   }
 }

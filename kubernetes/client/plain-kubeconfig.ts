@@ -16,9 +16,8 @@ const plainCluster = [
 const plainUser = ["client-certificate", "client-certificate-data", "client-key", "client-key-data", "token"]
 
 /**
- * A kubeconfig that has its credentials written down, as certificates or a token. It needs no library for plugins and
- * proxies, which takes longer to load than everything else together. Undefined for every other one, and for one that is
- * wrong: the library's way says in which way.
+ * Loads a kubeconfig with a static token or certificates, without the slow client library. Returns undefined for any
+ * other or an invalid kubeconfig, which the library then handles.
  */
 export function plainLogin(file: string, wanted: string | undefined): Login | undefined {
   const config = readObject(file)
@@ -68,7 +67,7 @@ export function plainLogin(file: string, wanted: string | undefined): Login | un
     async forward(time, at) {
       const { kubeconfigLogin } = await import("./kubeconfig.ts")
       const login = kubeconfigLogin([file], wanted)
-      // It was sound when this login was made.
+      // The file was valid when this login was created.
       if (!login.ok) throw new Error(login.error)
       return login.value.forward(time, at)
     },

@@ -4,13 +4,13 @@ import type { Cluster } from "./cluster.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
-import { failedBy, type Reconciled, startReconciler } from "./reconciler.ts"
+import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { pause, type Time, timestamp } from "./time.ts"
 
-/** Why a Pod is not ready: we said so, not its kubelet. */
+/** The reason in the Ready condition of a fenced Pod. */
 export const deadNodeReason = "TroupeNodeIsDead"
 
-const atATime = 16
+const maxParallelWrites = 16
 /**
  * Kubernetes writes the EndpointSlices of several Services at the same time. Without this pause, a Pod that was written later
  * could reach kube-proxy first.
@@ -30,21 +30,21 @@ type Change = (pod: JsonObject) => JsonObject | undefined
  * Takes the Pods of a dead node out of the endpoints of Services, and back again. Kubernetes does the same, later: its node
  * controller sets the condition `Ready` of these Pods to False. Nothing is deleted, evicted or tainted.
  */
-export function podReadiness(
+export function createPodReadinessWriter(
   cluster: Cluster,
   services: () => ReadonlyMap<string, FencedService>,
   log: Log,
   time: Time,
 ) {
   const reconciler = startReconciler({ what: "readiness of Pods", workers: 2, reconcile, log, time })
-  const wishes = new Map<string, "not-ready" | "as-they-are">()
+  const desiredByNode = new Map<string, "not-ready" | "as-they-are">()
 
-  async function reconcile(node: string, signal: AbortSignal): Promise<Reconciled> {
-    const wish = wishes.get(node)
-    if (wish === undefined) return { kind: "done", wrote: false }
+  async function reconcile(node: string, signal: AbortSignal): Promise<ReconcileResult> {
+    const desired = desiredByNode.get(node)
+    if (desired === undefined) return { kind: "done", wrote: false }
     const query = { fieldSelector: `spec.nodeName=${node}`, resourceVersion: 0 }
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
-    if (!listed.ok) return failedBy(listed.error)
+    if (!listed.ok) return toReconcileResult(listed.error)
     const pods = listOf(objectAt(listed.value)["items"]).filter(isObject)
     // kube-proxy takes in the first change of endpoints at once, and the next ones a second later. So Pods behind
     // Services of type LoadBalancer come first.
@@ -52,14 +52,14 @@ export function podReadiness(
     const { first = [], then = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "first" : "then",
     )
-    const change = wish === "not-ready" ? notReady : readyAgain
+    const change = desired === "not-ready" ? notReady : readyAgain
     const early = await writeAll(first, change, signal)
     if (early.kind !== "done") return early
-    const isReady = wish === "as-they-are"
+    const isReady = desired === "as-they-are"
     const earlySlices = await writeEndpoints(first, isReady, signal)
     // Also if nothing was written: another controller may have written these Pods a moment ago.
-    if (wish === "not-ready" && first.length > 0) await pause(time, headStartMs, signal)
-    if (wishes.get(node) !== wish) return early
+    if (desired === "not-ready" && first.length > 0) await pause(time, headStartMs, signal)
+    if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(then, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(then, isReady, signal)
@@ -68,11 +68,11 @@ export function podReadiness(
     if (failure?.kind === "failed" && failure.lasting)
       log.warn("cannot update EndpointSlices", { node, reason: failure.reason })
     else if (failure !== undefined) return failure
-    if (isReady && wishes.get(node) === wish) wishes.delete(node)
+    if (isReady && desiredByNode.get(node) === desired) desiredByNode.delete(node)
     return { kind: "done", wrote: early.wrote || late.wrote }
   }
 
-  function writeEndpoints(all: readonly JsonObject[], isReady: boolean, signal: AbortSignal): Promise<Reconciled> {
+  function writeEndpoints(all: readonly JsonObject[], isReady: boolean, signal: AbortSignal): Promise<ReconcileResult> {
     const pods = isReady
       ? all.filter((pod) => (readyAgain(pod) ?? conditionOf(pod, "Ready"))?.["status"] === "True")
       : all
@@ -80,17 +80,17 @@ export function podReadiness(
     return setEndpointReadiness(cluster, { pods, isReady, followsReadiness }, signal)
   }
 
-  async function writeAll(pods: readonly JsonObject[], change: Change, signal: AbortSignal): Promise<Reconciled> {
+  async function writeAll(pods: readonly JsonObject[], change: Change, signal: AbortSignal): Promise<ReconcileResult> {
     const changes = pods.flatMap((pod) => {
       const ready = change(pod)
       return ready === undefined ? [] : [{ pod, ready }]
     })
-    for (let i = 0; i < changes.length; i += atATime) {
-      const written = await Promise.all(changes.slice(i, i + atATime).map((one) => write(one, signal)))
-      for (const answer of written) {
+    for (let i = 0; i < changes.length; i += maxParallelWrites) {
+      const written = await Promise.all(changes.slice(i, i + maxParallelWrites).map((one) => write(one, signal)))
+      for (const response of written) {
         // A Pod that is gone needs no condition.
-        if (!answer.ok && !(answer.error.kind === "refused" && answer.error.status === 404))
-          return failedBy(answer.error)
+        if (!response.ok && !(response.error.kind === "refused" && response.error.status === 404))
+          return toReconcileResult(response.error)
       }
     }
     return { kind: "done", wrote: changes.length > 0 }
@@ -111,14 +111,14 @@ export function podReadiness(
 
   return {
     reconciler,
-    /** `not-ready`: requests go elsewhere. `as-they-are`: what we wrote is taken back. */
-    wish(node: string, wish: "not-ready" | "as-they-are"): void {
-      if (wishes.get(node) === wish) return
-      wishes.set(node, wish)
+    /** `not-ready` fences the node's Pods, and `as-they-are` reverts that. */
+    desire(node: string, desired: "not-ready" | "as-they-are"): void {
+      if (desiredByNode.get(node) === desired) return
+      desiredByNode.set(node, desired)
       reconciler.want(node)
     },
     forget(): void {
-      wishes.clear()
+      desiredByNode.clear()
       reconciler.forget()
     },
   }
@@ -147,7 +147,7 @@ function notReady(pod: JsonObject): JsonObject | undefined {
   return { status: "False", reason: deadNodeReason, message: "speakers of other nodes find this Pod's node dead" }
 }
 
-/** Only what we wrote. A Pod whose containers are not ready stays as it is. */
+/** Reverts only our own condition, and only if the containers are ready. */
 function readyAgain(pod: JsonObject): JsonObject | undefined {
   if (conditionOf(pod, "Ready")?.["reason"] !== deadNodeReason) return undefined
   if (conditionOf(pod, "ContainersReady")?.["status"] !== "True") return undefined

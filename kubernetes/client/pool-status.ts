@@ -1,21 +1,18 @@
 import type { PoolStatus } from "../../config/cluster-api.ts"
 import type { Cluster } from "./cluster.ts"
-import { custom } from "./collections.ts"
+import { metallbCollection } from "./collections.ts"
 import { type JsonObject, objectAt, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
-import { failedBy, type Reconciled, type Reconciler, startReconciler } from "./reconciler.ts"
+import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import type { Time } from "./time.ts"
 
 const counters = ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"] as const
-const rememberedPools = 10_000
+const maxPools = 10_000
 
-/**
- * Keeps the counters in the status of IPAddressPools. One PUT of the whole object: MetalLB's role for the controller may
- * update that status, not patch it.
- */
+/** Reconciles the counters in the status of IPAddressPools. Uses PUT, because MetalLB's role does not allow a patch. */
 export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, time: Time) {
-  const wishes = new Map<string, PoolStatus>()
-  const { path, resource } = custom(namespace, "ipaddresspools", "IPAddressPool")
+  const desiredByPool = new Map<string, PoolStatus>()
+  const { path, resource } = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
   const reconciler: Reconciler = startReconciler({
     what: "statuses of pools",
     workers: 2,
@@ -24,18 +21,18 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
     time,
   })
 
-  async function reconcile(name: string, signal: AbortSignal): Promise<Reconciled> {
-    const wish = wishes.get(name)
-    if (wish === undefined) return { kind: "done", wrote: false }
+  async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
+    const desired = desiredByPool.get(name)
+    if (desired === undefined) return { kind: "done", wrote: false }
     const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, exact: true, signal })
     if (!got.ok) {
-      // Made again, it is seen again, and the wish still holds.
+      // If the pool is recreated, the watch requeues it.
       const gone = got.error.kind === "refused" && got.error.status === 404
-      return gone ? { kind: "done", wrote: false } : failedBy(got.error)
+      return gone ? { kind: "done", wrote: false } : toReconcileResult(got.error)
     }
     const pool = objectAt(got.value)
-    if (holds(pool, wish, (present, wanted) => present === wanted)) return { kind: "done", wrote: false }
-    const { name: _, ...status } = wish
+    if (hasStatus(pool, desired, (present, wanted) => present === wanted)) return { kind: "done", wrote: false }
+    const { name: _, ...status } = desired
     const put = await cluster.request({
       verb: "update",
       path: `${path}/${name}/status`,
@@ -43,36 +40,39 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
       body: { ...pool, status },
       signal,
     })
-    return put.ok ? { kind: "done", wrote: true } : failedBy(put.error)
+    return put.ok ? { kind: "done", wrote: true } : toReconcileResult(put.error)
   }
 
   return {
     reconciler,
     write(status: PoolStatus): void {
-      wishes.delete(status.name)
-      wishes.set(status.name, status)
-      const [oldest] = wishes.keys()
-      if (wishes.size > rememberedPools && oldest !== undefined) wishes.delete(oldest)
+      desiredByPool.delete(status.name)
+      desiredByPool.set(status.name, status)
+      const [oldest] = desiredByPool.keys()
+      if (desiredByPool.size > maxPools && oldest !== undefined) desiredByPool.delete(oldest)
       reconciler.want(status.name)
     },
-    /** The watch shows this pool. Its numbers are not exact, so a small difference in a huge one passes. */
+    /**
+     * Requeues a pool whose watched status differs. Watched numbers are rounded above 2⁵³, so tiny differences go
+     * unnoticed.
+     */
     seen(pool: JsonObject): void {
       const name = textOf(objectAt(pool, "metadata")["name"])
-      const wish = wishes.get(name)
-      if (wish !== undefined && !holds(pool, wish, (present, wanted) => Number(present) === Number(wanted)))
+      const desired = desiredByPool.get(name)
+      if (desired !== undefined && !hasStatus(pool, desired, (present, wanted) => Number(present) === Number(wanted)))
         reconciler.add(name)
     },
     forget(): void {
-      wishes.clear()
+      desiredByPool.clear()
       reconciler.forget()
     },
   }
 }
 
-function holds(pool: JsonObject, wish: PoolStatus, same: (present: bigint, wanted: bigint) => boolean): boolean {
+function hasStatus(pool: JsonObject, desired: PoolStatus, same: (present: bigint, wanted: bigint) => boolean): boolean {
   const status = objectAt(pool, "status")
   return counters.every((name) => {
     const present = status[name]
-    return (typeof present === "bigint" || Number.isInteger(present)) && same(BigInt(present as number), wish[name])
+    return (typeof present === "bigint" || Number.isInteger(present)) && same(BigInt(present as number), desired[name])
   })
 }

@@ -8,22 +8,22 @@ import type { Time } from "./time.ts"
 const openWithinMs = 10_000
 
 /**
- * One TCP connection to a port of a Pod, through the API server: as the Pod's own loopback sees it, so that what listens
- * on 127.0.0.1 answers. Closing the stream closes it.
+ * Opens one TCP connection to a Pod's loopback address through the API server. Closing the stream closes the
+ * connection.
  */
 export async function forwardPort(config: KubeConfig, time: Time, at: PodPort): Promise<Result<Duplex, ApiFailure>> {
   const { namespace, pod, port } = at
   const input = new PassThrough()
   const output = new PassThrough()
-  const faults = new PassThrough()
-  let fault: string | undefined
-  faults.on("data", (text: Buffer) => {
-    fault ??= String(text).trim().slice(0, 500)
-    output.destroy(new Error(fault))
+  const errors = new PassThrough()
+  let firstError: string | undefined
+  errors.on("data", (text: Buffer) => {
+    firstError ??= String(text).trim().slice(0, 500)
+    output.destroy(new Error(firstError))
   })
-  // The error may come before anybody reads the stream, and Node ends the process for an error without a listener.
+  // An error before the first read must not be unhandled.
   output.on("error", () => undefined)
-  const opening = new PortForward(config).portForward(namespace, pod, [port], output, faults, input).then(
+  const opening = new PortForward(config).portForward(namespace, pod, [port], output, errors, input).then(
     (socket) => ok(typeof socket === "function" ? socket() : socket),
     // The library's error event; its message names the status and no credential.
     (thrown: unknown) =>
@@ -35,7 +35,7 @@ export async function forwardPort(config: KubeConfig, time: Time, at: PodPort): 
         ),
       ),
   )
-  const opened = await inTime(time, opening)
+  const opened = await withTimeout(time, opening)
   if (opened === undefined) {
     void opening.then((late) => late.ok && late.value?.close())
     return err(unreachable(`port ${port} of Pod ${namespace}/${pod}: no answer within ${openWithinMs / 1000} s`))
@@ -43,9 +43,9 @@ export async function forwardPort(config: KubeConfig, time: Time, at: PodPort): 
   if (!opened.ok) return opened
   const socket = opened.value
   if (!socket) return err(unreachable(`port ${port} of Pod ${namespace}/${pod}: no connection`))
-  if (fault !== undefined) {
+  if (firstError !== undefined) {
     socket.close()
-    return err(unreachable(`port ${port} of Pod ${namespace}/${pod}: ${fault}`))
+    return err(unreachable(`port ${port} of Pod ${namespace}/${pod}: ${firstError}`))
   }
   socket.addEventListener("close", () => output.end(), { once: true })
   const stream = Duplex.from({ writable: input, readable: output })
@@ -53,7 +53,7 @@ export async function forwardPort(config: KubeConfig, time: Time, at: PodPort): 
   return ok(stream)
 }
 
-function inTime<T>(time: Time, work: Promise<T>): Promise<T | undefined> {
+function withTimeout<T>(time: Time, work: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve) => {
     const cancel = time.after(openWithinMs, () => resolve(undefined))
     void work.then((value) => {

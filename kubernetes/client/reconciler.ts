@@ -5,24 +5,24 @@ import type { Log } from "./log.ts"
 import { backOffMs, type Time } from "./time.ts"
 
 /**
- * A queue of keys without duplicates, and a few workers that make each of them true. A key that fails is tried again for
- * ever, later and later; one that has to be restored again and again, because somebody undoes it, waits as well.
+ * A deduplicating work queue with workers, as in controller-runtime. Failed keys are retried with exponential back-off.
+ * So are keys that another writer keeps reverting.
  */
 export interface Reconciler {
-  /** Something else is wanted: makes it true soon. Does not shorten the wait of a key that fails. */
+  /** Enqueues a key whose desired state has changed. Does not shorten a back-off after failures. */
   want(key: string): void
-  /** The object may have changed: looks whether it is still as wanted, and restores it if not. */
+  /** Enqueues a key whose actual state may have changed. */
   add(key: string): void
   counts(): ReconcilerCounts
-  /** Drops what waits and what is under way. */
+  /** Drops queued work and aborts running work. */
   forget(): void
   stop(): Promise<void>
 }
 
 export interface ReconcilerCounts {
-  /** Ready to be worked on, now. */
+  /** Keys that are ready for a worker. */
   readonly depth: number
-  /** Waiting out a failure, a fight with another writer, or for the watch, now. */
+  /** Keys in back-off or scheduled for later. */
   readonly delayed: number
   readonly active: number
   readonly rounds: number
@@ -33,37 +33,37 @@ export interface ReconcilerCounts {
   readonly work: WorkCounts
 }
 
-export type Reconciled =
-  /** `againMs`: to look once more, whatever happens. */
+export type ReconcileResult =
+  /** `againMs` requeues the key after this delay. */
   | { readonly kind: "done"; readonly wrote: boolean; readonly againMs?: number }
-  /** Somebody wrote it first, or took it away. */
+  /** Another writer changed or deleted the object. */
   | { readonly kind: "conflict" }
-  /** `lasting`: asking again soon will not help. */
+  /** `lasting` marks an error that a quick retry cannot fix. */
   | { readonly kind: "failed"; readonly reason: string; readonly lasting: boolean; readonly retryAfterMs?: number }
 
 export interface ReconcilerOptions {
-  /** For the log: `statuses of pools`. */
+  /** Names the objects in log messages, such as `statuses of pools`. */
   readonly what: string
   readonly workers: number
-  readonly reconcile: (key: string, signal: AbortSignal) => Promise<Reconciled>
+  readonly reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult>
   readonly log: Log
   readonly time: Time
 }
 
-/** What is remembered of a key's past. */
-interface Past {
+/** The back-off state of a key. */
+interface BackOffState {
   failures: number
-  /** How often in a row it was written although nothing else was wanted: somebody had undone it. */
+  /** Consecutive writes that only repaired another writer's change. */
   restored: number
   lastRestoredMs: number
-  /** Not to be begun before. */
+  /** End of the back-off after failures. */
   failedUntilMs: number
-  /** Not to be restored before. */
+  /** End of the back-off after repeated repairs. */
   undoneUntilMs: number
 }
 
-const rememberedKeys = 10_000
-// So many in a row are ordinary life; each one more doubles the wait.
+const maxBackOffKeys = 10_000
+// Each consecutive repair beyond this number doubles the delay.
 const freeRestores = 8
 const quietMs = 60_000
 const lastingCapMs = 300_000
@@ -74,9 +74,9 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
   const delayed = new Map<string, { readonly atMs: number; readonly cancel: () => void }>()
   const active = new Set<string>()
   const dirty = new Set<string>()
-  /** Something else is wanted than what was written last. */
+  /** Keys whose desired state has changed since their last write. */
   const wanted = new Set<string>()
-  const pasts = new Map<string, Past>()
+  const backOffs = new Map<string, BackOffState>()
   const running = new Set<Promise<void>>()
   const failing = new Set<string>()
   const reasons = new Set<string>()
@@ -94,21 +94,21 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
   function add(key: string): void {
     if (stopped) return
     if (active.has(key)) return void dirty.add(key)
-    const { failedUntilMs = 0, undoneUntilMs = 0 } = pasts.get(key) ?? {}
+    const { failedUntilMs = 0, undoneUntilMs = 0 } = backOffs.get(key) ?? {}
     const waitMs = Math.max(failedUntilMs, wanted.has(key) ? 0 : undoneUntilMs) - time.monotonicMs()
-    if (waitMs > 0) return later(key, waitMs)
+    if (waitMs > 0) return requeueAfter(key, waitMs)
     delayed.get(key)?.cancel()
     delayed.delete(key)
     ready.add(key)
     meter.add(key)
-    // Not in the caller's turn: a burst of wishes is one round.
+    // Deferred, so that a burst of changes causes one reconcile.
     queueMicrotask(pump)
   }
 
-  function later(key: string, delayMs: number): void {
+  function requeueAfter(key: string, delayMs: number): void {
     const atMs = time.monotonicMs() + delayMs
     const before = delayed.get(key)
-    // A look that is due tomorrow does not hold up one that is due in half a minute.
+    // The earlier of two scheduled times wins.
     if (ready.has(key) || (before !== undefined && before.atMs <= atMs)) return
     before?.cancel()
     const cancel = time.after(delayMs, () => {
@@ -142,43 +142,49 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
     pump()
   }
 
-  async function attempt(key: string, signal: AbortSignal): Promise<Reconciled> {
+  async function attempt(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     counts.rounds++
     try {
       return await reconcile(key, signal)
     } catch (error) {
       log.error(`writing the ${what} failed`, { key, error })
-      return { kind: "failed", reason: "an error of our own", lasting: true }
+      return { kind: "failed", reason: "internal error", lasting: true }
     }
   }
 
-  function settle(key: string, result: Reconciled, restoring: boolean): void {
-    const past = pasts.get(key) ?? { failures: 0, restored: 0, lastRestoredMs: 0, failedUntilMs: 0, undoneUntilMs: 0 }
+  function settle(key: string, result: ReconcileResult, restoring: boolean): void {
+    const backOff = backOffs.get(key) ?? {
+      failures: 0,
+      restored: 0,
+      lastRestoredMs: 0,
+      failedUntilMs: 0,
+      undoneUntilMs: 0,
+    }
     const nowMs = time.monotonicMs()
     if (result.kind === "done") {
-      past.failures = 0
+      backOff.failures = 0
       recovered(key)
       if (result.wrote) {
         counts.writes++
         if (restoring) {
-          past.restored = nowMs - past.lastRestoredMs > quietMs ? 1 : past.restored + 1
-          past.lastRestoredMs = nowMs
-          const beyond = past.restored - freeRestores
-          if (beyond > 0) past.undoneUntilMs = nowMs + backOffMs(beyond, time.random())
+          backOff.restored = nowMs - backOff.lastRestoredMs > quietMs ? 1 : backOff.restored + 1
+          backOff.lastRestoredMs = nowMs
+          const beyond = backOff.restored - freeRestores
+          if (beyond > 0) backOff.undoneUntilMs = nowMs + backOffMs(beyond, time.random())
         }
       }
-      if (result.againMs !== undefined) later(key, result.againMs)
+      if (result.againMs !== undefined) requeueAfter(key, result.againMs)
     } else {
       counts.retries++
       if (!restoring) wanted.add(key)
       const capMs = result.kind === "failed" && result.lasting ? lastingCapMs : undefined
-      const waitMs = backOffMs(past.failures++, time.random(), capMs)
+      const waitMs = backOffMs(backOff.failures++, time.random(), capMs)
       const atLeastMs = result.kind === "failed" ? (result.retryAfterMs ?? 0) : 0
-      past.failedUntilMs = nowMs + Math.max(waitMs, atLeastMs)
+      backOff.failedUntilMs = nowMs + Math.max(waitMs, atLeastMs)
       if (result.kind === "failed") failed(key, result.reason)
-      later(key, past.failedUntilMs - nowMs)
+      requeueAfter(key, backOff.failedUntilMs - nowMs)
     }
-    remember(key, past)
+    remember(key, backOff)
   }
 
   function failed(key: string, reason: string): void {
@@ -194,18 +200,18 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
     log.info(`the ${what} can be written again`)
   }
 
-  function remember(key: string, past: Past): void {
-    pasts.delete(key)
-    if (past.failures > 0 || past.restored > 0) pasts.set(key, past)
-    const [oldest] = pasts.keys()
-    if (pasts.size > rememberedKeys && oldest !== undefined) pasts.delete(oldest)
+  function remember(key: string, backOff: BackOffState): void {
+    backOffs.delete(key)
+    if (backOff.failures > 0 || backOff.restored > 0) backOffs.set(key, backOff)
+    const [oldest] = backOffs.keys()
+    if (backOffs.size > maxBackOffKeys && oldest !== undefined) backOffs.delete(oldest)
   }
 
   function forget(): void {
     current.abort()
     current = new AbortController()
     for (const { cancel } of delayed.values()) cancel()
-    for (const set of [ready, delayed, dirty, wanted, pasts, failing, reasons]) set.clear()
+    for (const set of [ready, delayed, dirty, wanted, backOffs, failing, reasons]) set.clear()
     meter.drop()
   }
 
@@ -229,15 +235,15 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
   }
 }
 
-function resultOf(result: Reconciled): WorkResult {
+function resultOf(result: ReconcileResult): WorkResult {
   if (result.kind !== "done") return "error"
   return result.againMs === undefined ? "success" : "requeue_after"
 }
 
-/** What a refused or failed request means for the key that it was made for. */
-export function failedBy(error: ApiFailure): Reconciled {
+/** Converts a failed request to a reconcile result. */
+export function toReconcileResult(error: ApiFailure): ReconcileResult {
   if (error.kind === "unreachable") return { kind: "failed", reason: error.message, lasting: false }
-  // A kind that is not installed is 404 too; whoever watches it has said so.
+  // A missing CRD also gives 404, and its watch logs that.
   if (error.status === 409 || error.status === 404) return { kind: "conflict" }
   const { status, message, retryAfterMs } = error
   const lasting = status < 500 && status !== 408 && status !== 429

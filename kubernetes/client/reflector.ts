@@ -1,10 +1,10 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
-import { type Copy, type Entry, emptyCopy, keyOf } from "./copy.ts"
+import { type ObjectCache, type CacheEntry, createObjectCache, keyOf } from "./object-cache.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, numberOf, objectAt, parseJson, textOf } from "./json.ts"
-import { lines } from "./lines.ts"
+import { readLines } from "./lines.ts"
 import { isFailover } from "./shared-connection.ts"
 import { backOffMs, pause, type Time } from "./time.ts"
 
@@ -54,7 +54,7 @@ export class Reflector<T> {
   readonly #collection: Collection
   readonly #on: ReflectorEvents<T>
   readonly #time: Time
-  readonly #cache: Copy<T>
+  readonly #cache: ObjectCache<T>
   readonly #stopped = new AbortController()
   readonly #finished: Promise<void>
   /** Where the next watch starts. Undefined if a list is needed first. */
@@ -74,7 +74,7 @@ export class Reflector<T> {
     this.#collection = collection
     this.#on = on
     this.#time = time
-    this.#cache = emptyCopy(keep, (key, value) => on.changed(key, value))
+    this.#cache = createObjectCache(keep, (key, value) => on.changed(key, value))
     this.#finished = this.#run()
   }
 
@@ -170,7 +170,7 @@ export class Reflector<T> {
 
   /** Converts each page as it arrives, so only one page of raw objects is in memory. The cache changes after the last page. */
   async #list(): Promise<Outcome> {
-    const entries = new Map<string, Entry<T>>()
+    const entries = new Map<string, CacheEntry<T>>()
     let next: string | undefined
     let version = ""
     do {
@@ -184,7 +184,7 @@ export class Reflector<T> {
       const { items, metadata } = objectAt(page.value)
       // Some servers encode an empty list as null.
       if (version === "" || !(Array.isArray(items) || items === null))
-        return this.#failure("the API server's list is no list")
+        return this.#failure("the API server returned a malformed list")
       for (const item of items ?? []) {
         const key = keyOf(item)
         if (key !== undefined) entries.set(key, this.#cache.convert(key, item as JsonObject))
@@ -263,7 +263,7 @@ export class Reflector<T> {
     }
     try {
       restartIdleTimer()
-      for await (const line of lines(stream, restartIdleTimer)) {
+      for await (const line of readLines(stream, restartIdleTimer)) {
         const outcome = this.#applyEvent(parseJson(line))
         if (outcome !== undefined) return outcome
         hasEvents = true
@@ -281,7 +281,7 @@ export class Reflector<T> {
 
   /** Returns an outcome if the event ends the watch. */
   #applyEvent(event: unknown): Outcome | undefined {
-    const malformed = () => this.#failure("the API server sent something that is no watch event")
+    const malformed = () => this.#failure("the API server sent a malformed watch event")
     if (!isObject(event)) return malformed()
     const object = objectAt(event, "object")
     if (event["type"] === "ERROR") {

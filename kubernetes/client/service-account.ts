@@ -4,11 +4,8 @@ import type { Login } from "./login.ts"
 
 const directory = "/var/run/secrets/kubernetes.io/serviceaccount"
 
-/**
- * As the Pod that this is. Kubernetes replaces the token every hour, so it is read for each request. `root` is where the
- * files are looked for; empty is the real place.
- */
-export function serviceAccount(environment: NodeJS.ProcessEnv, root: string): Login {
+/** Returns the in-cluster login. The token rotates, so it is read for each request. `root` is a path prefix for tests. */
+export function serviceAccountLogin(environment: NodeJS.ProcessEnv, root: string): Login {
   const { KUBERNETES_SERVICE_HOST: host = "", KUBERNETES_SERVICE_PORT: port = "443" } = environment
   const read = (name: string) => readFileSync(`${root}${directory}/${name}`, "utf8")
   return {
@@ -23,7 +20,7 @@ export function serviceAccount(environment: NodeJS.ProcessEnv, root: string): Lo
       const { code, path } = thrown as { readonly code?: string; readonly path?: string }
       return `${path ?? "the service account's files"} cannot be read (${code ?? "unknown error"})`
     },
-    // Only people need it, and its library is large.
+    // Imported on demand, because only commands need this large library.
     forward: async (time, at) => (await import("./kubeconfig.ts")).forwardFromPod(root, time, at),
   }
 }

@@ -5,30 +5,27 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isObject, listOf, objectAt } from "./json.ts"
 import type { Log } from "./log.ts"
 import { uidOf } from "./metadata.ts"
-import { type Reconciled, startReconciler } from "./reconciler.ts"
+import { type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { StatusWriter } from "./status-write.ts"
 import type { Time } from "./time.ts"
 
-/**
- * Writes single conditions into Services, beside what is decided about their addresses. A Service that the watch does not
- * show, or shows with another uid, is left alone.
- */
-export function serviceConditions(writer: StatusWriter, log: Log, time: Time) {
+/** Reconciles individual conditions of Services. Skips a Service that is not cached or has another UID. */
+export function createServiceConditionWriter(writer: StatusWriter, log: Log, time: Time) {
   const reconciler = startReconciler({ what: "conditions of Services", workers: 1, reconcile, log, time })
   /** By the type of the condition. */
   const desired = new Map<string, DesiredServiceConditions["services"]>()
 
-  async function reconcile(key: string): Promise<Reconciled> {
+  async function reconcile(key: string): Promise<ReconcileResult> {
     const service = writer.newest(key)
     if (service === undefined) return { kind: "done", wrote: false }
     const present = listOf(objectAt(service, "status")["conditions"]).filter(isObject)
     const changed: Record<string, ServiceCondition> = {}
     for (const [type, services] of desired) {
-      const wish = services.get(key)
-      if (wish === undefined || uidOf(service) !== wish.uid) continue
+      const wanted = services.get(key)
+      if (wanted === undefined || uidOf(service) !== wanted.uid) continue
       const entry = present.find((each) => each["type"] === type)
-      if (Object.entries(wish.condition).some(([field, value]) => entry?.[field] !== value))
-        changed[type] = wish.condition
+      if (Object.entries(wanted.condition).some(([field, value]) => entry?.[field] !== value))
+        changed[type] = wanted.condition
     }
     if (Object.keys(changed).length === 0) return { kind: "done", wrote: false }
     return reconciledBy(await writer.writeConditions(key, service, changed))
@@ -39,8 +36,8 @@ export function serviceConditions(writer: StatusWriter, log: Log, time: Time) {
     desire({ type, services }: DesiredServiceConditions): void {
       const before = desired.get(type)
       desired.set(type, services)
-      for (const [key, wish] of services) {
-        if (!isDeepStrictEqual(before?.get(key), wish)) reconciler.want(key)
+      for (const [key, wanted] of services) {
+        if (!isDeepStrictEqual(before?.get(key), wanted)) reconciler.want(key)
       }
     },
     forget(): void {
@@ -50,7 +47,7 @@ export function serviceConditions(writer: StatusWriter, log: Log, time: Time) {
   }
 }
 
-function reconciledBy(outcome: WriteOutcome): Reconciled {
+function reconciledBy(outcome: WriteOutcome): ReconcileResult {
   if (outcome.kind === "conflict") return outcome
   if (outcome.kind !== "failed") return { kind: "done", wrote: outcome.kind === "written" }
   const { message, retryAfterMs } = outcome

@@ -4,25 +4,25 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { serviceReportSpec } from "../resources/service-report.ts"
 import { serviceReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { type SpeakerReportsOptions, speakerReports } from "./speaker-reports.ts"
+import { type SpeakerReportsOptions, createReportWriter } from "./speaker-reports.ts"
 import { microTimestamp } from "./time.ts"
 
-const longestMessage = 1024
+const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
-export const serviceReports = (options: SpeakerReportsOptions) =>
-  speakerReports(serviceReportCollection(options.namespace), specOf, options)
+export const createServiceReportWriter = (options: SpeakerReportsOptions) =>
+  createReportWriter(serviceReportCollection(options.namespace), specOf, options)
 
 function specOf({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
   const named = findings.map(({ service, uid, reason, message, nodes }) => {
     const [namespace, name] = service.split("/")
-    return omitUndefined({ namespace, name, uid, reason, message: message.slice(0, longestMessage), nodes })
+    return omitUndefined({ namespace, name, uid, reason, message: message.slice(0, maxMessageLength), nodes })
   })
   return { node: nodeName, renewTime: microTimestamp(wallMs), findings: named }
 }
 
-/** Undefined: it does not say what a report says, and nobody is to go by it. */
-export function heardServiceReport(object: JsonObject): HeardServiceReport | undefined {
+/** Parses a ServiceReport. Returns undefined if it violates the schema. */
+export function parseServiceReport(object: JsonObject): HeardServiceReport | undefined {
   const spec = valid(serviceReportSpec, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, findings } = spec.value

@@ -3,7 +3,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf, textsOf } from "./json.ts"
 import { ownedBy, type OwnerReference, uidOf, versionOf } from "./metadata.ts"
 
-/** What is to be done for the ServiceL2Status or ServiceBGPStatus objects of one Service. Pure. */
+/** Selects ServiceL2Status or ServiceBGPStatus. */
 
 export type StatusKind = DesiredServiceStatuses["kind"]
 
@@ -13,7 +13,7 @@ export const statusLabels = {
   namespace: "metallb.io/service-namespace",
 } as const
 
-/** One such object as read. */
+/** A parsed ServiceL2Status or ServiceBGPStatus. */
 export interface StatusObject {
   readonly name: string
   readonly uid: string
@@ -25,32 +25,37 @@ export interface StatusObject {
   readonly status: { readonly node: string; readonly service: ServiceKey; readonly list: readonly string[] }
 }
 
-export interface Plan {
+export interface StatusPlan {
   readonly delete: readonly StatusObject[]
-  /** The one that stays; undefined when one is to be created, or none is wanted. */
+  /** The object to keep. Undefined if one must be created, or none is desired. */
   readonly keep: StatusObject | undefined
   readonly create: boolean
   readonly ownerReferences: readonly unknown[] | undefined
   readonly writeStatus: boolean
 }
 
-export interface Wanted {
+export interface DesiredStatus {
   readonly kind: StatusKind
   readonly nodeName: string
   readonly service: ServiceKey
-  /** Undefined: not announced from here. */
+  /** Interfaces or peers. Undefined if this node does not announce the Service. */
   readonly list: readonly string[] | undefined
 }
 
 /**
- * Whoever holds a Service on layer 2 removes what others have left of it; who does not hold it removes its own only. On
- * BGP every node speaks for itself.
+ * Plans the writes for one Service. The layer 2 announcer also deletes the objects of other nodes. Otherwise each node
+ * manages only its own.
  */
-export function planStatus(wanted: Wanted, objects: readonly StatusObject[], owner: OwnerReference | undefined): Plan {
+export function planStatus(
+  wanted: DesiredStatus,
+  objects: readonly StatusObject[],
+  owner: OwnerReference | undefined,
+): StatusPlan {
   const { kind, nodeName, list } = wanted
   const mine = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
-  // Who and where cannot be changed once written: an object that says it wrong is made anew.
-  const best = mine.find(({ status }) => says(status, wanted)) ?? mine.find(({ status }) => mayBecome(status, wanted))
+  // Node and Service are immutable, so an object with wrong values is replaced.
+  const best =
+    mine.find(({ status }) => matches(status, wanted)) ?? mine.find(({ status }) => mayBecome(status, wanted))
   const keep = list === undefined ? undefined : best
   const holder = kind === "layer2" && list !== undefined
   const surplus = objects.filter((object) => object !== keep && (holder || object.node === nodeName))
@@ -59,36 +64,36 @@ export function planStatus(wanted: Wanted, objects: readonly StatusObject[], own
     keep,
     create: list !== undefined && keep === undefined,
     ownerReferences: keep && ownedBy(keep.ownerReferences, owner),
-    writeStatus: keep !== undefined && !says(keep.status, wanted),
+    writeStatus: keep !== undefined && !matches(keep.status, wanted),
   }
 }
 
-export const nothingToDo = (plan: Plan): boolean =>
+export const isEmptyPlan = (plan: StatusPlan): boolean =>
   plan.delete.length === 0 && !plan.create && plan.ownerReferences === undefined && !plan.writeStatus
 
-const mayBecome = ({ node, service }: StatusObject["status"], wanted: Wanted) =>
+const mayBecome = ({ node, service }: StatusObject["status"], wanted: DesiredStatus) =>
   (node === "" || node === wanted.nodeName) && (service === "" || service === wanted.service)
 
-const says = ({ node, service, list }: StatusObject["status"], wanted: Wanted) =>
-  node === wanted.nodeName && service === wanted.service && sameList(list, wanted.list ?? [])
+const matches = ({ node, service, list }: StatusObject["status"], wanted: DesiredStatus) =>
+  node === wanted.nodeName && service === wanted.service && isSameList(list, wanted.list ?? [])
 
-export const sameList = (a: readonly string[], b: readonly string[]) =>
+export const isSameList = (a: readonly string[], b: readonly string[]) =>
   a.length === b.length && a.every((item, i) => item === b[i])
 
-export function labelsFor({ nodeName, service }: Wanted): Readonly<Record<string, string>> {
+export function labelsFor({ nodeName, service }: DesiredStatus): Readonly<Record<string, string>> {
   const [namespace = "", name = ""] = service.split("/")
   return { [statusLabels.node]: nodeName, [statusLabels.name]: name, [statusLabels.namespace]: namespace }
 }
 
-export function statusFor({ kind, nodeName, service, list = [] }: Wanted): JsonObject {
+export function statusFor({ kind, nodeName, service, list = [] }: DesiredStatus): JsonObject {
   const [serviceNamespace, serviceName] = service.split("/")
   const more =
     kind === "bgp" ? { peers: list } : { interfaces: list.length > 0 ? list.map((name) => ({ name })) : null }
   return { node: nodeName, serviceName, serviceNamespace, ...more }
 }
 
-/** Undefined: one of the three labels is missing, so nobody can tell whose it is. */
-export function statusObject(kind: StatusKind, object: JsonObject): StatusObject | undefined {
+/** Parses a status object. Returns undefined if one of its three labels is missing. */
+export function parseStatusObject(kind: StatusKind, object: JsonObject): StatusObject | undefined {
   const metadata = objectAt(object, "metadata")
   const labels = textMap(metadata["labels"])
   const [node, name, namespace] = [labels[statusLabels.node], labels[statusLabels.name], labels[statusLabels.namespace]]

@@ -3,26 +3,26 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, custom } from "./collections.ts"
+import { type Collection, metallbCollection } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
 import type { Feed } from "./feed.ts"
 import { type JsonObject, objectAt, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { isAtLeast } from "./metadata.ts"
 import type { OwnPod } from "./own-pod.ts"
-import { failedBy, type Reconciled, startReconciler } from "./reconciler.ts"
+import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   labelsFor,
-  nothingToDo,
-  type Plan,
+  isEmptyPlan,
+  type StatusPlan,
   planStatus,
-  sameList,
+  isSameList,
   statusFor,
   type StatusKind,
   statusLabels,
   type StatusObject,
-  statusObject,
-  type Wanted,
+  parseStatusObject,
+  type DesiredStatus,
 } from "./service-status-plan.ts"
 import type { Time } from "./time.ts"
 
@@ -42,16 +42,24 @@ const kinds = {
 } as const
 
 const mergePatch = "application/merge-patch+json"
-// The watch is expected to show what we wrote by then; else we look.
+// An object is read directly if the watch has not delivered our write by then.
 const watchLagMs = 10_000
 
 /**
- * Keeps the status objects of what this node announces. The watch says what is there; what our own writes returned counts
- * until the watch has caught up, so that nothing is written twice.
+ * Reconciles the status objects of the Services that this node announces. Results of our own writes override the cache
+ * until the watch catches up, which avoids duplicate writes.
  */
-export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, time }: ServiceStatusesOptions) {
+export function createServiceStatusWriter({
+  kind,
+  cluster,
+  namespace,
+  ownPod,
+  feed,
+  log,
+  time,
+}: ServiceStatusesOptions) {
   const names = kinds[kind]
-  const { path, resource, apiVersion } = custom(namespace, names.resource, names.kind)
+  const { path, resource, apiVersion } = metallbCollection(namespace, names.resource, names.kind)
   const reconciler = startReconciler({ what: `${names.kind} objects`, workers: 4, reconcile, log, time })
   let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
   let following: Feed<StatusObject> | undefined
@@ -59,30 +67,30 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
   const serviceOf = new Map<string, ServiceKey>()
   const written = new Map<ServiceKey, Map<string, StatusObject & { readonly readMs: number }>>()
 
-  // By uid: deleted by us, and the watch has not told it yet.
+  // UIDs of objects that we deleted and that are still cached.
   const deleted = new Set<string>()
 
-  async function reconcile(service: ServiceKey, signal: AbortSignal): Promise<Reconciled> {
+  async function reconcile(service: ServiceKey, signal: AbortSignal): Promise<ReconcileResult> {
     if (desired === undefined || following?.listed !== true) return { kind: "done", wrote: false }
     const list = desired.services.get(service)
     const { nodeName } = desired
     const none = list === undefined || (kind === "bgp" && list.length === 0)
-    const wanted: Wanted = { kind, nodeName, service, list: none ? undefined : list }
+    const wanted: DesiredStatus = { kind, nodeName, service, list: none ? undefined : list }
     const owner = none ? ok(undefined) : await ownPod(signal)
-    if (!owner.ok) return failedBy(owner.error)
-    const checked = await lookAt(service, signal)
-    if (!checked.ok) return failedBy(checked.error)
+    if (!owner.ok) return toReconcileResult(owner.error)
+    const checked = await refreshWritten(service, signal)
+    if (!checked.ok) return toReconcileResult(checked.error)
     const plan = planStatus(wanted, known(service), owner.value)
-    if (nothingToDo(plan)) return { kind: "done", wrote: false, ...lookAgain(service) }
+    if (isEmptyPlan(plan)) return { kind: "done", wrote: false, ...requeueIfPending(service) }
     const done = await perform(plan, wanted, owner.value, signal)
-    if (!done.ok) return failedBy(done.error)
-    return { kind: "done", wrote: true, ...lookAgain(service) }
+    if (!done.ok) return toReconcileResult(done.error)
+    return { kind: "done", wrote: true, ...requeueIfPending(service) }
   }
 
-  const lookAgain = (service: ServiceKey) => (written.has(service) ? { againMs: watchLagMs } : {})
+  const requeueIfPending = (service: ServiceKey) => (written.has(service) ? { againMs: watchLagMs } : {})
 
-  /** Reads what the watch should have shown by now. */
-  async function lookAt(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
+  /** Rereads written objects that the watch has not delivered in time. */
+  async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue
       const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
@@ -93,15 +101,15 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
     return ok(undefined)
   }
 
-  /** The watch's objects, and ours where they are newer. */
+  /** Returns the cached objects, overlaid with our newer writes. */
   function known(service: ServiceKey): readonly StatusObject[] {
     const all = new Map([...(ofService.get(service) ?? []), ...(written.get(service) ?? [])])
     return [...all.values()].filter(({ uid }) => !deleted.has(uid))
   }
 
   async function perform(
-    plan: Plan,
-    wanted: Wanted,
+    plan: StatusPlan,
+    wanted: DesiredStatus,
     owner: Parameters<typeof planStatus>[2],
     signal: AbortSignal,
   ): Promise<Result<void, ApiFailure>> {
@@ -136,7 +144,7 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
       object = remember(wanted.service, owned.value)
     }
     if (object === undefined || !(plan.create || plan.writeStatus)) return ok(undefined)
-    // A second request: the first write of an object leaves its status out.
+    // A create ignores the status, so it needs a second request.
     const stated = await send({
       verb: "patch",
       path: `${path}/${object.name}/status`,
@@ -154,17 +162,17 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
     send: (request: Omit<ApiRequest, "signal">) => Promise<Result<unknown, ApiFailure>>,
   ): Promise<Result<void, ApiFailure>> {
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } }
-    const answer = await send({ verb: "delete", path: `${path}/${name}`, resource, body })
+    const response = await send({ verb: "delete", path: `${path}/${name}`, resource, body })
     // Gone already, or another object has the name now.
-    const gone = answer.ok || (answer.error.kind === "refused" && [404, 409].includes(answer.error.status))
-    if (!gone) return answer
+    const gone = response.ok || (response.error.kind === "refused" && [404, 409].includes(response.error.status))
+    if (!gone) return response
     forgetWritten(service, name)
     if (ofService.get(service)?.get(name)?.uid === uid) deleted.add(uid)
     return ok(undefined)
   }
 
-  function remember(service: ServiceKey, answer: unknown): StatusObject | undefined {
-    const object = statusObject(kind, objectAt(answer))
+  function remember(service: ServiceKey, response: unknown): StatusObject | undefined {
+    const object = parseStatusObject(kind, objectAt(response))
     if (object === undefined) return undefined
     const seen = ofService.get(service)?.get(object.name)
     if (seen?.uid === object.uid && isAtLeast(seen.resourceVersion, object.resourceVersion)) return object
@@ -180,12 +188,11 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
   }
 
   function start(nodeName: string): Feed<StatusObject> {
-    // Layer 2: who holds a Service also removes what other nodes left.
+    // The layer 2 announcer also deletes stale objects of other nodes, so it watches all.
     const mine = kind === "bgp" ? { labelSelector: `${statusLabels.node}=${nodeName}` } : {}
-    const started = feed({ ...custom(namespace, names.resource, names.kind), ...mine }, (object) => {
-      // On its way out.
+    const started = feed({ ...metallbCollection(namespace, names.resource, names.kind), ...mine }, (object) => {
       if (textOf(objectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
-      const found = statusObject(kind, object)
+      const found = parseStatusObject(kind, object)
       if (found === undefined)
         log.error(`${names.kind} ${textOf(objectAt(object, "metadata")["name"])} lacks a label; it is left alone`, {
           labels: Object.values(statusLabels),
@@ -213,7 +220,7 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
     serviceOf.set(name, service)
     ofService.set(service, (ofService.get(service) ?? new Map<string, StatusObject>()).set(name, object))
     const own = written.get(service)?.get(name)
-    // An older version may still be on its way; ours counts until the watch shows it or something after it.
+    // Our write overrides the cache until the watch delivers that version or a newer one.
     if (own && (own.uid !== object.uid || isAtLeast(object.resourceVersion, own.resourceVersion)))
       forgetWritten(service, name)
     reconciler.add(service)
@@ -235,7 +242,7 @@ export function serviceStatuses({ kind, cluster, namespace, ownPod, feed, log, t
       for (const [service, unsorted] of next.services) {
         const [old, list] = [services.get(service), [...new Set(unsorted)].sort()]
         services.set(service, list)
-        if (!isFirst && (old === undefined || !sameList(old, list))) reconciler.want(service)
+        if (!isFirst && (old === undefined || !isSameList(old, list))) reconciler.want(service)
       }
       for (const service of next.removed ?? services.keys().filter((key) => !next.services.has(key))) {
         if (services.delete(service)) reconciler.want(service)

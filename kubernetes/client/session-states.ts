@@ -12,7 +12,7 @@ import { type JsonObject, objectAt, textMap } from "./json.ts"
 import type { Log } from "./log.ts"
 import { ownedBy, type OwnerReference, uidOf, versionOf } from "./metadata.ts"
 import type { OwnPod } from "./own-pod.ts"
-import { failedBy, type Reconciled, startReconciler } from "./reconciler.ts"
+import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { type Time, timestamp } from "./time.ts"
 
 export interface SessionStatesOptions {
@@ -26,15 +26,14 @@ export interface SessionStatesOptions {
 
 const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as const
 const mergePatch = "application/merge-patch+json"
-// Whether the kind has been installed meanwhile.
-const lookAgainMs = 90_000
+// Retry interval while the CRD is not installed.
+const crdRetryMs = 90_000
 
 /**
- * Keeps a BGPSessionState for each session of this node. Names are made of node and peer, so that no two objects can be
- * about one session; what the watch shows beyond them, from peers that are gone, is deleted. Where the kind is not
- * installed the watch says so once, and nothing is written until it is.
+ * Reconciles one BGPSessionState for each session of this node, and deletes those of removed peers. Writes nothing
+ * while the CRD is missing.
  */
-export function sessionStates({ cluster, namespace, ownPod, feed, log, time }: SessionStatesOptions) {
+export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log, time }: SessionStatesOptions) {
   const collection = sessionStateCollection(namespace)
   const { path, resource, apiVersion, kind } = collection
   const reconciler = startReconciler({ what: "BGPSessionState objects", workers: 2, reconcile, log, time })
@@ -48,33 +47,33 @@ export function sessionStates({ cluster, namespace, ownPod, feed, log, time }: S
     readonly send: (request: Omit<ApiRequest, "signal">) => Promise<Result<JsonObject, ApiFailure>>
   }
 
-  async function reconcile(name: string, signal: AbortSignal): Promise<Reconciled> {
+  async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     if (desired === undefined || following?.listed !== true) return { kind: "done", wrote: false }
-    if (following.missing) return { kind: "done", wrote: false, againMs: lookAgainMs }
+    if (following.missing) return { kind: "done", wrote: false, againMs: crdRetryMs }
     let wrote = false
     const send: Round["send"] = async (request) => {
-      const answer = await cluster.request({ ...request, signal })
-      if (answer.ok) wrote ||= request.verb !== "get"
-      return answer.ok ? ok(objectAt(answer.value)) : answer
+      const response = await cluster.request({ ...request, signal })
+      if (response.ok) wrote ||= request.verb !== "get"
+      return response.ok ? ok(objectAt(response.value)) : response
     }
     const wanted = wantedFor(name, desired)
     if (wanted === undefined) {
       const removed = await remove(name, send)
-      return removed.ok ? { kind: "done", wrote } : failedBy(removed.error)
+      return removed.ok ? { kind: "done", wrote } : toReconcileResult(removed.error)
     }
     const owner = await ownPod(signal)
-    if (!owner.ok) return failedBy(owner.error)
+    if (!owner.ok) return toReconcileResult(owner.error)
     const round = { name, wanted, owner: owner.value, send }
     let object: JsonObject = {}
-    for (const step of [existing, labelled, stated]) {
+    for (const step of [ensureExists, ensureMetadata, ensureStatus]) {
       const next = await step(round, object)
-      if (!next.ok) return failedBy(next.error)
+      if (!next.ok) return toReconcileResult(next.error)
       object = next.value
     }
     return { kind: "done", wrote }
   }
 
-  async function existing({ name, wanted, owner, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
+  async function ensureExists({ name, wanted, owner, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
     const got = await send({ verb: "get", path: `${path}/${name}`, resource })
     if (got.ok || !isMissing(got.error)) return got
     const metadata: JsonObject = omitUndefined({
@@ -86,7 +85,7 @@ export function sessionStates({ cluster, namespace, ownPod, feed, log, time }: S
     return send({ verb: "create", path, resource, body: { apiVersion, kind, metadata, spec: {} } })
   }
 
-  async function labelled(
+  async function ensureMetadata(
     { name, wanted: { labels }, owner, send }: Round,
     object: JsonObject,
   ): Promise<Result<JsonObject, ApiFailure>> {
@@ -100,7 +99,7 @@ export function sessionStates({ cluster, namespace, ownPod, feed, log, time }: S
     return send({ verb: "patch", path: `${path}/${name}`, resource, contentType: mergePatch, body })
   }
 
-  async function stated(
+  async function ensureStatus(
     { name, wanted: { status }, send }: Round,
     object: JsonObject,
   ): Promise<Result<JsonObject, ApiFailure>> {
@@ -117,15 +116,15 @@ export function sessionStates({ cluster, namespace, ownPod, feed, log, time }: S
   }
 
   async function remove(name: string, send: Round["send"]): Promise<Result<void, ApiFailure>> {
-    const there = following?.values.get(`${namespace}/${name}`)
-    if (there === undefined) return ok(undefined)
-    const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid: uidOf(there) } }
+    const cached = following?.values.get(`${namespace}/${name}`)
+    if (cached === undefined) return ok(undefined)
+    const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid: uidOf(cached) } }
     const deleted = await send({ verb: "delete", path: `${path}/${name}`, resource, body })
     return deleted.ok || isMissing(deleted.error) ? ok(undefined) : deleted
   }
 
   function start(nodeName: string): Feed<JsonObject> {
-    const started = feed({ ...collection, labelSelector: `${labelNames.node}=${nodeName}` }, essence)
+    const started = feed({ ...collection, labelSelector: `${labelNames.node}=${nodeName}` }, reconciledFields)
     started.listen({ changed: (key) => reconciler.add(nameIn(key)), listed: all })
     return started
   }
@@ -157,8 +156,8 @@ export function sessionStates({ cluster, namespace, ownPod, feed, log, time }: S
 const isMissing = (error: ApiFailure): boolean => error.kind === "refused" && error.status === 404
 const nameIn = (key: string): string => key.slice(key.indexOf("/") + 1)
 
-/** All that we would repair. */
-function essence(object: JsonObject): JsonObject {
+/** Returns the fields that the reconciler repairs. */
+function reconciledFields(object: JsonObject): JsonObject {
   const { labels, ownerReferences, uid } = objectAt(object, "metadata")
   return { metadata: { labels, ownerReferences, uid }, status: object["status"] }
 }
@@ -168,7 +167,7 @@ interface Wanted {
   readonly status: JsonObject
 }
 
-/** Undefined: there is no such session any more. */
+/** Returns undefined if the session no longer exists. */
 function wantedFor(name: string, { nodeName, sessions }: DesiredSessionStates): Wanted | undefined {
   const found = [...sessions].find(([peer]) => nameOf(nodeName, peer) === name)
   if (found === undefined) return undefined
@@ -179,7 +178,7 @@ function wantedFor(name: string, { nodeName, sessions }: DesiredSessionStates): 
   }
 }
 
-/** Readable, and never the same for two sessions: the names of nodes and peers may have dots themselves. */
+/** Returns `node.peer`. Adds a hash if that is too long or ambiguous. */
 function nameOf(node: string, peer: string): string {
   const plain = `${node}.${peer}`
   if (plain.length <= 253 && !peer.includes(".")) return plain
@@ -187,7 +186,7 @@ function nameOf(node: string, peer: string): string {
   return `${plain.slice(0, 240).replace(/[^a-z0-9]+$/, "")}-${digest}`
 }
 
-const longestError = 1024
+const maxErrorLength = 1024
 
 function statusFor(node: string, peerName: string, session: SessionState): JsonObject {
   const { peer, vrf, bgpStatus, bfdStatus, establishedSinceMs, lastError } = session
@@ -199,6 +198,6 @@ function statusFor(node: string, peerName: string, session: SessionState): JsonO
     vrf,
     peerName,
     establishedSince: establishedSinceMs === undefined ? undefined : timestamp(establishedSinceMs),
-    lastError: lastError?.slice(0, longestError),
+    lastError: lastError?.slice(0, maxErrorLength),
   })
 }

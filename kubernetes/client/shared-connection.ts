@@ -2,7 +2,7 @@ import http2, { type ClientHttp2Session, type ClientHttp2Stream, constants, type
 import { setImmediate } from "node:timers/promises"
 import type { TLSSocket } from "node:tls"
 import { dial } from "./dial.ts"
-import type { Answer, HttpRequest, Tls } from "./exchange.ts"
+import type { HttpResponse, HttpRequest, ClientTls } from "./exchange.ts"
 import { pause, type Time } from "./time.ts"
 
 /** A health check waits this long for the PING acknowledgement, plus twice the last round-trip time. */
@@ -14,20 +14,20 @@ const suspectAfterPings = 2
 const lostAfterPings = 4
 
 /** How often a request is repeated if the server has not processed it. */
-const mostRepeats = 3
+const maxRepeats = 3
 
-/** The server waits for a confirmation after so many bytes. With the usual 64 kB a long list would wait many times. */
+/** The HTTP/2 flow-control window. The default of 64 kB would slow down long lists. */
 const streamWindowBytes = 1024 * 1024
-/** One answer that nobody reads must not hold up the others. */
+/** Large, so that one unread response cannot block the others. */
 const connectionWindowBytes = 1024 * streamWindowBytes
 
 /**
- * One TLS connection for all requests at the same time, by HTTP/2. By HTTP/1.1 each watch takes a connection of its own:
- * some 17 for every speaker, which the API server has to keep and both sides have to set up.
+ * Multiplexes all requests over one HTTP/2 connection. HTTP/1.1 would need a connection for each of a speaker's 17 or
+ * more watches.
  */
 export class SharedConnection {
   readonly #server: URL
-  readonly #tls: Tls
+  readonly #tls: ClientTls
   readonly #time: Time
   /** Gives undefined if the server does not speak HTTP/2. */
   #current: Promise<Session | undefined> | undefined
@@ -39,14 +39,14 @@ export class SharedConnection {
   /** The current session, and older sessions that still have requests. */
   readonly #all = new Set<Session>()
 
-  constructor(server: URL, tls: Tls, time: Time) {
+  constructor(server: URL, tls: ClientTls, time: Time) {
     this.#server = server
     this.#tls = tls
     this.#time = time
   }
 
-  /** Undefined: the server does not speak HTTP/2. Rejects with the system's error. */
-  async send(request: HttpRequest, headers: OutgoingHttpHeaders): Promise<Answer | undefined> {
+  /** Sends a request. Returns undefined if the server lacks HTTP/2. Rejects with the system's error. */
+  async send(request: HttpRequest, headers: OutgoingHttpHeaders): Promise<HttpResponse | undefined> {
     for (let repeats = 0; ; repeats++) {
       const session = await unlessAborted(request.signal, this.#usable())
       try {
@@ -54,7 +54,7 @@ export class SharedConnection {
       } catch (error) {
         if (request.signal.aborted) this.check()
         const isRepeatable = wasNotProcessed(error) || (isFailover(error) && request.method === "GET")
-        if (repeats === mostRepeats || request.signal.aborted || !isRepeatable) throw error
+        if (repeats === maxRepeats || request.signal.aborted || !isRepeatable) throw error
       }
     }
   }
@@ -93,12 +93,12 @@ export class SharedConnection {
     await this.#failover
   }
 
-  /** Requests under way end by themselves, and the connection with the last of them. */
+  /** Closes the connection after the pending requests have completed. */
   retire(): void {
     for (const session of this.#all) session.http.close()
   }
 
-  /** Requests under way fail. */
+  /** Closes the connection. Pending requests fail. */
   close(): void {
     this.#closed.abort(broken())
     for (const session of this.#all) session.http.destroy()
@@ -110,7 +110,7 @@ export class SharedConnection {
     try {
       const session = await current
       if (session === undefined || session.takesRequests) return session
-      // Its last request ends it.
+      // Closes gracefully, after the last request.
       session.http.close()
     } catch (error) {
       this.#forget(current)
@@ -142,7 +142,7 @@ export class SharedConnection {
 class Session {
   readonly http: ClientHttp2Session
   readonly socket: TLSSocket
-  /** Of the last health check. */
+  /** Measured by the last health check. */
   roundTripMs = 0
   readonly #time: Time
   readonly #requests = new Set<ClientHttp2Stream>()
@@ -184,35 +184,35 @@ class Session {
     return acknowledged.signal
   }
 
-  send({ url, method, body, signal }: HttpRequest, headers: OutgoingHttpHeaders): Promise<Answer> {
+  send({ url, method, body, signal }: HttpRequest, headers: OutgoingHttpHeaders): Promise<HttpResponse> {
     const { pathname, search } = new URL(url)
     const target = { ":method": method, ":path": pathname + search }
     const stream = this.http.request({ ...target, ...headers }, { signal, endStream: body === undefined })
     this.#requests.add(stream)
-    if (this.#requests.size === 1) this.#begin()
+    if (this.#requests.size === 1) this.#onActive()
     stream.once("close", () => {
       this.#requests.delete(stream)
-      if (this.#requests.size === 0) this.#rest()
+      if (this.#requests.size === 0) this.#onIdle()
     })
     if (body !== undefined) stream.end(body)
-    return beginningOf(stream)
+    return waitForHeaders(stream)
   }
 
-  #begin(): void {
+  #onActive(): void {
     this.http.ref()
     this.#stopPings = this.#time.after(pingEveryMs, () => this.#ping())
   }
 
-  #rest(): void {
+  #onIdle(): void {
     this.#stopPings()
     this.#unansweredPings = 0
     if (!this.http.destroyed) this.http.unref()
   }
 
-  /** A server that is gone looks like a server that has nothing to say. Only an answer to a ping tells them apart. */
+  /** Sends a keepalive PING, which distinguishes a dead server from an idle one. */
   #ping(): void {
     if (this.http.destroyed) return
-    if (this.#unansweredPings >= lostAfterPings) return this.http.destroy(silence())
+    if (this.#unansweredPings >= lostAfterPings) return this.http.destroy(timedOut())
     this.#unansweredPings++
     this.http.ping((error) => {
       if (error === null) this.#unansweredPings = 0
@@ -221,11 +221,7 @@ class Session {
   }
 }
 
-/**
- * An API server that shuts down, or wants its clients spread anew, says GOAWAY and names the last request that it takes. The
- * server has not processed later requests, nor those that it refuses (RFC 9113 §8.7). So the client may repeat them, and
- * nothing is done twice.
- */
+/** Returns true if a request is safe to repeat, because it followed a GOAWAY or got REFUSED_STREAM (RFC 9113 §8.7). */
 function wasNotProcessed(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException
   return code === notProcessed || code === "ERR_HTTP2_GOAWAY_SESSION" || code === "ERR_HTTP2_INVALID_SESSION"
@@ -238,13 +234,13 @@ const failedOver = (): Error =>
   Object.assign(new Error("the unresponsive connection was replaced"), { code: "FAILOVER" })
 const notProcessed = "REFUSED_STREAM"
 const refused = (): Error => Object.assign(new Error("the server did not take the request"), { code: notProcessed })
-const silence = (): Error => Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })
+const timedOut = (): Error => Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })
 const broken = (): Error => Object.assign(new Error("the connection ended"), { code: "ECONNRESET" })
 
-function beginningOf(stream: ClientHttp2Stream): Promise<Answer> {
+function waitForHeaders(stream: ClientHttp2Stream): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     stream.once("response", (headers) => resolve({ status: headers[":status"] ?? 0, headers, body: stream }))
-    // This listener stays: the caller may not read the answer, and Node ends the process for an error without a listener.
+    // The listener stays, so that an unread response raises no unhandled error.
     const failed = (error: Error) => reject(stream.rstCode === constants.NGHTTP2_REFUSED_STREAM ? refused() : error)
     stream.on("error", failed)
     stream.once("close", () => failed(broken()))

@@ -3,12 +3,12 @@ import { valid } from "../../config/resources/check.ts"
 import { silentNodeReportSpec } from "../resources/silent-node-report.ts"
 import { silentNodeCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { type SpeakerReportsOptions, speakerReports } from "./speaker-reports.ts"
+import { type SpeakerReportsOptions, createReportWriter } from "./speaker-reports.ts"
 import { microTimestamp } from "./time.ts"
 
 /** Writes this node's SilentNodeReport. */
-export const silentNodeReports = (options: SpeakerReportsOptions) =>
-  speakerReports(silentNodeCollection(options.namespace), specOf, options, { isUrgent: true })
+export const createSilentNodeReportWriter = (options: SpeakerReportsOptions) =>
+  createReportWriter(silentNodeCollection(options.namespace), specOf, options, { isUrgent: true })
 
 function specOf({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {
   const sinceMs = Math.max(0, nowMs - wallMs)
@@ -20,8 +20,8 @@ function specOf({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, n
   }
 }
 
-/** Undefined: the object does not say what a report says, and nobody goes by it. */
-export function heardSilentNodes(object: JsonObject): HeardSilentNodes | undefined {
+/** Parses a SilentNodeReport. Returns undefined if it violates the schema. */
+export function parseSilentNodeReport(object: JsonObject): HeardSilentNodes | undefined {
   const spec = valid(silentNodeReportSpec, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, silent, answered } = spec.value

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { failedBy, type Reconciled, startReconciler } from "./reconciler.ts"
+import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
 import { hedge } from "./hedge.ts"
@@ -16,8 +16,8 @@ export interface SpeakerReportsOptions {
   readonly time: Time
 }
 
-/** Writes an object in the name of this node, each time that the speaker reports. The controller reads it. */
-export function speakerReports<Report extends { readonly nodeName: string }>(
+/** Creates a writer for a report object that is named after this node. With `isUrgent`, a hanging write is repeated. */
+export function createReportWriter<Report extends { readonly nodeName: string }>(
   { path, resource, apiVersion, kind }: Collection,
   specOf: (report: Report, wallMs: number) => JsonObject,
   { cluster, namespace, ownPod, log, time }: SpeakerReportsOptions,
@@ -26,11 +26,11 @@ export function speakerReports<Report extends { readonly nodeName: string }>(
   const reconciler = startReconciler({ what: kind, workers: 1, reconcile, log, time })
   let report: Report | undefined
 
-  async function reconcile(name: string, signal: AbortSignal): Promise<Reconciled> {
+  async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const first = report
     if (first === undefined) return { kind: "done", wrote: false }
     const owner = await ownPod(signal)
-    if (!owner.ok) return failedBy(owner.error)
+    if (!owner.ok) return toReconcileResult(owner.error)
     const send = (signal: AbortSignal) =>
       cluster.request({
         verb: "patch",
@@ -47,12 +47,12 @@ export function speakerReports<Report extends { readonly nodeName: string }>(
         },
         signal,
       })
-    const answer = await (isUrgent ? hedge(send, time, signal) : send(signal))
-    if (answer.ok) return { kind: "done", wrote: true }
-    const { error } = answer
+    const response = await (isUrgent ? hedge(send, time, signal) : send(signal))
+    if (response.ok) return { kind: "done", wrote: true }
+    const { error } = response
     if (error.kind === "refused" && error.status === 404)
       return { kind: "failed", reason: `the cluster has no ${kind}: apply deploy/crds`, lasting: true }
-    return failedBy(error)
+    return toReconcileResult(error)
   }
 
   return {

@@ -9,12 +9,11 @@ import { isAtLeast, uidOf, versionOf } from "./metadata.ts"
 import { type Time, timestamp } from "./time.ts"
 
 /**
- * Writes a Service's addresses and annotations with one PUT on `services/<name>/status`: the whole object with the
- * version that the decision was made on, so that nobody's write is lost. Annotations go along: the controller may not
- * write `services` itself.
+ * Writes a Service's addresses and annotations with one PUT on `services/status`, guarded by the resourceVersion of the
+ * decision. The controller has no right to update `services` itself.
  */
 export function statusWriter(cluster: Cluster, time: Time, known: (key: string) => JsonObject | undefined) {
-  // What our own writes returned, until the watch has caught up: the next decision may come before it.
+  // Results of our own writes, until the watch catches up.
   const written = new Map<string, JsonObject>()
 
   async function write(wanted: ServiceStatusWrite): Promise<WriteOutcome> {
@@ -26,26 +25,26 @@ export function statusWriter(cluster: Cluster, time: Time, known: (key: string) 
   }
 
   async function put(key: ServiceKey, body: JsonObject): Promise<WriteOutcome> {
-    const answer = await cluster.request({
+    const response = await cluster.request({
       verb: "update",
       path: `${pathOf(key)}/status`,
       resource: "services/status",
       body,
     })
-    if (!answer.ok) return outcomeOf(answer.error)
-    if (!isObject(answer.value)) return { kind: "failed", message: "the API server answered with no Service" }
+    if (!response.ok) return outcomeOf(response.error)
+    if (!isObject(response.value)) return { kind: "failed", message: "the API server answered with no Service" }
     // Remembered until the watch shows this version or a newer one. The watch may have been faster than this answer.
     const seen = known(key)
     if (
       seen !== undefined &&
-      uidOf(seen) === uidOf(answer.value) &&
-      !isAtLeast(versionOf(seen), versionOf(answer.value))
+      uidOf(seen) === uidOf(response.value) &&
+      !isAtLeast(versionOf(seen), versionOf(response.value))
     )
-      written.set(key, answer.value)
-    return { kind: "written", resourceVersion: versionOf(answer.value) }
+      written.set(key, response.value)
+    return { kind: "written", resourceVersion: versionOf(response.value) }
   }
 
-  /** As our last write left it, or as the watch shows it. */
+  /** Returns the result of our last write, or else the cached Service. */
   const newest = (key: ServiceKey): JsonObject | undefined => written.get(key) ?? known(key)
 
   async function read({
@@ -62,14 +61,14 @@ export function statusWriter(cluster: Cluster, time: Time, known: (key: string) 
   return {
     write,
     newest,
-    /** Sets these conditions in what `newest` gave; all else in the Service stays. */
+    /** Sets conditions on the object from `newest`, and changes nothing else. */
     writeConditions: (key: ServiceKey, service: JsonObject, conditions: Conditions): Promise<WriteOutcome> =>
       put(key, changedStatus(service, { conditions: withConditions(service, conditions, time.wallMs()) })),
-    /** The watch has told this Service's present state, or that it is gone. */
+    /** Handles a watch event. `object` is undefined if the Service was deleted. */
     seen(key: string, object: JsonObject | undefined): void {
       const own = written.get(key)
       if (own === undefined) return
-      // An older version may still be on its way; ours stays until the watch shows it or something after it.
+      // Our write overrides the cache until the watch delivers that version or a newer one.
       if (object === undefined || uidOf(object) !== uidOf(own) || isAtLeast(versionOf(object), versionOf(own)))
         written.delete(key)
     },
@@ -91,7 +90,7 @@ const changedStatus = (service: JsonObject, change: JsonObject): JsonObject => (
   status: { ...objectAt(service, "status"), ...change },
 })
 
-/** Entries for addresses that stay keep what else the server or a cloud wrote into them: `ipMode`, `ports`. */
+/** Returns the Service with the desired status. Ingress entries that stay keep their other fields, such as `ipMode`. */
 export function withStatus(service: JsonObject, wanted: ServiceStatusWrite, wallMs: number): JsonObject {
   const { ingress, annotations, conditions } = wanted
   const same = (ip: string) => parseIp(ip) ?? ip
@@ -121,7 +120,7 @@ function withConditions(service: JsonObject, wanted: Conditions, wallMs: number)
   return [...others, ...ours]
 }
 
-/** `metav1.Condition`: the time is that of the last change of `status`, whatever became of the words. */
+/** Builds a `metav1.Condition`. `lastTransitionTime` changes only with `status`. */
 function conditionEntry(
   before: JsonObject | undefined,
   type: string,
@@ -134,7 +133,7 @@ function conditionEntry(
 }
 
 function merged(present: JsonObject, wanted: ServiceStatusWrite["annotations"]): JsonObject {
-  // What is undefined is left out of the JSON, and with it the annotation goes.
+  // Undefined values are omitted from the JSON, which removes the annotation.
   return { ...present, ...wanted }
 }
 

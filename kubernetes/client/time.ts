@@ -1,8 +1,8 @@
-/** Clock, timers and chance, handed in so that tests need not wait. */
+/** Clocks, timers and randomness, which tests can replace. */
 export interface Time {
   /** Milliseconds since 1970, for Kubernetes timestamps. */
   wallMs(): number
-  /** Milliseconds that only grow. */
+  /** Milliseconds on a monotonic clock. */
   monotonicMs(): number
   after(delayMs: number, run: () => void): () => void
   /** Uniform in [0, 1). */
@@ -33,13 +33,13 @@ export function pause(time: Time, delayMs: number, signal: AbortSignal): Promise
   })
 }
 
-/** The n-th wait in a row (from 0): 0.25 s · 2ⁿ up to the cap, ±20 % so that a fleet does not come back in step. */
+/** Returns the delay before retry `n` (from 0): 0.25 s · 2ⁿ up to the cap, with ±20 % jitter. */
 export function backOffMs(n: number, random: number, capMs = 30_000): number {
   return Math.min(250 * 2 ** n, capMs) * (0.8 + 0.4 * random)
 }
 
-/** `metav1.Time`: whole seconds. */
+/** Formats Unix milliseconds as `metav1.Time`, in whole seconds. */
 export const timestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z")
 
-/** `metav1.MicroTime`. */
+/** Formats Unix milliseconds as `metav1.MicroTime`. */
 export const microTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace("Z", "000Z")

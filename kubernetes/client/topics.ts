@@ -1,44 +1,50 @@
 import type { ClusterHandlers } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { SliceFacts } from "./facts/endpoints.ts"
-import type { Connection, Feed } from "./feed.ts"
+import type { FeedConnection, Feed } from "./feed.ts"
 import type { Time } from "./time.ts"
 
-/** Something that a watcher hears about: the present state on joining, then every change. */
+/** A stream of notifications: the current state on subscription, then every change. */
 export interface Topic {
   ready(): boolean
-  connections(): readonly Connection[]
-  /** What is known now. */
-  now(): Iterable<Tell>
+  connections(): readonly FeedConnection[]
+  /** Returns notifications that replay the current state. */
+  now(): Iterable<Notification>
   listeners: Set<TopicListener>
 }
 
 /** One call of one handler. */
-export type Tell = (on: ClusterHandlers) => void
+export type Notification = (on: ClusterHandlers) => void
 
 export interface TopicListener {
-  tell(tell: Tell): void
+  notify(notification: Notification): void
   ready(): void
   connection(): void
 }
 
-/** Each object by itself. */
-export function objectTopic<T>(feed: Feed<T>, told: (key: string, value: T | undefined) => Tell): Topic {
+/** Creates a topic with one notification per object. */
+export function objectTopic<T>(
+  feed: Feed<T>,
+  toNotification: (key: string, value: T | undefined) => Notification,
+): Topic {
   const topic: Topic = {
     ready: () => feed.listed,
     connections: () => [feed.connection],
-    now: () => feed.values.entries().map(([key, value]) => told(key, value)),
+    now: () => feed.values.entries().map(([key, value]) => toNotification(key, value)),
     listeners: new Set(),
   }
   feed.listen({
-    changed: (key, value) => tellAll(topic, told(key, value)),
+    changed: (key, value) => notifyAll(topic, toNotification(key, value)),
     listed: () => readyAll(topic),
     connection: () => connectionAll(topic),
   })
   return topic
 }
 
-/** All slices of a Service together, once for all that changed in one turn. With `services`, only for the Services in that feed. */
+/**
+ * Creates a topic that merges the EndpointSlices of each Service. With `services`, it covers only the Services in that
+ * feed.
+ */
 export function endpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>): Topic {
   const slicesOf = new Map<ServiceKey, Set<string>>()
   const serviceOf = new Map<string, ServiceKey>()
@@ -48,17 +54,17 @@ export function endpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>)
   const topic: Topic = {
     ready: () => feed.listed,
     connections: () => [feed.connection],
-    now: () => published.values().map(told),
+    now: () => published.values().map(toNotification),
     listeners: new Set(),
   }
 
-  function told(key: ServiceKey): Tell {
+  function toNotification(key: ServiceKey): Notification {
     const slices = [...(slicesOf.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => feed.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
   }
 
-  function file(slice: string, service: ServiceKey | undefined): void {
+  function indexSlice(slice: string, service: ServiceKey | undefined): void {
     const before = serviceOf.get(slice)
     if (before !== undefined && before !== service) {
       const rest = slicesOf.get(before)
@@ -82,7 +88,7 @@ export function endpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>)
   function publish(key: ServiceKey): void {
     if (slicesOf.has(key)) published.add(key)
     else published.delete(key)
-    tellAll(topic, told(key))
+    notifyAll(topic, toNotification(key))
   }
 
   services?.listen({
@@ -93,7 +99,7 @@ export function endpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>)
   feed.listen({
     changed(slice, facts) {
       if (dirty.size === 0) queueMicrotask(flush)
-      file(slice, facts?.service)
+      indexSlice(slice, facts?.service)
     },
     listed() {
       flush()
@@ -104,12 +110,12 @@ export function endpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>)
   return topic
 }
 
-// One `kubectl apply` of a file reaches several watches within a few milliseconds: one call for all of it.
+// Debounce time. One `kubectl apply` reaches several watches within milliseconds.
 const burstMs = 25
 
-/** Always the whole set, only once all its parts have been listed, and once for a burst of changes. */
-export function wholeSetTopic(feeds: readonly Feed<unknown>[], told: () => Tell, time: Time): Topic {
-  let latest: Tell | undefined
+/** Creates a debounced topic that delivers a full snapshot, once all feeds are listed. */
+export function wholeSetTopic(feeds: readonly Feed<unknown>[], toNotification: () => Notification, time: Time): Topic {
+  let latest: Notification | undefined
   let cancel: (() => void) | undefined
   const complete = () => feeds.every((feed) => feed.listed)
   const topic: Topic = {
@@ -122,8 +128,8 @@ export function wholeSetTopic(feeds: readonly Feed<unknown>[], told: () => Tell,
   function flush(): void {
     cancel?.()
     cancel = undefined
-    latest = told()
-    tellAll(topic, latest)
+    latest = toNotification()
+    notifyAll(topic, latest)
   }
 
   for (const feed of feeds)
@@ -138,13 +144,13 @@ export function wholeSetTopic(feeds: readonly Feed<unknown>[], told: () => Tell,
       },
       connection: () => connectionAll(topic),
     })
-  // All of them may be followed already, for another topic.
-  if (complete()) latest = told()
+  // Another topic may have started these feeds already.
+  if (complete()) latest = toNotification()
   return topic
 }
 
-function tellAll(topic: Topic, tell: Tell): void {
-  for (const listener of topic.listeners) listener.tell(tell)
+function notifyAll(topic: Topic, notification: Notification): void {
+  for (const listener of topic.listeners) listener.notify(notification)
 }
 function readyAll(topic: Topic): void {
   for (const listener of topic.listeners) listener.ready()

@@ -1,3 +1,4 @@
+/** The HTTP method of each Kubernetes verb. */
 export const methods = {
   get: "GET",
   list: "GET",

@@ -1,10 +1,10 @@
 import type { ClusterHandlers } from "../../config/cluster-api.ts"
 import type { Log } from "./log.ts"
-import type { Tell, Topic } from "./topics.ts"
+import type { Notification, Topic } from "./topics.ts"
 
 /**
- * One watcher of several topics: told what is, then `synced` once, then every change. Nothing is called before this
- * function has returned, and nothing after `stop`.
+ * Subscribes to topics: delivers the current state, then `synced`, then every change. No handler is called
+ * synchronously, or after `stop`.
  */
 export function joinTopics(topics: readonly Topic[], on: ClusterHandlers, server: string, log: Log): { stop(): void } {
   let synced = false
@@ -12,10 +12,10 @@ export function joinTopics(topics: readonly Topic[], on: ClusterHandlers, server
   let connected: boolean | undefined
 
   // A handler that throws must not end the watch for the others.
-  const call: (tell: Tell) => void = (tell) => {
+  const call: (notification: Notification) => void = (notification) => {
     if (stopped) return
     try {
-      tell(on)
+      notification(on)
     } catch (error) {
       log.error("a handler of cluster changes failed", { error })
     }
@@ -37,11 +37,11 @@ export function joinTopics(topics: readonly Topic[], on: ClusterHandlers, server
     call((on) => on.connection?.(now, lost?.reason ?? `connected to ${server}`))
   }
 
-  const listener = { tell: call, ready, connection }
+  const listener = { notify: call, ready, connection }
   queueMicrotask(() => {
     if (stopped) return
     for (const topic of topics) {
-      for (const tell of topic.now()) call(tell)
+      for (const notification of topic.now()) call(notification)
       topic.listeners.add(listener)
     }
     connection()

@@ -3,10 +3,10 @@ import { object, text } from "../../config/resources/schema.ts"
 import { unused } from "./fields.ts"
 import type { ResourceKind } from "./kind.ts"
 
-/** The first five fields are those of frr-k8s' kind of the same name, so that what reads it by hand or by column works. */
-const status = object("How the session stands.", {
+/** The first five fields match frr-k8s's BGPSessionState. */
+const status = object("The state of the session.", {
   bgpStatus: text("State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."),
-  bfdStatus: text("State of the path: up, down, init, adminDown, or N/A where nobody watches it."),
+  bfdStatus: text("State of the path: up, down, init, adminDown, or N/A without BFD."),
   node: text("The node whose speaker has the session."),
   peer: text("Address of the peer, or the interface of one without an address."),
   vrf: text("The VRF in which the session runs, if any."),
@@ -26,7 +26,7 @@ export const bgpSessionState: ResourceKind = {
   versions: [
     {
       name: "v1beta1",
-      description: `How one BGP session of one node stands. Written by speakers. Labels: ${apiGroup}/node, ${apiGroup}/peer (the BGPPeer).`,
+      description: `The state of one BGP session of one node. Written by speakers. Labels: ${apiGroup}/node, ${apiGroup}/peer (the BGPPeer).`,
       storage: true,
       properties: { spec: unused(), status },
       columns: [

@@ -3,14 +3,14 @@ import type { ResourceKind } from "./kind.ts"
 
 /** `metav1.Condition`. */
 const condition = object(
-  "What one reconciler says.",
+  "The condition of one reconciler.",
   {
     lastTransitionTime: text({ format: "date-time", description: "When this was last reported." }),
     message: text({ maxLength: 32_768, description: "The error in words; empty when there is none." }),
     observedGeneration: integer({
       format: "int64",
       minimum: 0,
-      description: "Generation of the object that was looked at.",
+      description: "The generation that was observed.",
     }),
     reason: text({
       minLength: 1,

@@ -2,7 +2,7 @@ import { group } from "./kind.ts"
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Present and of the same meaning in both versions. Times are apart: v1beta1 has no unset time. */
+/** Fields that are identical in both versions. The timers differ, because v1beta1 cannot leave them unset. */
 const shared = [
   "myASN",
   "peerASN",
@@ -16,14 +16,14 @@ const shared = [
 ] as const
 
 /**
- * A BGPPeer in another version, as MetalLB's conversion webhook translates it: v1beta2 fields that v1beta1 lacks are
- * dropped, an unset time becomes `0s`. An object already in that version comes back as it is. Total.
+ * Converts a BGPPeer like MetalLB's webhook: drops fields that v1beta1 lacks, and turns unset timers into `0s`. Never
+ * throws.
  */
 export function convertBGPPeer<Peer extends object>(peer: Peer, version: string): Peer {
   return converted(peer as Fields, version) as Peer
 }
 
-/** By name of the definition. */
+/** Conversion functions by CRD name. */
 export const conversions = { [`bgppeers.${group}`]: convertBGPPeer }
 
 function converted(peer: Fields, version: string): Fields {

@@ -1,6 +1,6 @@
 import type { Schema } from "../../config/resources/schema.ts"
 
-/** An object of which nobody reads a field. */
+/** Returns the schema of an object without fields. */
 export const unused = (description = "Unused."): Schema => ({ type: "object", description })
 
 export const noStatus = (kind: string) => unused(`Unused for ${kind}.`)

@@ -1,16 +1,16 @@
 import { object, type Schema, text } from "../../config/resources/schema.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-/** One custom resource kind, as this room describes it. */
+/** The description from which a CRD is generated. */
 export interface ResourceKind {
-  /** Absent: MetalLB's. */
+  /** Default `metallb.io`. */
   readonly group?: string
   readonly kind: string
   readonly plural: string
   readonly singular: string
-  /** In the order they are listed; exactly one is stored. */
+  /** Exactly one is the storage version. */
   readonly versions: readonly ResourceVersion[]
-  /** Where the versions differ, a webhook translates. */
+  /** True if a webhook converts between the versions. */
   readonly conversion?: boolean
 }
 
@@ -19,9 +19,8 @@ export interface ResourceVersion {
   readonly description: string
   readonly storage: boolean
   readonly deprecationWarning?: string
-  /** `spec` and `status`. */
   readonly properties: { readonly spec?: Schema; readonly status?: Schema }
-  /** Which of them must be there. Absent: none. */
+  /** Required top-level properties. Default none. */
   readonly required?: readonly "spec"[]
   readonly columns: readonly PrinterColumn[]
 }
@@ -40,7 +39,7 @@ export interface CustomResourceDefinition {
   readonly kind: "CustomResourceDefinition"
   readonly metadata: {
     readonly annotations: Readonly<Record<string, string>>
-    /** By these people find all definitions, to delete them. */
+    /** Lets users select all CRDs for deletion. */
     readonly labels: Readonly<Record<string, string>>
     readonly name: string
   }
@@ -78,7 +77,7 @@ export interface DefinitionVersion {
 
 export const group = "metallb.io"
 
-/** The whole object: what every Kubernetes object has, then `spec` and `status`. */
+/** Builds the schema of the whole object, including `apiVersion`, `kind` and `metadata`. */
 const objectSchema = ({ description, properties, required = [] }: ResourceVersion): Schema =>
   object(
     description,

@@ -8,7 +8,7 @@ const finding = object(
   {
     namespace: text("Namespace of the Service."),
     name: text("Name of the Service."),
-    uid: text("The Service's uid: another one of the same name is not meant."),
+    uid: text("UID of the Service."),
     reason: choice({
       description:
         "GossipSplit, BothAnnounce: another node has an address of the Service as well, seen on the wire or by the witness. NoReply: the node that should answer for an address is not heard. RequestsLost, RepliesLost, NotAnswering: what that node itself says of it. NoSession: only BGP announces the Service, and no session of the node carries its routes.",
@@ -17,21 +17,20 @@ const finding = object(
     message: text({ maxLength: 1024, description: "The same in words, with the nodes and the address." }),
     nodes: integer({
       minimum: 1,
-      description:
-        "The controller believes this only if the speakers of so many nodes report the same. Absent: one is enough.",
+      description: "Number of nodes that must report this finding before the controller accepts it. Default 1.",
     }),
   },
   ["namespace", "name", "uid", "reason", "message"],
 )
 
-/** All is in `spec`, as in a Lease: only a program writes it, and one write is enough. */
+/** As in a Lease, all fields are in `spec`, so that one write is enough. */
 export const serviceReportSpec = object(
   {},
   {
-    node: text("The node whose speaker says it."),
+    node: text("The node of the reporting speaker."),
     renewTime: text({
       format: "date-time",
-      description: "When the speaker last said so. It says so again every 15 seconds while something is wrong.",
+      description: "Time of the last report. It is repeated every 15 seconds while something is wrong.",
     }),
     findings: list(finding, { maxItems: mostFindings, description: "Empty: nothing is wrong." }),
   },

@@ -3,15 +3,15 @@ import { list, object, text } from "../../config/resources/schema.ts"
 import { unused } from "./fields.ts"
 import type { PrinterColumn, ResourceKind } from "./kind.ts"
 
-/** ServiceL2Status and ServiceBGPStatus: what a speaker says about a Service that it announces. */
+/** ServiceL2Status and ServiceBGPStatus, which speakers write for the Services that they announce. */
 
-const fixed = (description: string) =>
+const immutable = (description: string) =>
   text({ description, "x-kubernetes-validations": [rule("self == oldSelf", "Value is immutable")] })
 
-const who = {
-  node: fixed("The node that announces."),
-  serviceName: fixed("Name of the Service."),
-  serviceNamespace: fixed("Namespace of the Service."),
+const identity = {
+  node: immutable("The node that announces."),
+  serviceName: immutable("Name of the Service."),
+  serviceNamespace: immutable("Namespace of the Service."),
 }
 
 const l2Status = object("Where the traffic of the Service arrives.", {
@@ -19,12 +19,12 @@ const l2Status = object("Where the traffic of the Service arrives.", {
     object({}, { name: text("Name of the interface.") }),
     "Interfaces that answer for the address. Empty: all of the node's.",
   ),
-  ...who,
+  ...identity,
 })
 
 const bgpStatus = object("To whom the node announces the Service.", {
-  ...who,
-  peers: list(text(), "BGPPeers that were told the route, sorted."),
+  ...identity,
+  peers: list(text(), "BGPPeers to which the route is advertised, sorted."),
 })
 
 const columns = (node: string): readonly PrinterColumn[] => [

@@ -12,14 +12,14 @@ const silent = object(
   ["node", "forMilliseconds"],
 )
 
-/** All is in `spec`, as in a Lease: only a program writes it, and one write is enough. */
+/** As in a Lease, all fields are in `spec`, so that one write is enough. */
 export const silentNodeReportSpec = object(
   {},
   {
-    node: text("The node whose speaker says it."),
+    node: text("The node of the reporting speaker."),
     renewTime: text({
       format: "date-time",
-      description: "When the speaker last said so. It says so again every second while a node is silent.",
+      description: "Time of the last report. It is repeated every second while a node is silent.",
     }),
     silent: list(silent, { maxItems: mostSilentNodes, description: "Empty: all answer." }),
     answered: list(text(), { maxItems: mostSilentNodes, description: "The nodes that answered at the same time." }),

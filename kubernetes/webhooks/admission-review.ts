@@ -1,11 +1,11 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { resourceFacts } from "../client/facts/resource.ts"
 import { isObject, type JsonObject, objectAt, textOf } from "../client/json.ts"
-import type { Review, ReviewRequest } from "./review.ts"
+import type { ReviewResult, ReviewRequest } from "./review.ts"
 import type { Operation, WebhookRule } from "./rules.ts"
 
-/** `admission.k8s.io` AdmissionReview: the question as it came. */
-export interface AdmissionQuestion {
+/** The request of an AdmissionReview. */
+export interface AdmissionRequest {
   readonly apiVersion: string
   readonly uid: string
   readonly request: JsonObject
@@ -14,8 +14,8 @@ export interface AdmissionQuestion {
 const versions = ["admission.k8s.io/v1", "admission.k8s.io/v1beta1"]
 const operations: readonly string[] = ["CREATE", "UPDATE", "DELETE"] satisfies Operation[]
 
-/** The error is a sentence for whoever called. */
-export function readAdmissionReview(body: unknown): Result<AdmissionQuestion, string> {
+/** Parses an AdmissionReview. The error is a message for the client. */
+export function readAdmissionReview(body: unknown): Result<AdmissionRequest, string> {
   const { apiVersion, kind } = objectAt(body)
   if (kind !== "AdmissionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
     return err(`the body is no AdmissionReview of ${versions.join(" or ")}`)
@@ -24,9 +24,9 @@ export function readAdmissionReview(body: unknown): Result<AdmissionQuestion, st
   return uid === "" ? err("the AdmissionReview has no request.uid") : ok({ apiVersion, uid, request })
 }
 
-/** What is to be reviewed at this path. The error is a sentence that names field and rule. */
+/** Extracts the object to validate. The error names the field and the rule. */
 export function readReviewRequest(
-  { request }: AdmissionQuestion,
+  { request }: AdmissionRequest,
   { kind, version }: WebhookRule,
 ): Result<ReviewRequest, string> {
   const operation = textOf(request["operation"])
@@ -38,18 +38,18 @@ export function readReviewRequest(
   if (object["kind"] !== kind || object["apiVersion"] !== apiVersion)
     return err(`request.${field} is no ${kind} of ${apiVersion}`)
   const read = resourceFacts(object, kind)
-  // What is to be deleted may be as old as it likes: only its name counts.
+  // An object that is being deleted may violate the schema. Only its name matters.
   const facts = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }
   if (!read.ok && operation !== "DELETE") {
-    const faults = read.error.slice(0, 10).map(({ path, rule }) => `${path} ${rule}`.trim())
-    return err(`${kind} ${read.name}: ${faults.join("; ")}`)
+    const errors = read.error.slice(0, 10).map(({ path, rule }) => `${path} ${rule}`.trim())
+    return err(`${kind} ${read.name}: ${errors.join("; ")}`)
   }
   const namespace = textOf(objectAt(object, "metadata")["namespace"]) || textOf(request["namespace"])
   const name = facts.name || textOf(request["name"])
   return ok({ kind, operation: operation as Operation, namespace, object: { ...facts, name } })
 }
 
-export function reviewAnswer({ apiVersion, uid }: AdmissionQuestion, review: Review): JsonObject {
+export function admissionResponse({ apiVersion, uid }: AdmissionRequest, review: ReviewResult): JsonObject {
   const response =
     review.decision === "allowed"
       ? { allowed: true, status: { code: 200 }, ...(review.warnings.length > 0 && { warnings: review.warnings }) }
@@ -57,8 +57,8 @@ export function reviewAnswer({ apiVersion, uid }: AdmissionQuestion, review: Rev
   return { apiVersion, kind: "AdmissionReview", response: { uid, ...response } }
 }
 
-/** The question could not be understood, or not be answered; `code` as in HTTP. */
-export function reviewRefusal(question: AdmissionQuestion | undefined, code: number, message: string): JsonObject {
-  const { apiVersion = "admission.k8s.io/v1", uid = "" } = question ?? {}
+/** Builds the response for a request that could not be processed. `code` is an HTTP status. */
+export function admissionError(request: AdmissionRequest | undefined, code: number, message: string): JsonObject {
+  const { apiVersion = "admission.k8s.io/v1", uid = "" } = request ?? {}
   return { apiVersion, kind: "AdmissionReview", response: { uid, allowed: false, status: { code, message } } }
 }

@@ -6,17 +6,17 @@ import { convertBGPPeer } from "../resources/convert.ts"
 const versions = ["apiextensions.k8s.io/v1", "apiextensions.k8s.io/v1beta1"]
 const convertible = ["metallb.io/v1beta1", "metallb.io/v1beta2"]
 
-export interface ConversionAnswer {
+export interface ConversionResult {
   readonly answer: JsonObject
-  /** Why nothing was converted; the answer says it too. */
+  /** The reason why the conversion failed. The response contains it too. */
   readonly failure?: string
 }
 
 /**
- * Converts every object of the question, or none. The answer has the version of the question. Objects that cannot be
- * converted are an answer too, `Failure`; the error of the Result is for what is no ConversionReview at all.
+ * Converts all objects of a ConversionReview, or responds with `Failure`. Returns an error only if the body is not a
+ * ConversionReview.
  */
-export function convertReview(body: unknown): Result<ConversionAnswer, string> {
+export function convertReview(body: unknown): Result<ConversionResult, string> {
   const { apiVersion, kind } = objectAt(body)
   if (kind !== "ConversionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
     return err(`the body is no ConversionReview of ${versions.join(" or ")}`)

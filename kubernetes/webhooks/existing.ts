@@ -7,25 +7,25 @@ import { nodeFacts } from "../client/facts/cluster.ts"
 import { configurationCollections } from "../client/facts/configuration.ts"
 import { resourceFacts } from "../client/facts/resource.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../client/json.ts"
-import type { Needed } from "./review.ts"
+import type { ReviewInput } from "./review.ts"
 
-// Of the ten seconds that the API server waits for a webhook.
+// The API server waits ten seconds for a webhook.
 const listTimeoutMs = 8_000
 const pageSize = 500
 const maxPages = 200
 
 /**
- * What there is now, read from the API server itself: a copy kept by a watch may lack what was written a moment ago.
- * An object that our schema refuses is left out, as everywhere. The error is MetalLB's text.
+ * Lists the existing configuration from the API server, because a cache may miss recent writes. Skips objects that
+ * violate the schema. The error is MetalLB's message.
  */
 export async function readExisting(
   cluster: Cluster,
   namespace: string,
-  needed: readonly Needed[],
+  needed: readonly ReviewInput[],
 ): Promise<Result<Partial<ConfigurationFacts>, string>> {
   const collections = { ...configurationCollections(namespace), nodes }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<Needed, unknown>> = {}
+  const found: Partial<Record<ReviewInput, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
@@ -36,7 +36,7 @@ export async function readExisting(
   return ok(found as Partial<ConfigurationFacts>)
 }
 
-function failure(name: Needed, needed: readonly Needed[], kind: string, inner: string): string {
+function failure(name: ReviewInput, needed: readonly ReviewInput[], kind: string, inner: string): string {
   if (needed.includes("peers")) return `failed to get existing ${kind} objects: ${inner}`
   return `${inner}\nfailed to get existing ${name === "l2Advertisements" ? "v1beta1.L2Advertisement" : kind} objects`
 }
@@ -53,10 +53,10 @@ async function list(cluster: Cluster, { path, resource }: Collection): Promise<R
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {
     const query = { limit: pageSize, continue: next }
-    const answer = await cluster.request({ verb: "list", path, resource, query, timeoutMs: listTimeoutMs })
-    if (!answer.ok) return err(answer.error.message)
-    found.push(...listOf(objectAt(answer.value)["items"]).filter(isObject))
-    next = textOf(objectAt(answer.value, "metadata")["continue"]) || undefined
+    const response = await cluster.request({ verb: "list", path, resource, query, timeoutMs: listTimeoutMs })
+    if (!response.ok) return err(response.error.message)
+    found.push(...listOf(objectAt(response.value)["items"]).filter(isObject))
+    next = textOf(objectAt(response.value, "metadata")["continue"]) || undefined
     if (next === undefined) return ok(found)
   }
   return err(`there are more than ${maxPages * pageSize} ${resource}`)

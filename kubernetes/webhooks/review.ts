@@ -5,30 +5,30 @@ import { type Mode, modeNotes } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Operation } from "./rules.ts"
 
-/** One object that somebody wants to write or delete; its spec has the shape of its kind. */
+/** A write or deletion to validate. The spec has passed the schema check. */
 export interface ReviewRequest {
   readonly kind: ConfigurationKind
   readonly operation: Operation
   readonly namespace: string
-  /** On DELETE the object as it is. */
+  /** For DELETE, the existing object. */
   readonly object: ResourceFacts
 }
 
-export type Review =
+export type ReviewResult =
   | { readonly decision: "allowed"; readonly warnings: readonly string[] }
-  /** `text` is MetalLB's; several faults stand one below the other, the one MetalLB would stop at first. */
+  /** `text` has one of MetalLB's messages per line. The first is the one that MetalLB would report. */
   | { readonly decision: "denied"; readonly text: string }
 
-/** What a review may have to know of the cluster, by its name in `ConfigurationFacts`. */
-export type Needed = Exclude<keyof ConfigurationFacts, "bfdProfiles" | "passwordSecrets" | "namespaces">
+/** A list in `ConfigurationFacts` that a review may need. */
+export type ReviewInput = Exclude<keyof ConfigurationFacts, "bfdProfiles" | "passwordSecrets" | "namespaces">
 
-const allowed: Review = { decision: "allowed", warnings: [] }
-const denied = (text: string): Review => ({ decision: "denied", text })
-const faultsShown = 10
+const allowed: ReviewResult = { decision: "allowed", warnings: [] }
+const denied = (text: string): ReviewResult => ({ decision: "denied", text })
+const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
-/** The configuration that an object of this kind is checked as a part of. */
-const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, readonly Needed[]>> = {
+/** The lists that each kind is validated together with. */
+const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, readonly ReviewInput[]>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],
   BGPAdvertisement: ["bgpAdvertisements", "pools", "nodes"],
@@ -36,25 +36,25 @@ const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, readonly 
   BGPPeer: ["peers", "nodes"],
 }
 
-/** Either decides at once, or says what has to be read for `review`. */
-export function begin(
+/** Returns an immediate decision, or the lists that `review` needs. */
+export function prepareReview(
   { kind, operation, namespace }: ReviewRequest,
-  home: string,
-): { readonly review: Review } | { readonly needed: readonly Needed[] } {
-  // An object elsewhere is never read; its updates and its end are nobody's concern.
-  if (operation === "CREATE" && namespace !== home)
-    return { review: denied(`resource must be created in ${home} namespace`) }
+  installNamespace: string,
+): { readonly review: ReviewResult } | { readonly needed: readonly ReviewInput[] } {
+  // Objects in other namespaces are never read, so only their creation is denied.
+  if (operation === "CREATE" && namespace !== installNamespace)
+    return { review: denied(`resource must be created in ${installNamespace} namespace`) }
   if (kind === "BFDProfile") return operation === "DELETE" ? { needed: ["peers"] } : { review: allowed }
   return operation === "DELETE" ? { review: allowed } : { needed: parts[kind] }
 }
 
-/** May this be written, given what there is already? Checks the configuration as a whole, as the actors will. */
+/** Validates the whole configuration that would result from the request. */
 export function review(
   request: ReviewRequest,
   existing: Partial<ConfigurationFacts>,
-  home: string,
+  installNamespace: string,
   mode: Mode = "native",
-): Review {
+): ReviewResult {
   const { kind, operation, object } = request
   if (kind === "BFDProfile") {
     const user = existing.peers?.find(({ spec }) => operation === "DELETE" && spec.bfdProfile === object.name)
@@ -66,9 +66,9 @@ export function review(
     ...existing,
     ...(own !== undefined && { [own]: withObject(existing[own] ?? [], object) }),
   }
-  const compiled = compile(withoutForwardReferences(facts), { namespace: home, mode })
+  const compiled = compile(withoutForwardReferences(facts), { namespace: installNamespace, mode })
   if (!compiled.ok) {
-    const texts = compiled.error.slice(0, faultsShown).map(({ text }) => text)
+    const texts = compiled.error.slice(0, maxErrorsShown).map(({ text }) => text)
     const more = compiled.error.length - texts.length
     return denied([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
   }
@@ -89,7 +89,7 @@ const nothing: ConfigurationFacts = {
   namespaces: [],
 }
 
-/** In place of the one of the same name, or at the end. */
+/** Adds the object, replacing one of the same name. */
 function withObject(
   all: readonly { readonly name: string }[],
   object: ResourceFacts,
@@ -97,10 +97,7 @@ function withObject(
   return [...all.filter(({ name }) => name !== object.name), object]
 }
 
-/**
- * References to objects that may be written later are no fault here: BFD profiles and Secrets of peers, and communities
- * that look like an alias because they hold no colon.
- */
+/** Removes references to objects that may be created later: BFD profiles, Secrets and community aliases. */
 function withoutForwardReferences(facts: ConfigurationFacts): ConfigurationFacts {
   return {
     ...facts,

@@ -1,17 +1,17 @@
 import type { ConfigurationKind } from "../../config/fault.ts"
 
-/** What the API server sends where: MetalLB's paths and operations. */
+/** The webhooks use MetalLB's paths and operations. */
 
 export type Operation = "CREATE" | "UPDATE" | "DELETE"
 
 export interface WebhookRule {
-  /** In the ValidatingWebhookConfiguration. */
+  /** The name in the ValidatingWebhookConfiguration. */
   readonly name: string
   readonly path: string
   readonly kind: ConfigurationKind
   readonly version: "v1beta1" | "v1beta2"
   readonly resource: string
-  /** Those the API server is asked to send. The others are answered all the same. */
+  /** The registered operations. Others are handled too. */
   readonly operations: readonly Operation[]
 }
 

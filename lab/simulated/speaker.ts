@@ -7,10 +7,10 @@ import { gossipActor } from "../../cluster/gossip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { speakerFlags } from "../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../daemon/flags/parse.ts"
-import { tlsSettings } from "../../daemon/flags/tls.ts"
-import { Ports } from "../../daemon/http/ports.ts"
+import { parseTlsSettings } from "../../daemon/flags/tls.ts"
+import { HttpPorts } from "../../daemon/http/ports.ts"
 import { jsonLog } from "../../daemon/logging.ts"
-import type { Why } from "../../daemon/signals.ts"
+import type { ShutdownCause } from "../../daemon/signals.ts"
 import { speakerMain } from "../../daemon/speaker.ts"
 import type { Actor, ThreadEntry } from "../../supervision/actor.ts"
 import type { Host } from "../layout.ts"
@@ -26,12 +26,12 @@ export function startSimulatedSpeaker(
 ): RunningProgram {
   const flags = parseFlags(speakerFlags, [...args, "--port=0", "--capture=false"], {})
   if (!flags.ok) throw new Error(flags.error)
-  const tls = tlsSettings("", "", "")
+  const tls = parseTlsSettings("", "", "")
   if (!tls.ok) throw new Error(tls.error)
   const descriptor = fs.openSync(logFile, "a")
   const log = jsonLog("info", descriptor)
-  const ports = new Ports(log)
-  const killed = Promise.withResolvers<Why>()
+  const ports = new HttpPorts(log)
+  const killed = Promise.withResolvers<ShutdownCause>()
   const ended = speakerMain({
     flags: flags.value,
     log,

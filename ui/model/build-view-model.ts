@@ -9,7 +9,7 @@ import { isUp, sessionStateIn } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
-import { heardSilentNodes } from "../../kubernetes/client/silent-node-reports.ts"
+import { parseSilentNodeReport } from "../../kubernetes/client/silent-node-reports.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { bitsOf, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
@@ -158,7 +158,7 @@ const freshMs = 60_000
  */
 function silentIn(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
   const heard = reports
-    .flatMap((report) => heardSilentNodes(report) ?? [])
+    .flatMap((report) => parseSilentNodeReport(report) ?? [])
     .filter(({ renewed }) => Math.abs(atMs - Date.parse(renewed)) < freshMs)
   const silent = new Set(
     heard.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),

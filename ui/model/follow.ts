@@ -2,7 +2,7 @@ import { collectionsFor } from "../../admin/manifests/cluster.ts"
 import { keyOfId, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { saidCollections } from "../../admin/manifests/said.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { custom, silentNodeCollection } from "../../kubernetes/client/collections.ts"
+import { metallbCollection, silentNodeCollection } from "../../kubernetes/client/collections.ts"
 import { type Feed, startFeed } from "../../kubernetes/client/feed.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { noLog } from "../../kubernetes/client/log.ts"
@@ -34,7 +34,7 @@ export function follow(
   const reports = [
     ...saidCollections(home),
     silentNodeCollection(home),
-    custom(home, "configurationstates", "ConfigurationState"),
+    metallbCollection(home, "configurationstates", "ConfigurationState"),
   ]
   const feeds = [...essential, ...useful, ...reports].map((collection) => {
     const { apiVersion, kind } = collection

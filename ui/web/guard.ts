@@ -1,11 +1,11 @@
 import { timingSafeEqual } from "node:crypto"
-import { type Answer, type Head, text } from "../../daemon/http/serve.ts"
+import { type HandlerResponse, type RequestHead, text } from "../../daemon/http/serve.ts"
 
 /**
  * Lets in whoever has the token of the first address. Other pages in the same browser do not have it, and cannot make the
  * browser send it. A page whose host name was made to lead here (DNS rebinding) is refused by its name.
  */
-export function refusal({ path, header }: Head, port: number, token: string): Answer | undefined {
+export function refusal({ path, header }: RequestHead, port: number, token: string): HandlerResponse | undefined {
   const host = header("host")
   // Browsers do not say the port that every http:// address has.
   const isOurs = (name: string) => host === `${name}:${port}` || (port === 80 && host === name)

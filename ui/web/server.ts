@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto"
 import { UserError } from "../../common/user-error.ts"
-import { type Answer, type Asked, json, serve, text } from "../../daemon/http/serve.ts"
+import { type HandlerResponse, type HandlerRequest, json, serve, text } from "../../daemon/http/serve.ts"
 import type { FileFault } from "../../admin/manifests/parse.ts"
 import type { Explanation } from "../../admin/planning/explain.ts"
 import type { Plan } from "../../admin/planning/plan.ts"
@@ -78,7 +78,7 @@ export async function serveDashboard(content: Content, port: number): Promise<Da
     [
       async (asked) => {
         const file = files[asked.path]
-        const answer: Answer | undefined =
+        const answer: HandlerResponse | undefined =
           file === undefined ? await answerOf(content, asked) : { status: 200, type: file.type, body: file.text }
         return answer && { ...answer, headers }
       },
@@ -89,7 +89,10 @@ export async function serveDashboard(content: Content, port: number): Promise<Da
   return { address: `http://127.0.0.1:${listening}/#token=${token}`, close: server.value.close }
 }
 
-async function answerOf(content: Content, { method, path, query, body }: Asked): Promise<Answer | undefined> {
+async function answerOf(
+  content: Content,
+  { method, path, query, body }: HandlerRequest,
+): Promise<HandlerResponse | undefined> {
   const service = query.get("service") ?? ""
   try {
     switch (`${method} ${path}`) {

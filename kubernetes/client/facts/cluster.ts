@@ -2,7 +2,7 @@ import type { NamespaceFacts, NodeFacts, SpeakerPodFacts, Taint } from "../../..
 import { parseIp } from "../../../protocols/ip.ts"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../json.ts"
 
-/** Nodes, namespaces and the speakers' Pods in our words. Total, as everything in this folder. */
+/** Converts a Node to facts. Like all converters in this folder, it never throws. */
 
 export function nodeFacts(node: JsonObject): NodeFacts {
   const metadata = objectAt(node, "metadata")
@@ -25,7 +25,7 @@ export function nodeFacts(node: JsonObject): NodeFacts {
   }
 }
 
-/** When a taint was set plays no part: only what is there. */
+/** Returns the taints sorted and without `timeAdded`. */
 function taintsOf(spec: JsonObject): readonly Taint[] {
   const taints = listOf(spec["taints"])
     .filter(isObject)
@@ -34,12 +34,13 @@ function taintsOf(spec: JsonObject): readonly Taint[] {
   return taints.sort((a, b) => (order(a) < order(b) ? -1 : 1))
 }
 
+/** Converts a Namespace to facts. */
 export function namespaceFacts(namespace: JsonObject): NamespaceFacts {
   const metadata = objectAt(namespace, "metadata")
   return { name: textOf(metadata["name"]), labels: textMap(metadata["labels"]) }
 }
 
-/** Undefined while the Pod has no address: nobody can be reached there. */
+/** Converts a speaker Pod to facts. Returns undefined while it has no IP address. */
 export function speakerPodFacts(pod: JsonObject): SpeakerPodFacts | undefined {
   const podIP = textOf(objectAt(pod, "status")["podIP"])
   return podIP === "" ? undefined : { name: textOf(objectAt(pod, "metadata")["name"]), podIP }

@@ -7,7 +7,7 @@ import type {
 } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/fault.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { type Collection, custom } from "../collections.ts"
+import { type Collection, metallbCollection } from "../collections.ts"
 import type { Feed } from "../feed.ts"
 import type { JsonObject } from "../json.ts"
 import type { Log } from "../log.ts"
@@ -16,12 +16,12 @@ import { resourceFacts } from "./resource.ts"
 /** The custom resources that make up the configuration, by their name in `ConfigurationFacts`. */
 export const configurationCollections = (namespace: string) =>
   ({
-    pools: custom(namespace, "ipaddresspools", "IPAddressPool"),
-    l2Advertisements: custom(namespace, "l2advertisements", "L2Advertisement"),
-    bgpAdvertisements: custom(namespace, "bgpadvertisements", "BGPAdvertisement"),
-    peers: custom(namespace, "bgppeers", "BGPPeer", "v1beta2"),
-    communities: custom(namespace, "communities", "Community"),
-    bfdProfiles: custom(namespace, "bfdprofiles", "BFDProfile"),
+    pools: metallbCollection(namespace, "ipaddresspools", "IPAddressPool"),
+    l2Advertisements: metallbCollection(namespace, "l2advertisements", "L2Advertisement"),
+    bgpAdvertisements: metallbCollection(namespace, "bgpadvertisements", "BGPAdvertisement"),
+    peers: metallbCollection(namespace, "bgppeers", "BGPPeer", "v1beta2"),
+    communities: metallbCollection(namespace, "communities", "Community"),
+    bfdProfiles: metallbCollection(namespace, "bfdprofiles", "BFDProfile"),
   }) satisfies Record<
     Exclude<keyof ConfigurationFacts, "nodes" | "namespaces" | "passwordSecrets">,
     Collection<ConfigurationKind>
@@ -30,7 +30,10 @@ export const configurationCollections = (namespace: string) =>
 type Resources = ReturnType<typeof configurationCollections>
 export type ResourceFeeds = { readonly [K in keyof Resources]: Feed<ResourceFacts> }
 
-/** What to remember of a custom resource. One that its schema refuses changes nothing: the last good one stays. */
+/**
+ * Returns the cache converter of a custom resource. An object that violates the schema is logged, and its last valid
+ * version stays.
+ */
 export function keepResource({ kind }: Collection<ConfigurationKind>, log: Log) {
   return (object: JsonObject, previous: ResourceFacts | undefined): ResourceFacts | undefined => {
     const facts = resourceFacts(object, kind)
@@ -62,6 +65,6 @@ export function configurationFacts(
   })
 }
 
-/** The schema check, made when each was read, gave the spec the shape of its kind. */
+/** The cast is safe, because each spec was validated against its schema. */
 const all = <Spec>(feed: Feed<ResourceFacts>) =>
   [...feed.values.values()] as ResourceFacts<unknown>[] as ResourceFacts<Spec>[]

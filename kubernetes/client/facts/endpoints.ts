@@ -7,7 +7,7 @@ export interface SliceFacts {
   readonly endpoints: readonly Endpoint[]
 }
 
-/** A `discovery.k8s.io/v1` EndpointSlice in our words; undefined when no label says whose it is. Total. */
+/** Converts an EndpointSlice to facts. Returns undefined if it lacks the service-name label. */
 export function sliceFacts(slice: JsonObject): SliceFacts | undefined {
   const metadata = objectAt(slice, "metadata")
   const service = textOf(objectAt(metadata, "labels")["kubernetes.io/service-name"])
@@ -30,7 +30,7 @@ export function sliceFacts(slice: JsonObject): SliceFacts | undefined {
   }
 }
 
-/** One list for all endpoints of the slice. A port without a protocol is of TCP; one without a number means every port. */
+/** Returns the slice's numbered TCP ports. The protocol defaults to TCP. */
 const tcpPortsOf = (slice: JsonObject): readonly number[] =>
   listOf(slice["ports"])
     .filter(isObject)

@@ -6,8 +6,8 @@ import { specs } from "../../../config/resources/specs.ts"
 import { type JsonObject, objectAt, textMap, textOf } from "../json.ts"
 
 /**
- * A custom resource in our words. The API server has checked it against the schema that was installed at the time;
- * this checks it against ours, so that past here `spec` has the shape that its kind says. Total.
+ * Converts a custom resource to facts. Validates `spec` against our schema, because the installed CRD may differ. Never
+ * throws.
  */
 export function resourceFacts(
   object: JsonObject,

@@ -2,12 +2,11 @@ import type { SecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { type JsonObject, objectAt, textOf } from "../json.ts"
 
-const remembered = 1000
+const maxCachedPasswords = 1000
 
 /**
- * What to remember of a Secret: of type `kubernetes.io/basic-auth` the password, of any other only that it is there. A
- * password that did not change is the same object as before, also when the Secret was deleted and made again: a rotation
- * tool that writes the old value ends no session.
+ * Returns the cache converter of Secrets, which keeps only name, type and a `kubernetes.io/basic-auth` password. An
+ * unchanged password keeps its object identity, even if the Secret is recreated, so no session is reset.
  */
 export function keepSecret(): (secret: JsonObject) => SecretFacts {
   const last = new Map<string, SecretText>()
@@ -23,7 +22,7 @@ export function keepSecret(): (secret: JsonObject) => SecretFacts {
     last.delete(name)
     last.set(name, password)
     const [oldest] = last.keys()
-    if (last.size > remembered && oldest !== undefined) last.delete(oldest)
+    if (last.size > maxCachedPasswords && oldest !== undefined) last.delete(oldest)
     return { name, type, password }
   }
 }

@@ -11,7 +11,7 @@ import {
   textsOf,
 } from "../json.ts"
 
-/** A `v1` Service in our words. Total: what is missing or of another type reads as empty. */
+/** Converts a Service to facts. Missing or malformed fields become empty values. */
 export function serviceFacts(service: JsonObject): ServiceFacts {
   const metadata = objectAt(service, "metadata")
   const spec = objectAt(service, "spec")

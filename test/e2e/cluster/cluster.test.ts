@@ -6,9 +6,9 @@ import { run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
-import { type Cluster, startCluster } from "../../../dev-cluster/cluster.ts"
+import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: "json" }
-import { answeredByAll } from "../../../dev-cluster/demo.ts"
+import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
@@ -29,7 +29,7 @@ import {
 
 const missing = await clusterMissing()
 const withCluster = requires(frrSidecar, "prometheus", kubernetesBuild, frrK8sBuild, () => missing)
-let cluster: Cluster
+let cluster: DevCluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let shop: typeof web
 
@@ -44,7 +44,7 @@ function test(name: string, minutes: number, story: (t: ExecutionContext) => Pro
 async function whileAsking(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly SteadyClient[]> {
   const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
   try {
-    for (const { asked } of clients) await until("the first answer", 10_000, async () => asked.length > 0)
+    for (const { results } of clients) await until("the first answer", 10_000, async () => results.length > 0)
     await work()
     return clients
   } finally {
@@ -66,7 +66,7 @@ test(
     await cluster.apply([application(cluster.layout.nodes.length)])
     await configure(cluster)
     web = await addService(cluster, "web")
-    for (const ip of [web.ipv4, web.ipv6]) await answeredByAll(cluster, ip)
+    for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
     said(`${web.ipv4} and ${web.ipv6} are answered`)
     t.pass()
   },
@@ -88,7 +88,7 @@ test("the router has a route to each node, and `troupe status` in a speaker's Po
   shop = await addService(cluster, "shop", "routed")
   await actions.routedVia(cluster, `${shop.ipv4}/32`, names)
   await actions.routedVia(cluster, `${shop.ipv6}/128`, names)
-  for (const ip of [shop.ipv4, shop.ipv6]) await answeredByAll(cluster, ip)
+  for (const ip of [shop.ipv4, shop.ipv6]) await waitForAllBackends(cluster, ip)
   t.regex(await troupeIn(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
 })
 

@@ -31,7 +31,7 @@ function command(...args: readonly string[]) {
 test("who ends a cluster that is starting gets a clean machine; what a killed one leaves, the next clears away", async (t) => {
   t.timeout(300_000)
   const killed = command("--name", name, "--nodes", "1")
-  await killed.says("a switch, a client, a router")
+  await killed.says("created the switch")
   killed.child.kill("SIGKILL")
   await killed.ended
   t.not(leftovers(name).length, 0, "something was left")
@@ -49,7 +49,7 @@ test("who ends a cluster that is starting gets a clean machine; what a killed on
 
 test("wrong options: a sentence each", async (t) => {
   for (const [args, sentence] of [
-    [["--script", "tragedy"], /there is no script named tragedy/],
+    [["--script", "tragedy"], /Unknown script "tragedy"/],
     [["--nodes", "many"], /--nodes takes a number from 1 to 9/],
     [["--name", "../x"], /use small letters, digits and dashes/],
   ] as const) {

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url"
 import type { ExecutionContext } from "ava"
 import { imageName } from "../../../deploy/image/image.ts"
-import type { Cluster } from "../../../dev-cluster/cluster.ts"
+import type { DevCluster } from "../../../dev-cluster/cluster.ts"
 import { run } from "../../../lab/run.ts"
 import { service } from "../diagnose/broken-services.ts"
 
@@ -10,7 +10,7 @@ const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 /** Runs a `troupe` command once, as an administrator, and asserts its exit code. Returns its output. */
 export async function assertExitCode(
   t: ExecutionContext,
-  cluster: Cluster,
+  cluster: DevCluster,
   expected: number,
   ...args: readonly string[]
 ): Promise<string> {
@@ -40,7 +40,7 @@ const dnsPod = {
 }
 
 /** Diagnoses UDP, source ranges, a shared address and the policy Local behind a real kube-proxy, at rest and during a roll-out. */
-export async function diagnoseHealthyServices(t: ExecutionContext, cluster: Cluster): Promise<void> {
+export async function diagnoseHealthyServices(t: ExecutionContext, cluster: DevCluster): Promise<void> {
   const labels = { test: "diagnose" }
   const annotations = { "allow-shared-ip": "dns", loadBalancerIPs: "192.0.2.219" }
   const dns = (name: string, protocol: string, port: number, targetPort: number) =>

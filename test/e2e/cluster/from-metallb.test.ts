@@ -6,8 +6,8 @@ import { imageName } from "../../../deploy/image/image.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { until } from "../../../lab/wait.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
-import { type Cluster, startCluster } from "../../../dev-cluster/cluster.ts"
-import { answeredByAll } from "../../../dev-cluster/demo.ts"
+import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
 import { clusterMissing } from "../../../dev-cluster/needs.ts"
 import { steadyClient } from "../../../dev-cluster/steady-client.ts"
 import { addService, application, configure, speakersReady } from "../../../dev-cluster/troupe.ts"
@@ -33,7 +33,7 @@ const scratch = mkdtempSync(path.join(tmpdir(), "troupe-installed-metallb-"))
 const metallb = `${scratch}/metallb`
 process.once("exit", () => rmSync(scratch, { recursive: true }))
 
-let cluster: Cluster
+let cluster: DevCluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let objects: string
 
@@ -59,11 +59,11 @@ async function objectsOfTheUser(): Promise<string> {
 async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>): Promise<void> {
   const clients = [web.ipv4, web.ipv6].map((ip) => steadyClient(cluster.layout.client.namespace, ip))
   try {
-    for (const { asked } of clients) await until("the first answer", 10_000, async () => asked.length > 0)
+    for (const { results } of clients) await until("the first answer", 10_000, async () => results.length > 0)
     await work()
-    const until50more = clients.map(({ asked }) => asked.length + 50)
+    const until50more = clients.map(({ results }) => results.length + 50)
     await until("fifty requests more", 20_000, async () =>
-      clients.every(({ asked }, i) => asked.length >= (until50more[i] ?? 0)),
+      clients.every(({ results }, i) => results.length >= (until50more[i] ?? 0)),
     )
   } finally {
     for (const client of clients) await client.stop()
@@ -92,7 +92,7 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
   ])
   await configure(cluster)
   web = await addService(cluster, "web")
-  for (const ip of [web.ipv4, web.ipv6]) await answeredByAll(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   objects = await objectsOfTheUser()
   t.regex(objects, /FRRConfiguration +own/)
 })
@@ -132,7 +132,7 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
   const before = { web, objects }
   await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
   web = await addService(cluster, "of-parent", "parent")
-  for (const ip of [web.ipv4, web.ipv6]) await answeredByAll(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   objects = await objectsOfTheUser()
   const addresses = await addressesOfServices()
 
@@ -165,7 +165,7 @@ test("helm uninstall leaves definitions and objects; helm install takes them ove
   await helm("uninstall", "--wait")
   t.is(await objectsOfTheUser(), objects)
   await helm("install", chart, ...waiting)
-  for (const ip of [web.ipv4, web.ipv6]) await answeredByAll(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   t.is(await objectsOfTheUser(), objects)
 })
 
@@ -182,7 +182,7 @@ async function expectWorkingService(t: ExecutionContext): Promise<void> {
   await until("the pool", 60_000, () => succeeds(inSystem("get", "ipaddresspool", "from-values")))
   const { ipv4 } = await addService(cluster, "web")
   t.is(ipv4, "192.0.2.240")
-  await answeredByAll(cluster, ipv4)
+  await waitForAllBackends(cluster, ipv4)
 }
 
 test("helm install with addresses gives a working load balancer on a cluster without the CRDs", async (t) => {

@@ -2,9 +2,9 @@ import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { until } from "../../../lab/wait.ts"
-import type { Cluster } from "../../../dev-cluster/cluster.ts"
-import { door } from "../../../dev-cluster/proxy.ts"
-import { endsWithUs } from "../../../dev-cluster/process.ts"
+import type { DevCluster } from "../../../dev-cluster/cluster.ts"
+import { startNamespaceProxy } from "../../../dev-cluster/proxy.ts"
+import { withParentDeathSignal } from "../../../dev-cluster/process.ts"
 
 const rules = fileURLToPath(new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url))
 const port = 9090
@@ -24,7 +24,7 @@ export interface Prometheus {
 }
 
 /** Prometheus beside the control plane. It reads the metrics of all Pods of Troupe by HTTPS, with this token. */
-export async function startPrometheus(cluster: Cluster, token: string): Promise<Prometheus> {
+export async function startPrometheus(cluster: DevCluster, token: string): Promise<Prometheus> {
   const directory = `${cluster.layout.directory}/prometheus`
   fs.mkdirSync(directory)
   fs.writeFileSync(`${directory}/token`, token)
@@ -48,13 +48,13 @@ export async function startPrometheus(cluster: Cluster, token: string): Promise<
   cluster.processes.start({
     name: "prometheus",
     namespace,
-    ...endsWithUs("prometheus", [
+    ...withParentDeathSignal("prometheus", [
       `--config.file=${directory}/prometheus.yml`,
       `--storage.tsdb.path=${directory}/data`,
       `--web.listen-address=127.0.0.1:${port}`,
     ]),
   })
-  const entrance = await door(namespace)
+  const entrance = await startNamespaceProxy(namespace)
   entrance.open({ host: "127.0.0.1", port })
   const ask = async (path: string): Promise<unknown> => {
     const response = await fetch(`http://127.0.0.1:${entrance.port}/api/v1/${path}`)

@@ -1,6 +1,6 @@
 import type { ExecutionContext } from "ava"
 import { textsOf } from "../../../kubernetes/client/json.ts"
-import { allows, type Call, type Granted, grantedRules } from "../../../dev-cluster/roles.ts"
+import { allows, type ApiCall, type GrantedRule, grantedRules } from "../../../dev-cluster/roles.ts"
 import { home } from "./objects.ts"
 
 /** For MetalLB's own programs: `test/unit/kubernetes/roles.test.ts` has what those ask for. */
@@ -20,7 +20,7 @@ const seldom: Readonly<Record<string, string>> = {
 const stolen = "speaker patch /services/status"
 
 /** Compares what controllers and speakers have asked the API server for in all scenarios with `deploy/rbac.yaml`. */
-export function compareRights(t: ExecutionContext, calls: readonly Call[]): void {
+export function compareRights(t: ExecutionContext, calls: readonly ApiCall[]): void {
   const rules = grantedRules()
   const beyond = calls.filter((call) => !rules.some((rule) => allows(rule, call))).map(textOf)
   t.deepEqual([...new Set(beyond)], [stolen], "asked for, and not granted")
@@ -33,10 +33,10 @@ export function compareRights(t: ExecutionContext, calls: readonly Call[]): void
   )
 }
 
-const textOf = ({ account, verb, group, resource }: Call): string => `${account} ${verb} ${group}/${resource}`
+const textOf = ({ account, verb, group, resource }: ApiCall): string => `${account} ${verb} ${group}/${resource}`
 
 /** What the rule grants in vain; also what it grants in all namespaces and is asked for in ours alone. */
-function unused(granted: Granted, calls: readonly Call[]): readonly string[] {
+function unused(granted: GrantedRule, calls: readonly ApiCall[]): readonly string[] {
   const { accounts, namespace, rule } = granted
   const used = new Set(
     calls.filter((call) => allows(granted, call) && (namespace !== undefined || call.namespace !== home)).map(textOf),

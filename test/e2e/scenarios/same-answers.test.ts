@@ -1,6 +1,6 @@
 import { parse } from "yaml"
 import { Counterparts, differences } from "../../support/api-server/replay.ts"
-import { programs, startKubeApiServer } from "../../../dev-cluster/programs/api-server.ts"
+import { findApiServerBinaries, startKubeApiServer } from "../../../dev-cluster/programs/api-server.ts"
 import { kubeApiServerProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { requests } from "./requests.ts"
@@ -11,7 +11,7 @@ import { type Answer, sideOf } from "./side.ts"
 // `Counterparts` pairs what each chooses by itself.
 
 requires(kubeApiServerProgram)("the same answers as a real kube-apiserver", async (t) => {
-  const found = await programs()
+  const found = await findApiServerBinaries()
   if (typeof found === "string") throw new Error(found)
   t.timeout(1_800_000)
   const real = await startKubeApiServer(found)

@@ -3,8 +3,8 @@ import { conversions } from "../../../kubernetes/resources/convert.ts"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import type { Call } from "../../../dev-cluster/roles.ts"
-import { programs, startKubeApiServer } from "../../../dev-cluster/programs/api-server.ts"
+import type { ApiCall } from "../../../dev-cluster/roles.ts"
+import { findApiServerBinaries, startKubeApiServer } from "../../../dev-cluster/programs/api-server.ts"
 
 /** An API server to run the scenarios against. */
 export interface Server {
@@ -16,7 +16,7 @@ export interface Server {
   /** It calls webhooks on this machine. */
   readonly callsWebhooks: boolean
   /** What controllers and speakers have asked for so far; absent: it keeps no record. */
-  readonly calls?: () => readonly Call[]
+  readonly calls?: () => readonly ApiCall[]
   readonly stop: () => Promise<void>
 }
 
@@ -54,7 +54,7 @@ export async function realServer(): Promise<{ readonly start: () => Promise<Serv
     const server: Server = { kind: "given", kubeconfig: given, users: true, callsWebhooks: false, stop: async () => {} }
     return { start: async () => server }
   }
-  const found = await programs()
+  const found = await findApiServerBinaries()
   if (typeof found === "string") return found
   return {
     start: async () => {

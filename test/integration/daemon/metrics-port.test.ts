@@ -9,7 +9,7 @@ import type { ExecutionContext } from "ava"
 import { openMetrics } from "../../../daemon/http/metrics-port.ts"
 import { text } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
-import { accessCheck } from "../../../kubernetes/client/access.ts"
+import { createAccessCheck } from "../../../kubernetes/client/access.ts"
 import { realTime } from "../../../kubernetes/client/time.ts"
 import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../support/requires.ts"
@@ -65,7 +65,7 @@ async function reviewer(t: ExecutionContext) {
   let nowMs = 0
   const cluster = await connectTo({ url: `http://127.0.0.1:${port}` })
   const time = { ...realTime, monotonicMs: () => nowMs }
-  const access = accessCheck({ cluster, nonResourceURL: "/metrics", time })
+  const access = createAccessCheck({ cluster, nonResourceURL: "/metrics", time })
   t.teardown(async () => {
     await cluster.close()
     server.closeAllConnections()

@@ -6,10 +6,10 @@ import path from "node:path"
 import { connect } from "node:tls"
 import { promisify } from "node:util"
 import ava from "ava"
-import { followCertificateFiles, readCertificateFiles } from "../../../daemon/http/certificate-files.ts"
-import type { Tls } from "../../../daemon/http/http-server.ts"
-import { type Handler, type Server, serve, text } from "../../../daemon/http/serve.ts"
-import { tlsSettings } from "../../../daemon/flags/tls.ts"
+import { watchCertificateFiles, readCertificateFiles } from "../../../daemon/http/certificate-files.ts"
+import type { ServerTls } from "../../../daemon/http/http-server.ts"
+import { type HttpHandler, type HttpServer, serve, text } from "../../../daemon/http/serve.ts"
+import { parseTlsSettings } from "../../../daemon/flags/tls.ts"
 import { until } from "../../../lab/wait.ts"
 import type { KeyPair } from "../../../kubernetes/certificates/certificates.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
@@ -27,12 +27,12 @@ ava.before(async () => {
 })
 ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 
-const settingsOf = (suites: string, curves: string, version: string): Tls["settings"] => {
-  const settings = tlsSettings(suites, curves, version)
+const settingsOf = (suites: string, curves: string, version: string): ServerTls["settings"] => {
+  const settings = parseTlsSettings(suites, curves, version)
   if (!settings.ok) throw new Error(settings.error)
   return settings.value
 }
-async function serving(tls: Partial<Tls>, handler: Handler = () => text("here"), bodyLimitBytes?: number) {
+async function serving(tls: Partial<ServerTls>, handler: HttpHandler = () => text("here"), bodyLimitBytes?: number) {
   const served = await serve(
     {
       host: "127.0.0.1",
@@ -45,7 +45,7 @@ async function serving(tls: Partial<Tls>, handler: Handler = () => text("here"),
   if (!served.ok) throw new Error(served.error)
   return served.value
 }
-const url = ({ port }: Server) => `https://localhost:${port}/`
+const url = ({ port }: HttpServer) => `https://localhost:${port}/`
 
 /** The file of a certificate for curl's --cacert. */
 function caFile({ cert }: KeyPair): string {
@@ -102,7 +102,7 @@ test("TLS 1.3 at least, unless 1.2 is allowed; then by the suites and curves tha
 })
 
 test("HTTP/2 only where it was asked for", async (t) => {
-  const offered = async (server: Server) => {
+  const offered = async (server: HttpServer) => {
     const session = http2.connect(url(server), { rejectUnauthorized: false })
     session.on("error", () => undefined)
     return new Promise<string>((resolve) => {
@@ -167,7 +167,7 @@ test("files that change are read again; what is half written or missing changes 
   const seen: KeyPair[] = []
   const known = readCertificateFiles(at)
   if (!known.ok) return t.fail(known.error)
-  const followed = followCertificateFiles(at, known.value, (pair) => seen.push(pair), log, 10)
+  const followed = watchCertificateFiles(at, known.value, (pair) => seen.push(pair), log, 10)
   fs.writeFileSync(path.join(at, "tls.crt"), second.cert)
   await until("the mismatch to be named", 20_000, async () => (log.lines.length > 0 ? true : undefined))
   t.is(seen.length, 0)
@@ -192,7 +192,7 @@ test("kubelet's way of replacing files, by a symbolic link, is noticed", async (
   swap(files("v1", first))
   for (const name of ["tls.crt", "tls.key"]) fs.symlinkSync(`..data/${name}`, path.join(at, name))
   const seen: KeyPair[] = []
-  const followed = followCertificateFiles(at, undefined, (pair) => seen.push(pair), memoryLog(), 10)
+  const followed = watchCertificateFiles(at, undefined, (pair) => seen.push(pair), memoryLog(), 10)
   t.is(seen[0]?.cert, first.cert, "at once, when nothing was known")
   swap(files("v2", second))
   await until("the new pair", 20_000, async () => (seen.length > 1 ? true : undefined))

@@ -158,7 +158,7 @@ test.serial(
       `--debug-socket=${socket}`,
     )
     await until("the missing files to be named", 30_000, async () =>
-      daemon.log().includes("nothing is served until it can be") ? true : undefined,
+      daemon.log().includes("the port stays closed until the files are valid") ? true : undefined,
     )
     const ready = () => run("curl", ["-sS", "--unix-socket", socket, "http://localhost/readyz"]).catch(() => undefined)
     await until("readiness all the same", 30_000, async () => ((await ready())?.stdout === "ok\n" ? true : undefined))

@@ -1,4 +1,4 @@
-import { askFrr } from "../../../daemon/frr/vty.ts"
+import { queryFrr } from "../../../daemon/frr/vty.ts"
 import {
   isObject,
   type JsonObject,
@@ -45,7 +45,7 @@ export type NeighborView = Readonly<Record<string, unknown>>
 /** Reads sessions, capabilities, routes and BFD state from the router, in the order of `cases`. */
 export async function readRouter(directory: string, cases: readonly PeerCase[]): Promise<readonly NeighborView[]> {
   async function show(daemon: "bgpd" | "bfdd", subject: string): Promise<unknown> {
-    const answer = await askFrr(directory, daemon, `show ${subject} json`)
+    const answer = await queryFrr(directory, daemon, `show ${subject} json`)
     if (!answer.ok) throw new Error(answer.error)
     return parseJson(answer.value)
   }

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process"
 import { existsSync } from "node:fs"
 import { type FrrFilesHost, frrFilesHost } from "../../../daemon/frr/files-host.ts"
 import { type ReloaderFiles, reloaderFiles } from "../../../daemon/frr/reloader-files.ts"
-import { askFrr } from "../../../daemon/frr/vty.ts"
+import { queryFrr } from "../../../daemon/frr/vty.ts"
 import { realTime } from "../../../kubernetes/client/time.ts"
 import { frrReloader } from "../../../lab/frr.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
@@ -34,7 +34,7 @@ export async function besideFrr(site: Site): Promise<Beside> {
     hostname: "node-a",
     logLevel: "informational",
     debounceMs: 100,
-    ask: (question) => askFrr(site.frrDirectory, "bgpd", question),
+    ask: (question) => queryFrr(site.frrDirectory, "bgpd", question),
     log,
     time: realTime,
   })

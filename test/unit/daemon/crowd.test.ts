@@ -2,7 +2,7 @@
 import http from "node:http"
 import { connect, type Socket } from "node:net"
 import test, { type ExecutionContext } from "ava"
-import { type ListenAt, type Server, serve, text } from "../../../daemon/http/serve.ts"
+import { type ListenAt, type HttpServer, serve, text } from "../../../daemon/http/serve.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -10,7 +10,10 @@ import { until } from "../../support/supervision/help.ts"
 
 const host = "127.0.0.1"
 
-async function opened(t: ExecutionContext, bodies?: Extract<ListenAt, { port: number }>["bodies"]): Promise<Server> {
+async function opened(
+  t: ExecutionContext,
+  bodies?: Extract<ListenAt, { port: number }>["bodies"],
+): Promise<HttpServer> {
   const served = await serve(omitUndefined({ host: "0.0.0.0", port: 0, bodies }), [
     ({ body }) => text(String(body.length)),
   ])

@@ -104,7 +104,7 @@ for (const [what, args, sentence] of [
   [
     "a profiling address that is none",
     ["controller", ...alone, "--pprof-bind-address=6060", "--kubeconfig", kubeconfig("http://127.0.0.1:9")],
-    /^troupe: pprof-bind-address: "6060" is no host:port\n$/,
+    /^troupe: pprof-bind-address: "6060" is not host:port\n$/,
   ],
   ["no node name", ["speaker", ...quiet], /^troupe: must specify --node-name or METALLB_NODE_NAME\n$/],
   [

@@ -1,6 +1,6 @@
 import test from "ava"
 import { controllerFlags, speakerFlags } from "../../../daemon/flags/daemon.ts"
-import { flagHelp, parseFlags } from "../../../daemon/flags/parse.ts"
+import { formatFlagHelp, parseFlags } from "../../../daemon/flags/parse.ts"
 
 const parse = (args: readonly string[], env = {}) => parseFlags(speakerFlags, args, env)
 const parsed = (args: readonly string[], env = {}) => {
@@ -52,7 +52,7 @@ test("MetalLB's name for the same thing is the same flag", (t) => {
 
 test("the help names every flag, its default and its environment variable", (t) => {
   for (const flags of [controllerFlags, speakerFlags]) {
-    const help = flagHelp(flags)
+    const help = formatFlagHelp(flags)
     for (const flag of flags) {
       t.true(help.includes(`--${flag.name}`), flag.name)
       if (flag.env !== undefined) t.true(help.includes(flag.env), flag.env)

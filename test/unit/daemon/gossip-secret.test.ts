@@ -3,7 +3,7 @@ import fs from "node:fs"
 import { connect } from "node:net"
 import path from "node:path"
 import test from "ava"
-import { gossipSecret } from "../../../daemon/gossip-secret.ts"
+import { loadGossipSecret } from "../../../daemon/gossip-secret.ts"
 import { startDaemon } from "../../support/controller/daemon.ts"
 import { namespace, type Stage, stage } from "../../support/controller/processes.ts"
 import { connectTo, memoryLog } from "../../support/kubernetes/client/fake-api.ts"
@@ -24,11 +24,11 @@ test("a key that is mounted is read from its file, to the byte", async (t) => {
     warnings: [],
   })
   const cluster = await connectTo(at.api)
-  const secret = gossipSecret(cluster, { flags: flagsOf(at.directory), namespace, log: memoryLog() })
+  const secret = loadGossipSecret(cluster, { flags: flagsOf(at.directory), namespace, log: memoryLog() })
   t.deepEqual([...((await secret?.key) ?? [])], [0x61, 0xff, 0x0a])
   t.is(secret?.missing(), undefined)
   t.deepEqual(cluster.counters(), [])
-  t.is(gossipSecret(cluster, { flags: flagsOf(""), namespace, log: memoryLog() }), undefined)
+  t.is(loadGossipSecret(cluster, { flags: flagsOf(""), namespace, log: memoryLog() }), undefined)
 })
 
 /** Below the range that the kernel gives out by itself, so that nobody gets it in between. */

@@ -1,6 +1,6 @@
 // Which of several controllers is at work.
 import test from "ava"
-import { leadership } from "../../../daemon/leadership.ts"
+import { createLeadership } from "../../../daemon/leadership.ts"
 import { connectTo, fakeApi, memoryLog, type Request, status, until } from "../../support/kubernetes/client/fake-api.ts"
 
 const flags = {
@@ -16,7 +16,7 @@ test("a Lease that was forbidden for a moment decides after all: two controllers
   // As an API server answers that has not read its roles yet.
   api.intercept(isLease, status(403, "Forbidden", "leases.coordination.k8s.io is forbidden: role not found"))
   const cluster = await connectTo(api)
-  const lead = leadership(cluster, { flags, namespace, log: memoryLog() })
+  const lead = createLeadership(cluster, { flags, namespace, log: memoryLog() })
   const said: string[] = []
   lead.start({
     started: () => void said.push(`at work, lease: ${lead.lease()}`),
@@ -36,7 +36,7 @@ test("who is not known to the API server is not told what the role allows, and a
   const api = await fakeApi()
   api.intercept(isLease, status(401, "Unauthorized", "Unauthorized"))
   const cluster = await connectTo(api)
-  const lead = leadership(cluster, { flags, namespace, log: memoryLog() })
+  const lead = createLeadership(cluster, { flags, namespace, log: memoryLog() })
   const leases: (string | undefined)[] = []
   lead.start({ started: () => void leases.push(lead.lease()), stopped: async () => undefined })
   await until(() => leases.length === 1, "it is at work")
@@ -51,7 +51,7 @@ test("a controller that loses the right to the Lease is not ready until the righ
   let isForbidden = false
   for (let i = 0; i < 1_000; i++) api.intercept(() => isForbidden, status(403, "Forbidden", "leases is forbidden"))
   const cluster = await connectTo(api)
-  const lead = leadership(cluster, { flags: { ...flags, text: () => "2s" }, namespace, log: memoryLog() })
+  const lead = createLeadership(cluster, { flags: { ...flags, text: () => "2s" }, namespace, log: memoryLog() })
   lead.start({ started() {}, stopped: async () => undefined })
   await until(lead.leading, "leadership")
   isForbidden = true

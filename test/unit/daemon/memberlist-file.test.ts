@@ -1,5 +1,5 @@
 import test from "ava"
-import { memberlistSettings } from "../../../daemon/memberlist-file.ts"
+import { parseMemberlistSettings } from "../../../daemon/memberlist-file.ts"
 import { settingsOf } from "../../../cluster/swim/settings.ts"
 
 const whole = {
@@ -24,7 +24,7 @@ const whole = {
   QueueCheckInterval: "30s",
 }
 const read = (change: Readonly<Record<string, unknown>> = {}) =>
-  memberlistSettings(JSON.stringify({ ...whole, ...change }))
+  parseMemberlistSettings(JSON.stringify({ ...whole, ...change }))
 
 test("MetalLB's defaults written out are the LAN profile", (t) => {
   t.deepEqual(read(), { ok: true, value: settingsOf("lan") })
@@ -32,14 +32,14 @@ test("MetalLB's defaults written out are the LAN profile", (t) => {
 
 test("every key counts, in any case", (t) => {
   const { ProbeInterval, ...rest } = whole
-  const result = memberlistSettings(JSON.stringify({ ...rest, probeinterval: "250ms", GossipNodes: 5 }))
+  const result = parseMemberlistSettings(JSON.stringify({ ...rest, probeinterval: "250ms", GossipNodes: 5 }))
   t.deepEqual(result, { ok: true, value: { ...settingsOf("lan"), probeIntervalMs: 250, gossipNodes: 5 } })
   t.is(ProbeInterval, "1s")
 })
 
 test("what is wrong is named", (t) => {
-  t.deepEqual(memberlistSettings("{"), { ok: false, error: "this is no JSON" })
-  t.deepEqual(memberlistSettings("[]"), { ok: false, error: "this is no JSON object" })
+  t.deepEqual(parseMemberlistSettings("{"), { ok: false, error: "this is no JSON" })
+  t.deepEqual(parseMemberlistSettings("[]"), { ok: false, error: "not a JSON object" })
   t.deepEqual(read({ ProbeTimeout: "soon" }), {
     ok: false,
     error: 'ProbeTimeout: "soon" is no duration such as "500ms"',

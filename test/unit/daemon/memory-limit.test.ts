@@ -1,9 +1,12 @@
 import test from "ava"
-import { tooLittleMemory } from "../../../daemon/memory-limit.ts"
+import { checkMemoryLimit } from "../../../daemon/memory-limit.ts"
 
 test("a speaker complains of a memory limit that is too small for it, as MetalLB's 100Mi, and of no other", (t) => {
-  t.regex(tooLittleMemory(100 * 2 ** 20) ?? "", /^the memory limit of this Pod is 100 MiB, and a speaker needs 128 MiB/)
-  t.is(tooLittleMemory(128 * 2 ** 20), undefined)
-  t.is(tooLittleMemory(0), undefined, "unknown")
-  t.is(tooLittleMemory(2 ** 64), undefined, "none")
+  t.regex(
+    checkMemoryLimit(100 * 2 ** 20) ?? "",
+    /^the memory limit of this Pod is 100 MiB, and a speaker needs 128 MiB/,
+  )
+  t.is(checkMemoryLimit(128 * 2 ** 20), undefined)
+  t.is(checkMemoryLimit(0), undefined, "unknown")
+  t.is(checkMemoryLimit(2 ** 64), undefined, "none")
 })

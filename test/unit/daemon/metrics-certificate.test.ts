@@ -2,7 +2,7 @@ import { once } from "node:events"
 import tls from "node:tls"
 import test from "ava"
 import { openMetrics } from "../../../daemon/http/metrics-port.ts"
-import { accessCheck } from "../../../kubernetes/client/access.ts"
+import { createAccessCheck } from "../../../kubernetes/client/access.ts"
 import { realTime, type Time } from "../../../kubernetes/client/time.ts"
 import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 
@@ -12,7 +12,10 @@ for (const year of [1971, 2099])
   test(`a metrics certificate made in ${year} is renewed when the clock is corrected`, async (t) => {
     let wallMs = Date.UTC(year)
     const time: Time = { ...realTime, wallMs: () => wallMs, after: (_, run) => realTime.after(20, run) }
-    const access = accessCheck({ cluster: await connectTo({ url: `http://${host}:1` }), nonResourceURL: "/metrics" })
+    const access = createAccessCheck({
+      cluster: await connectTo({ url: `http://${host}:1` }),
+      nonResourceURL: "/metrics",
+    })
     const log = memoryLog()
     const settings = { minVersion: "TLSv1.3" } as const
     const served = await openMetrics({

@@ -117,8 +117,8 @@ for (const [text, want] of [
   [":6060", { host: "0.0.0.0", port: 6060 }],
   ["127.0.0.1:6060", { host: "127.0.0.1", port: 6060 }],
   ["[::1]:0", { host: "::1", port: 0 }],
-  ["6060", 'pprof-bind-address: "6060" is no host:port'],
-  [":65536", 'pprof-bind-address: ":65536" is no host:port'],
+  ["6060", 'pprof-bind-address: "6060" is not host:port'],
+  [":65536", 'pprof-bind-address: ":65536" is not host:port'],
 ] as const)
   test(`pprof-bind-address ${text}`, (t) => {
     const at = profilingAddress(text)

@@ -5,21 +5,21 @@ import os from "node:os"
 import path from "node:path"
 import test from "ava"
 import { healthHandler } from "../../../daemon/http/health.ts"
-import { type Handler, serve, text } from "../../../daemon/http/serve.ts"
+import { type HttpHandler, serve, text } from "../../../daemon/http/serve.ts"
 import { get } from "../../support/cli/get.ts"
 
 const socket = path.join(fs.mkdtempSync(path.join(os.tmpdir(), "troupe-serve-")), "debug.sock")
 test.after.always(() => fs.rmSync(path.dirname(socket), { recursive: true }))
 
 test.serial("readiness says why not, liveness does not care", async (t) => {
-  let reason: string | undefined = "the API server has not told everything yet"
+  let reason: string | undefined = "waiting for the initial sync with the API server"
   const served = await serve({ socket }, [healthHandler(() => reason)])
   if (!served.ok) return t.fail(served.error)
   const at = { socketPath: socket }
   t.like(await get(at, "/healthz"), { status: 200 })
   t.deepEqual(await get(at, "/readyz"), {
     status: 503,
-    body: "not ready: the API server has not told everything yet\n",
+    body: "not ready: waiting for the initial sync with the API server\n",
   })
   reason = undefined
   t.like(await get(at, "/readyz"), { status: 200 })
@@ -39,7 +39,7 @@ test.serial("a socket that a killed process left is taken over", async (t) => {
 })
 
 test("a handler that throws is a 500 that tells no details", async (t) => {
-  const broken: Handler = () => {
+  const broken: HttpHandler = () => {
     throw new Error("secret detail")
   }
   const at = { socket: `${socket}.broken` }

@@ -1,13 +1,13 @@
 import test from "ava"
 import { createSecureContext } from "node:tls"
-import { tlsSettings } from "../../../daemon/flags/tls.ts"
+import { parseTlsSettings } from "../../../daemon/flags/tls.ts"
 
 test("nothing given: TLS 1.3 and what OpenSSL prefers", (t) => {
-  t.deepEqual(tlsSettings("", "", ""), { ok: true, value: { minVersion: "TLSv1.3" } })
+  t.deepEqual(parseTlsSettings("", "", ""), { ok: true, value: { minVersion: "TLSv1.3" } })
 })
 
 test("everything given, with blanks: what Node takes", (t) => {
-  const settings = tlsSettings(
+  const settings = parseTlsSettings(
     "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_CBC_SHA",
     "29, 4588,23",
     "VersionTLS12",
@@ -21,7 +21,7 @@ test("everything given, with blanks: what Node takes", (t) => {
 
 for (const id of [23, 24, 25, 29, 4587, 4588, 4589]) {
   test(`curve ${id} is one that this Node has`, (t) => {
-    const settings = tlsSettings("", String(id), "VersionTLS13")
+    const settings = parseTlsSettings("", String(id), "VersionTLS13")
     if (!settings.ok) return t.fail(settings.error)
     t.notThrows(() => createSecureContext(settings.value))
   })
@@ -59,6 +59,6 @@ for (const [suites, curves, version, error] of [
   ["x", "x", "x", "parsing tls-cipher-suites: Cipher suite x not supported or doesn't exist"],
 ] as const) {
   test(`refused as MetalLB does: ${suites} | ${curves} | ${version}`, (t) => {
-    t.deepEqual(tlsSettings(suites, curves, version), { ok: false, error })
+    t.deepEqual(parseTlsSettings(suites, curves, version), { ok: false, error })
   })
 }

@@ -1,6 +1,6 @@
 // Whether a node counts as dead. Each row is one more doubt that speaks for the node.
 import test from "ava"
-import { judgeNode, type NodeEvidence, type NodeReason, reasonText } from "../../../decisions/dead-node.ts"
+import { judgeNode, type NodeEvidence, type NodeReason, formatNodeReason } from "../../../decisions/dead-node.ts"
 import type { Silence } from "../../../cluster/node-watch/watch.ts"
 
 const says = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): Silence => ({
@@ -30,11 +30,11 @@ const reports = (...all: readonly (readonly [string, Silence])[]) => new Map(all
 type Row = readonly [string, Partial<NodeEvidence>, NodeReason["rule"] | "dead"]
 const rows: readonly Row[] = [
   ["two speakers agree", {}, "dead"],
-  ["one speaker alone", { reports: reports(["alpha", says({ delta: 300 }, "bravo")]) }, "one-witness"],
+  ["one speaker alone", { reports: reports(["alpha", says({ delta: 300 }, "bravo")]) }, "single-report"],
   [
     "two speakers, but one of them hears nobody: its own link is cut",
     { reports: reports(["alpha", says({ delta: 300 }, "bravo")], ["bravo", says({ delta: 300 })]) },
-    "one-witness",
+    "single-report",
   ],
   [
     "a third speaker hears it",
@@ -48,11 +48,11 @@ const rows: readonly Row[] = [
   ],
   ["one of them could not reach the API server until now", { late: new Set(["bravo"]) }, "reported-late"],
   ["it answers the controller", { answersController: "yes" }, "answers-controller"],
-  ["the controller has just begun to ask it", { answersController: "not-known-yet" }, "being-asked"],
+  ["the controller has just begun to ask it", { answersController: "not-known-yet" }, "probe-pending"],
   ["its kubelet renews its Lease", { leaseRenewed: true }, "lease-renewed"],
   ["somebody is at work on it", { nodes: with_("delta", { cordoned: true }) }, "cordoned"],
-  ["Kubernetes has found out", { nodes: with_("delta", { notReady: true }) }, "kubernetes-knows"],
-  ["the controller has just come back to the API server", { connectedForMs: 2_000 }, "api-server-was-away"],
+  ["Kubernetes has found out", { nodes: with_("delta", { notReady: true }) }, "node-not-ready"],
+  ["the controller has just come back to the API server", { connectedForMs: 2_000 }, "recent-api-outage"],
   ["another node is dead already", { dead: new Set(["alpha"]) }, "too-many-dead"],
   ["two nodes may be dead at a time", { dead: new Set(["alpha"]), limits: { afterMs: 0, atOnce: 2 } }, "dead"],
   [
@@ -62,12 +62,12 @@ const rows: readonly Row[] = [
   ],
   ["it has to be silent for longer", { limits: { afterMs: 5_000, atOnce: 1 } }, "too-short"],
   ["it is dead already, and its witnesses start anew", { dead: new Set(["delta"]), reports: new Map() }, "dead"],
-  ["nobody says anything", { reports: new Map() }, "nobody-complains"],
+  ["nobody says anything", { reports: new Map() }, "no-reports"],
 ]
 for (const [name, change, expected] of rows) {
   test(name, (t) => {
     const { decision, because } = judgeNode({ ...evidence, ...change })
     t.is(decision === "dead" ? "dead" : because.at(-1)?.rule, expected)
-    for (const reason of because) t.notRegex(reasonText(reason), /undefined|NaN|Infinity/)
+    for (const reason of because) t.notRegex(formatNodeReason(reason), /undefined|NaN|Infinity/)
   })
 }

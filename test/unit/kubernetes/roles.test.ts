@@ -1,11 +1,11 @@
 import test from "ava"
-import { allows, type Call, grantedRules } from "../../../dev-cluster/roles.ts"
+import { allows, type ApiCall, grantedRules } from "../../../dev-cluster/roles.ts"
 
 /**
  * What MetalLB's own programs ask of the API server. "all": they watch all namespaces, or the object has none; they end
  * where that is refused. "home": in the namespace they run in.
  */
-const calls: readonly Call[] = [
+const calls: readonly ApiCall[] = [
   ...rights("both", "all", "", ["services", "namespaces", "nodes"], ["list", "watch"]),
   ...rights("both", "all", "", ["events"], ["create", "patch"]),
   ...rights("both", "all", "metallb.io", ["configurationstates"], ["list", "watch"]),
@@ -50,7 +50,7 @@ function rights(
   resources: readonly string[],
   verbs: readonly string[],
   name?: string,
-): readonly Call[] {
+): readonly ApiCall[] {
   const about = { group, ...(where === "home" && { namespace: "metallb-system" }), ...(name !== undefined && { name }) }
   return (who === "both" ? ["controller", "speaker"] : [who]).flatMap((account) =>
     resources.flatMap((resource) => verbs.map((verb) => ({ account, verb, resource, ...about }))),

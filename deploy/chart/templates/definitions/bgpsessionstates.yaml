@@ -47,7 +47,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "How one BGP session of one node stands. Written by speakers. Labels: troupe.dev/node, troupe.dev/peer (the BGPPeer)."
+          description: "The state of one BGP session of one node. Written by speakers. Labels: troupe.dev/node, troupe.dev/peer (the BGPPeer)."
           properties:
             apiVersion:
               type: string
@@ -62,14 +62,14 @@ spec:
               description: Unused.
             status:
               type: object
-              description: How the session stands.
+              description: The state of the session.
               properties:
                 bgpStatus:
                   type: string
                   description: "State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."
                 bfdStatus:
                   type: string
-                  description: "State of the path: up, down, init, adminDown, or N/A where nobody watches it."
+                  description: "State of the path: up, down, init, adminDown, or N/A without BFD."
                 node:
                   type: string
                   description: The node whose speaker has the session.

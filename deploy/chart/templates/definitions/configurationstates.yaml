@@ -62,7 +62,7 @@ spec:
                       - reason
                       - status
                       - type
-                    description: What one reconciler says.
+                    description: The condition of one reconciler.
                     properties:
                       lastTransitionTime:
                         type: string
@@ -76,7 +76,7 @@ spec:
                         type: integer
                         format: int64
                         minimum: 0
-                        description: Generation of the object that was looked at.
+                        description: The generation that was observed.
                       reason:
                         type: string
                         minLength: 1

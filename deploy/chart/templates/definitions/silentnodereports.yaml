@@ -50,11 +50,11 @@ spec:
               properties:
                 node:
                   type: string
-                  description: The node whose speaker says it.
+                  description: The node of the reporting speaker.
                 renewTime:
                   type: string
                   format: date-time
-                  description: When the speaker last said so. It says so again every second while a node is silent.
+                  description: Time of the last report. It is repeated every second while a node is silent.
                 silent:
                   type: array
                   maxItems: 32

@@ -4,7 +4,7 @@ import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.
 import { loadCluster } from "../../../../kubernetes/client/load.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
-import { programs, startKubeApiServer } from "../../../../dev-cluster/programs/api-server.ts"
+import { findApiServerBinaries, startKubeApiServer } from "../../../../dev-cluster/programs/api-server.ts"
 import { frrK8sBuild, frrSidecar, kubeApiServerProgram } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
@@ -12,7 +12,7 @@ import { exampleRouter } from "../../../support/frr/examples.ts"
 import { apply, kubectl, namespace, nodeName, startFrrK8s } from "../../../support/frr/frr-k8s/start.ts"
 import { frrAndRouter, routeAt, routesAt } from "../../../support/frr/network.ts"
 
-const found = await programs()
+const found = await findApiServerBinaries()
 const test = requires(frrSidecar, kubeApiServerProgram, frrK8sBuild)
 
 test("frr-k8s itself: routes at the router, sessions and refusals back, nothing left at the end", async (t) => {

@@ -39,7 +39,7 @@ test("no reloader, or its number belongs to another process: said once, nobody i
   await pass(20_000)
   t.is(log.lines.filter((line) => line.includes("FRR is not reloaded")).length, 1)
   for (const [number, problem] of [
-    ["soon", "holds no process number"],
+    ["soon", "does not contain a PID"],
     ["999999999", "the reloader is gone: there is no process 999999999"],
     // A SIGHUP would end this test.
     [String(process.pid), `the reloader is gone: process ${process.pid} is another program`],
@@ -64,8 +64,8 @@ test("FRR is down, gives an answer that cannot be read, and is back", async (t) 
   const { frr, log, pass, seen } = beside(t)
   const session = () => seen()?.sessions.get("192.0.2.254")
   await pass(10_000)
-  t.deepEqual(session(), { state: "idle", lastError: "FRR does not say how it stands: no such file" })
-  t.is(log.lines.filter((line) => line.includes("FRR does not say how its sessions stand")).length, 1)
+  t.deepEqual(session(), { state: "idle", lastError: "cannot read the session state from FRR: no such file" })
+  t.is(log.lines.filter((line) => line.includes("cannot read the session states from FRR")).length, 1)
   frr.answer = ok("% Unknown command: {]")
   await pass(4_000)
   t.is(session(), undefined)

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { Probed } from "../../../../actors/probe/messages.ts"
-import { ProbeDoor } from "../../../../daemon/probe.ts"
+import { ProbeEndpoint } from "../../../../daemon/probe.ts"
 
 const observations = { service: "default/web", node: "node-1", atMs: 0, tookMs: 1, answers: {} }
 
@@ -11,7 +11,7 @@ function door(answer: Probed | undefined = { kind: "observed", observations }) {
     asked.push(question)
     return Promise.resolve(answer)
   }
-  const { handler, metrics } = bound(new ProbeDoor(ask, () => nowMs))
+  const { handler, metrics } = bound(new ProbeEndpoint(ask, () => nowMs))
   return {
     asked,
     later: (ms: number) => void (nowMs += ms),
@@ -28,7 +28,7 @@ function door(answer: Probed | undefined = { kind: "observed", observations }) {
     },
   }
 }
-const bound = (it: ProbeDoor) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
+const bound = (it: ProbeEndpoint) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
 
 test("a request names a Service and questions; anything else is refused with what would be right", async (t) => {
   const { post, asked } = door()

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { ConfigurationCondition } from "../../../../config/cluster-api.ts"
-import { summaryOf } from "../../../../kubernetes/client/configuration-state.ts"
+import { summarizeConditions } from "../../../../kubernetes/client/configuration-state.ts"
 import { listOf, objectAt, textOf } from "../../../../kubernetes/client/json.ts"
 import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -158,13 +158,16 @@ test("a controller that only reviews keeps the object, and says over it what oth
 
 test("the verdict over all conditions", (t) => {
   const { status, reason, message } = wrong
-  t.deepEqual(summaryOf([]), { result: "Unknown", errorSummary: "" })
-  t.deepEqual(summaryOf([{ status: "True" }, { status: "False", reason: "UnknownError", message: "no" }]), {
+  t.deepEqual(summarizeConditions([]), { result: "Unknown", errorSummary: "" })
+  t.deepEqual(summarizeConditions([{ status: "True" }, { status: "False", reason: "UnknownError", message: "no" }]), {
     result: "Valid",
     errorSummary: "",
   })
-  t.deepEqual(summaryOf([{ status, reason, message }, { status: "True" }, { status, reason, message: "second" }]), {
-    result: "Invalid",
-    errorSummary: `${message}\nsecond`,
-  })
+  t.deepEqual(
+    summarizeConditions([{ status, reason, message }, { status: "True" }, { status, reason, message: "second" }]),
+    {
+      result: "Invalid",
+      errorSummary: `${message}\nsecond`,
+    },
+  )
 })

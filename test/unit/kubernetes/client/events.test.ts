@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import type { ServiceEvent } from "../../../../config/cluster-api.ts"
-import { eventRecorder } from "../../../../kubernetes/client/events.ts"
+import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
 import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
 import type { Time } from "../../../../kubernetes/client/time.ts"
 import {
@@ -33,7 +33,7 @@ async function start(t: ExecutionContext) {
     monotonicMs: () => offsetMs,
   }
   const cluster = await connectTo(fake, { time })
-  const recorder = eventRecorder(cluster, time)
+  const recorder = createEventRecorder(cluster, time)
   t.teardown(async () => {
     await recorder.stop()
     await cluster.close()

@@ -1,8 +1,8 @@
 // Many Services move at once: the first hundred are told by themselves, the others together.
 import test from "ava"
 import type { NodeEvent, ServiceEvent } from "../../../../config/cluster-api.ts"
-import { eventRecorder } from "../../../../kubernetes/client/events.ts"
-import { gathering } from "../../../../kubernetes/client/gathering.ts"
+import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
+import { createEventAggregator } from "../../../../kubernetes/client/event-aggregator.ts"
 import type { Time } from "../../../../kubernetes/client/time.ts"
 import { connectTo, fakeApi, hurried, until } from "../../../support/kubernetes/client/fake-api.ts"
 
@@ -32,7 +32,7 @@ function scene() {
     random: () => 0.5,
   }
   const told: NodeEvent[] = []
-  const it = gathering(time, (one) => told.push(one))
+  const it = createEventAggregator(time, (one) => told.push(one))
   return {
     it,
     told,
@@ -91,7 +91,7 @@ test("the Node's Event, as the API server gets it", async (t) => {
   const fake = await fakeApi()
   const time = hurried(100)
   const cluster = await connectTo(fake, { time })
-  const recorder = eventRecorder(cluster, time)
+  const recorder = createEventRecorder(cluster, time)
   t.teardown(async () => {
     await recorder.stop()
     await cluster.close()

@@ -1,14 +1,14 @@
 import test from "ava"
 import {
-  failedBy,
-  type Reconciled,
+  toReconcileResult,
+  type ReconcileResult,
   type ReconcilerOptions,
   startReconciler,
 } from "../../../../kubernetes/client/reconciler.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 
-const wrote: Reconciled = { kind: "done", wrote: true }
+const wrote: ReconcileResult = { kind: "done", wrote: true }
 
 function start(reconcile: ReconcilerOptions["reconcile"], workers = 2) {
   const log = memoryLog()
@@ -42,7 +42,7 @@ test("a key is worked on once for a burst, again when it is added meanwhile, and
 })
 
 test("what fails waits longer each time, whatever is added; what is refused for good waits up to five minutes", async (t) => {
-  let answer: Reconciled = { kind: "failed", reason: "no", lasting: false }
+  let answer: ReconcileResult = { kind: "failed", reason: "no", lasting: false }
   let rounds = 0
   const { queue, pass, log } = start(async () => {
     rounds++
@@ -115,7 +115,7 @@ test("what somebody undoes again and again is restored half a minute later, not 
 })
 
 test("a server that asks for patience gets it; a conflict is tried again soon and not worth a line", async (t) => {
-  const answers: Reconciled[] = [
+  const answers: ReconcileResult[] = [
     { kind: "conflict" },
     { kind: "failed", reason: "busy", lasting: false, retryAfterMs: 20_000 },
     wrote,
@@ -133,7 +133,7 @@ test("a server that asks for patience gets it; a conflict is tried again soon an
   await queue.stop()
 })
 
-test("an error of our own is logged and retried; what was forgotten is dropped, also while it is under way", async (t) => {
+test("internal error is logged and retried; what was forgotten is dropped, also while it is under way", async (t) => {
   const signals: AbortSignal[] = []
   let open: (() => void) | undefined
   const { queue, turn, pass, log } = start(async (key, signal) => {
@@ -164,12 +164,12 @@ test("an error of our own is logged and retried; what was forgotten is dropped, 
 })
 
 test("what an answer means", (t) => {
-  const refused = (status: number) => failedBy({ kind: "refused", status, reason: "", message: "m" })
+  const refused = (status: number) => toReconcileResult({ kind: "refused", status, reason: "", message: "m" })
   t.deepEqual(refused(409), { kind: "conflict" })
   t.deepEqual(refused(404), { kind: "conflict" })
   t.like(refused(403), { kind: "failed", lasting: true })
   t.like(refused(422), { kind: "failed", lasting: true })
   t.like(refused(429), { kind: "failed", lasting: false })
   t.like(refused(500), { kind: "failed", lasting: false })
-  t.like(failedBy({ kind: "unreachable", message: "m" }), { kind: "failed", lasting: false, reason: "m" })
+  t.like(toReconcileResult({ kind: "unreachable", message: "m" }), { kind: "failed", lasting: false, reason: "m" })
 })

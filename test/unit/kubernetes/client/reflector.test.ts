@@ -178,7 +178,7 @@ test("garbage in the stream: said, and the watch begins anew", async (t) => {
     const { api, said, changes, watching } = await follow(t)
     await watching()
     api.say(all, garbage)
-    await until(() => said.some((line) => line.includes("no watch event")), `complaint about ${garbage}`)
+    await until(() => said.some((line) => line.includes("malformed watch event")), `complaint about ${garbage}`)
     await watching()
     api.put(all, service("after"))
     await until(() => changes().length === 1, "a change after the garbage")
@@ -192,8 +192,8 @@ test("a body that is no list: said and retried", async (t) => {
     api.intercept(isList, (response) => response.end('{"kind":"Tea"}'))
   })
   await watching()
-  t.regex(said[0] ?? "", /^lost: services: .* answered with something that is no JSON$/)
-  t.is(said[1], "lost: services: the API server's list is no list")
+  t.regex(said[0] ?? "", /^lost: services: .* returned invalid JSON$/)
+  t.is(said[1], "lost: services: the API server returned a malformed list")
 })
 
 test("a silent stream is given up after a while, without an alarm, and a bookmark moves the place to go on from", async (t) => {

@@ -1,7 +1,7 @@
 // From a speaker to the controller, by an object of the speaker's own.
 import test from "ava"
 import type { ServiceReport, HeardServiceReport } from "../../../../config/cluster-api.ts"
-import { heardServiceReport } from "../../../../kubernetes/client/service-reports.ts"
+import { parseServiceReport } from "../../../../kubernetes/client/service-reports.ts"
 import { objectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -41,11 +41,11 @@ test("what is no report is not heard", (t) => {
   const service = { namespace: "shop", name: "web", ...finding }
   const object = (spec: object) => ({ apiVersion: "troupe.dev/v1beta1", kind: "ServiceReport", spec })
   const renewTime = "2026-01-02T03:04:05.000000Z"
-  t.is(heardServiceReport(object({ node: "node-1", renewTime, findings: [service] }))?.findings.length, 1)
+  t.is(parseServiceReport(object({ node: "node-1", renewTime, findings: [service] }))?.findings.length, 1)
   t.is(
-    heardServiceReport(object({ node: "node-1", renewTime, findings: [{ ...service, reason: "Because" }] })),
+    parseServiceReport(object({ node: "node-1", renewTime, findings: [{ ...service, reason: "Because" }] })),
     undefined,
   )
-  t.is(heardServiceReport(object({})), undefined)
-  t.is(heardServiceReport({}), undefined)
+  t.is(parseServiceReport(object({})), undefined)
+  t.is(parseServiceReport({}), undefined)
 })

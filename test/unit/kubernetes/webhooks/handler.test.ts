@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import fc from "fast-check"
-import { type WebhookAnswer, webhooks } from "../../../../kubernetes/webhooks/handler.ts"
+import { type WebhookResponse, createWebhooks } from "../../../../kubernetes/webhooks/handler.ts"
 import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { connectTo, fakeApi, memoryLog, status } from "../../../support/kubernetes/client/fake-api.ts"
@@ -9,8 +9,8 @@ async function start(t: ExecutionContext) {
   const { server, log } = await embeddedCluster(t)
   const cluster = await connectTo(server)
   t.teardown(() => cluster.close())
-  const answering = webhooks({ cluster, namespace: ours, log })
-  const post = async (path: string, body: unknown, contentType = "application/json"): Promise<WebhookAnswer> => {
+  const answering = createWebhooks({ cluster, namespace: ours, log })
+  const post = async (path: string, body: unknown, contentType = "application/json"): Promise<WebhookResponse> => {
     const text = typeof body === "string" ? body : JSON.stringify(body)
     const answer = await answering.answer({ method: "POST", path, contentType, body: text })
     if (answer === undefined) throw new Error(`nobody answers at ${path}`)
@@ -31,7 +31,7 @@ const asked = (operation: string, object: unknown, more: object = {}) => ({
   kind: "AdmissionReview",
   request: { uid: "u-1", operation, ...(operation === "DELETE" ? { oldObject: object } : { object }), ...more },
 })
-const answered = (answer: WebhookAnswer) =>
+const answered = (answer: WebhookResponse) =>
   (JSON.parse(answer.body) as { apiVersion: string; kind: string; response: Record<string, unknown> }).response
 const allowed = { uid: "u-1", allowed: true, status: { code: 200 } }
 const denied = (message: string) => ({
@@ -94,7 +94,7 @@ test("without the API server nothing is let through, and the text says which lis
     await cluster.close()
     await fake.close()
   })
-  const answering = webhooks({ cluster, namespace: ours, log: memoryLog() })
+  const answering = createWebhooks({ cluster, namespace: ours, log: memoryLog() })
   const judge = async (kind: string, list: string, spec: object, version?: string) => {
     fake.intercept(({ url }) => url.pathname.endsWith(`/${list}`), status(403, "Forbidden", `no ${list} for you`))
     const body = JSON.stringify(asked("CREATE", object(kind, "x", spec, version)))
@@ -134,7 +134,7 @@ test("what cannot be understood is a 400 that says why", async (t) => {
   const path = pathOf("IPAddressPool")
   const good = asked("CREATE", object("IPAddressPool", "p", { addresses: ["192.0.2.0/24"] }))
   for (const [what, body, pattern] of [
-    ["no JSON", "{", /^the body is no JSON$/],
+    ["no JSON", "{", /^the body is not JSON$/],
     ["no review", "{}", /^the body is no AdmissionReview of /],
     ["null", "null", /^the body is no AdmissionReview of /],
     ["another version", { ...good, apiVersion: "admission.k8s.io/v2" }, /^the body is no AdmissionReview of /],
@@ -252,7 +252,7 @@ test("whatever comes, there is an answer and no exception", async (t) => {
     { numRuns: 300 },
   )
   t.deepEqual(
-    log.lines.filter((line) => line.includes("error of our own")),
+    log.lines.filter((line) => line.includes("internal error")),
     [],
   )
   const deep = `${"[".repeat(200_000)}${"]".repeat(200_000)}`

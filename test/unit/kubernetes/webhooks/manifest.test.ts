@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
 import { listOf, objectAt } from "../../../../kubernetes/client/json.ts"
-import { targets } from "../../../../kubernetes/certificates/inject.ts"
+import { caBundleTargets } from "../../../../kubernetes/certificates/inject.ts"
 import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
 
@@ -31,7 +31,7 @@ test("deploy/webhooks.yaml asks for what is answered", (t) => {
     operations: [...operations],
   }))
   t.deepEqual(asked, answered as unknown as typeof asked)
-  t.true(targets.some(({ name }) => name === objectAt(configuration, "metadata")["name"]))
+  t.true(caBundleTargets.some(({ name }) => name === objectAt(configuration, "metadata")["name"]))
 })
 
 test("an API server takes it", async (t) => {

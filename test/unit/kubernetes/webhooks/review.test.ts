@@ -1,6 +1,6 @@
 import test from "ava"
 import type { ConfigurationFacts, ResourceFacts } from "../../../../config/facts.ts"
-import { begin, type ReviewRequest, review } from "../../../../kubernetes/webhooks/review.ts"
+import { prepareReview, type ReviewRequest, review } from "../../../../kubernetes/webhooks/review.ts"
 import type { ConfigurationKind } from "../../../../config/fault.ts"
 import type { Operation } from "../../../../kubernetes/webhooks/rules.ts"
 import { bgpNamed, communityNamed, l2Named, node, peerNamed, poolNamed } from "../../../support/configuration.ts"
@@ -41,10 +41,10 @@ for (const kind of kinds) {
   for (const operation of operations) {
     test(`${operation} ${kind}: what is read first, and what another namespace comes to`, (t) => {
       const wanted = needed[kind][operation]
-      const here = begin(request(kind, operation, plain()), home)
+      const here = prepareReview(request(kind, operation, plain()), home)
       if (wanted.length > 0) t.deepEqual(here, { needed: [...wanted] } as typeof here)
       else t.deepEqual(here, { review: { decision: "allowed", warnings: [] } })
-      const elsewhere = begin(request(kind, operation, plain(), "default"), home)
+      const elsewhere = prepareReview(request(kind, operation, plain(), "default"), home)
       if (operation === "CREATE") {
         const text = "resource must be created in metallb-system namespace"
         t.deepEqual(elsewhere, { review: { decision: "denied", text } })
@@ -197,7 +197,7 @@ test("disableMP: a warning on creation, none later, and never a way past the che
   t.deepEqual(answer("CREATE", marked), { decision: "allowed", warnings: [deprecated] })
   t.deepEqual(answer("UPDATE", marked), { decision: "allowed", warnings: [] })
   t.is(answer("CREATE", peerNamed("p", { ...peer, myASN: 0, disableMP: true })).decision, "denied")
-  t.like(begin(request("BGPPeer", "CREATE", marked, "default"), home), { review: { decision: "denied" } })
+  t.like(prepareReview(request("BGPPeer", "CREATE", marked, "default"), home), { review: { decision: "denied" } })
 })
 
 test("a BFD profile in use cannot go; one that nobody names can", (t) => {

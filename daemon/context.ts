@@ -2,31 +2,31 @@ import fs from "node:fs"
 import pkg from "../package.json" with { type: "json" }
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import { type Flag, type FlagValues, flagHelp, parseFlags } from "./flags/parse.ts"
-import { type TlsSettings, tlsSettings } from "./flags/tls.ts"
+import { type Flag, type FlagValues, formatFlagHelp, parseFlags } from "./flags/parse.ts"
+import { type TlsSettings, parseTlsSettings } from "./flags/tls.ts"
 import { isLogLevel, jsonLog, type LogLevel } from "./logging.ts"
-import { fatalGoesTo } from "./fatal.ts"
+import { setFatalLog } from "./fatal.ts"
 import { healthHandler } from "./http/health.ts"
-import { Ports } from "./http/ports.ts"
-import { firstAnswer, type Handler, serve } from "./http/serve.ts"
-import { signalled, type Why } from "./signals.ts"
+import { HttpPorts } from "./http/ports.ts"
+import { runHandlers, type HttpHandler, serve } from "./http/serve.ts"
+import { waitForSignal, type ShutdownCause } from "./signals.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { Environment } from "../supervision/environment.ts"
 
-/** What is the same for both daemons before anything runs. */
-export interface Begun {
+/** The flags, log and ports that both daemons set up first. */
+export interface DaemonContext {
   readonly flags: FlagValues
   readonly log: Log
   readonly logLevel: LogLevel
-  /** Of /metrics and webhooks. */
+  /** TLS settings of the metrics and webhook ports. */
   readonly tls: TlsSettings
-  /** Where the custom resources are. */
+  /** The namespace in which Troupe is installed. */
   readonly namespace: string
-  readonly ports: Ports
-  /** What the health port answers from now on. */
-  readonly answer: (handlers: readonly Handler[]) => void
-  /** Somebody wants this process to end. */
-  readonly signalled: Promise<Why>
+  readonly ports: HttpPorts
+  /** Replaces the handlers of the health port. */
+  readonly answer: (handlers: readonly HttpHandler[]) => void
+  /** Resolves when a shutdown is requested. */
+  readonly signalled: Promise<ShutdownCause>
   /** Set if the speaker runs inside the lab's process, on a simulated host. */
   readonly simulation?: {
     readonly environment: Environment
@@ -35,8 +35,8 @@ export interface Begun {
   }
 }
 
-/** One of the daemons, before its code is loaded. */
-export interface Daemon {
+/** Describes a daemon without loading its code. */
+export interface DaemonDefinition {
   readonly role: "controller" | "speaker"
   readonly about: string
   readonly flags: readonly Flag[]
@@ -46,12 +46,16 @@ export interface Daemon {
 const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 
 /**
- * Parses the flags, begins the log, hears signals and opens the health port. Undefined after `--help`; a UserError for
- * anything that is wrong.
+ * Parses the flags, creates the log, installs signal handlers and opens the health port. Returns undefined after
+ * `--help`.
+ * @throws {UserError} if a flag is invalid.
  */
-export function begin({ role, about, flags: known, healthHost }: Daemon, args: readonly string[]): Begun | undefined {
+export function initializeDaemon(
+  { role, about, flags: known, healthHost }: DaemonDefinition,
+  args: readonly string[],
+): DaemonContext | undefined {
   if (args.some((arg) => /^--?(h|help)$/.test(arg))) {
-    console.log(`troupe ${role}: ${about}\n\nFlags (-x and --x are the same):\n${flagHelp(known)}`)
+    console.log(`troupe ${role}: ${about}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(known)}`)
     return undefined
   }
   const parsed = parseFlags(known, args, process.env)
@@ -62,24 +66,25 @@ export function begin({ role, about, flags: known, healthHost }: Daemon, args: r
     throw new UserError(`failed to initialize logging: failed to parse log level: ${logLevel}`)
   }
   const log = jsonLog(logLevel)
-  fatalGoesTo(log)
+  setFatalLog(log)
   log.info(`Troupe ${role} starting ${pkg.version}`, { version: pkg.version, node: process.version })
   const tls = tlsOf(flags, log)
   const namespace = namespaceOf(flags.text("namespace"))
-  const ports = new Ports(log)
+  const ports = new HttpPorts(log)
   const answer = openHealthPort({ host: healthHost, port: flags.number("health-probe-port") }, ports)
-  return { flags, log, logLevel, tls, namespace, ports, answer, signalled: signalled(log, flags) }
+  return { flags, log, logLevel, tls, namespace, ports, answer, signalled: waitForSignal(log, flags) }
 }
 
 /**
- * First of all: the rest may take many seconds on a busy node, and kubelet must not take this process for dead.
- *
- * The main thread answers. That makes each answer a sign of its life. A thread for this alone would cost 14 MB. Instead
- * kubelet is told to wait a minute for an answer (`deploy/`): the kernel accepts its connection meanwhile.
+ * Opens the health port early, because the rest of the start can take many seconds on a busy node. The main thread
+ * serves it, so a response proves that this thread is alive. The liveness probe in `deploy/` allows a minute for that.
  */
-function openHealthPort(at: { readonly host: string; readonly port: number }, ports: Ports): Begun["answer"] {
-  let handlers: readonly Handler[] = [healthHandler(() => "it is starting")]
-  if (at.port !== 0) ports.keepOpen("health", () => serve(at, [(asked) => firstAnswer(handlers, asked)]))
+function openHealthPort(
+  at: { readonly host: string; readonly port: number },
+  ports: HttpPorts,
+): DaemonContext["answer"] {
+  let handlers: readonly HttpHandler[] = [healthHandler(() => "it is starting")]
+  if (at.port !== 0) ports.keepOpen("health", () => serve(at, [(request) => runHandlers(handlers, request)]))
   return (next) => {
     handlers = next
   }
@@ -88,7 +93,7 @@ function openHealthPort(at: { readonly host: string; readonly port: number }, po
 function tlsOf(flags: FlagValues, log: Log): TlsSettings {
   const names = ["tls-cipher-suites", "tls-curve-preferences", "tls-min-version"] as const
   const [suites, curves, version] = names.map((name) => flags.text(name))
-  const settings = tlsSettings(suites ?? "", curves ?? "", version ?? "")
+  const settings = parseTlsSettings(suites ?? "", curves ?? "", version ?? "")
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
   log.info("TLS of /metrics and webhooks", {
     op: "startup",

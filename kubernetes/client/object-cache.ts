@@ -1,38 +1,41 @@
 import { isDeepStrictEqual } from "node:util"
 import { type JsonObject, listOf, objectAt, textOf } from "./json.ts"
 
-/** What is known of one collection, by key: `namespace/name`, or the name alone outside namespaces. */
-export interface Copy<T> {
+/** The cache of one collection, keyed by `namespace/name`, or by name for cluster-scoped objects. */
+export interface ObjectCache<T> {
   readonly values: ReadonlyMap<string, T>
   /** Converts an object for `replace`, without changing the cache. */
-  convert(key: string, object: JsonObject): Entry<T>
+  convert(key: string, object: JsonObject): CacheEntry<T>
   /** Replaces the whole collection. Keys that are not in `entries` are deleted. */
-  replace(entries: ReadonlyMap<string, Entry<T>>): void
+  replace(entries: ReadonlyMap<string, CacheEntry<T>>): void
   put(key: string, object: JsonObject): void
   remove(key: string): void
 }
 
 /** A converted object. `value` is undefined if the object is ignored. */
-export interface Entry<T> {
+export interface CacheEntry<T> {
   readonly uid: string
   readonly value: T | undefined
 }
 
-/** Tells differences only. `keep` says what to remember of an object; undefined counts as if it were not there. */
-export function emptyCopy<T>(
+/**
+ * Creates an empty cache that calls `changed` only for real differences. `keep` converts an object, or returns
+ * undefined to ignore it.
+ */
+export function createObjectCache<T>(
   keep: (object: JsonObject, previous: T | undefined) => T | undefined,
   changed: (key: string, value: T | undefined) => void,
-): Copy<T> {
+): ObjectCache<T> {
   const values = new Map<string, T>()
   const uids = new Map<string, string>()
 
-  function convert(key: string, object: JsonObject): Entry<T> {
+  function convert(key: string, object: JsonObject): CacheEntry<T> {
     const uid = textOf(objectAt(object, "metadata")["uid"])
     return { uid, value: keep(withoutManagedFields(object), uids.get(key) === uid ? values.get(key) : undefined) }
   }
 
-  function store(key: string, { uid, value }: Entry<T>): void {
-    // Deleted and made again while nobody watched: the old one goes first, so that nothing of it lives on in the new.
+  function store(key: string, { uid, value }: CacheEntry<T>): void {
+    // The object was recreated. Its deletion is delivered first, so that no state carries over.
     if (values.has(key) && uids.get(key) !== uid) remove(key)
     const previous = values.get(key)
     if (value === undefined) return remove(key)
@@ -66,6 +69,7 @@ function withoutManagedFields(object: JsonObject): JsonObject {
   return { ...object, metadata: kept.length === 0 ? metadata : { ...metadata, managedFields: kept } }
 }
 
+/** Returns `namespace/name`, the name of a cluster-scoped object, or undefined without a name. */
 export function keyOf(object: unknown): string | undefined {
   const { namespace, name } = objectAt(object, "metadata")
   if (typeof name !== "string" || name === "") return undefined

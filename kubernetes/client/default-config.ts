@@ -7,13 +7,13 @@ const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 export const homeConfig = (): string => path.join(homedir(), ".kube", "config")
 
 /**
- * Where the cluster is described when nobody names one, in kubectl's order: the files of `$KUBECONFIG`, the Pod's service
- * account, `~/.kube/config`. `root`: where the service account's files are looked for; empty is the real place.
+ * Finds the default configuration: the files of `$KUBECONFIG`, the Pod's ServiceAccount, or `~/.kube/config`. `root` is
+ * a path prefix for tests.
  */
-export function usualConfig(root = ""): readonly string[] | "pod" | undefined {
+export function findDefaultConfig(root = ""): readonly string[] | "pod" | undefined {
   const named = (process.env["KUBECONFIG"] ?? "").split(path.delimiter).filter((file) => file !== "")
   if (named.length > 0) {
-    // Of several files those that exist count.
+    // Missing files are ignored, unless all are missing.
     const present = named.filter((file) => existsSync(file))
     return present.length > 0 ? present : named.slice(0, 1)
   }

@@ -2,10 +2,10 @@ import type { FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { type JsonObject, isObject, listOf, objectAt, textOf } from "./json.ts"
 
 /**
- * Names of the FRRConfigurations that say something of what ours says: the same VRF with another AS number or router id,
- * the same neighbour, a BFD profile of the same name. frr-k8s merges them, and one of them can stand against ours.
+ * Returns the names of FRRConfigurations that conflict with ours: they configure the same router, neighbor or BFD
+ * profile differently.
  */
-export function frrConfigurationRivals(
+export function findConflictingFrrConfigurations(
   ours: FrrConfigurationSpec,
   ownName: string,
   others: readonly JsonObject[],
@@ -15,13 +15,13 @@ export function frrConfigurationRivals(
     .map((object) => ({ name: textOf(objectAt(object, "metadata")["name"]), subjects: subjectsOf(object["spec"]) }))
     .filter(({ name }) => name !== ownName)
     .filter(({ subjects }) =>
-      [...subjects].some(([subject, says]) => known.has(subject) && says !== known.get(subject)),
+      [...subjects].some(([subject, settings]) => known.has(subject) && settings !== known.get(subject)),
     )
     .map(({ name }) => name)
     .sort()
 }
 
-/** What one object says, by what it is said of. */
+/** Returns the serialized settings of each router, neighbor and BFD profile. */
 function subjectsOf(spec: unknown): ReadonlyMap<string, string> {
   const bgp = objectAt(spec, "bgp")
   const subjects = new Map<string, string>()
@@ -39,7 +39,7 @@ function subjectsOf(spec: unknown): ReadonlyMap<string, string> {
   return subjects
 }
 
-/** The same for the same content, whatever the order of its fields. */
+/** Serializes an object independently of its key order. */
 const textFor = (object: JsonObject): string =>
   JSON.stringify(
     Object.entries(object)

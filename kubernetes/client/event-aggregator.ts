@@ -1,9 +1,12 @@
 import type { NodeEvent, ServiceEvent } from "../../config/cluster-api.ts"
 import type { Time } from "./time.ts"
 
-/** Many Services move at once when a node dies or is drained: an Event for each would be a flood, of use to nobody. */
-export interface Gathering {
-  /** True: it is to be told by itself. False: it will be told together with others, a second later. */
+/** Aggregates bursts of Service Events, as after a node failure, into one Event of the Node. */
+export interface EventAggregator {
+  /**
+   * Returns true if the Event should be recorded individually. Otherwise it joins a summary that follows within a
+   * second.
+   */
   alone(event: ServiceEvent): boolean
   stop(): void
 }
@@ -11,20 +14,20 @@ export interface Gathering {
 interface Kind {
   tokens: number
   refilledMs: number
-  /** Since the last summary: how many, and the first of them. */
+  /** Events since the last summary. */
   count: number
   first: ServiceEvent | undefined
   cancel: (() => void) | undefined
 }
 
-/** By themselves at once, and how soon one more. */
+/** Token bucket for individual Events. */
 const burst = 100
 const refillMs = 100
 const gatherMs = 1000
-const mostKinds = 64
+const maxKinds = 64
 
-/** By component, node, type and reason. */
-export function gathering(time: Time, tell: (event: NodeEvent) => void): Gathering {
+/** Creates an aggregator that groups Events by component, node, type and reason. */
+export function createEventAggregator(time: Time, record: (event: NodeEvent) => void): EventAggregator {
   const kinds = new Map<string, Kind>()
 
   function kindOf({ component, gatherOn, type, reason }: ServiceEvent): Kind {
@@ -39,7 +42,7 @@ export function gathering(time: Time, tell: (event: NodeEvent) => void): Gatheri
       cancel: undefined,
     }
     const [oldest] = kinds.keys()
-    if (kinds.size >= mostKinds && oldest !== undefined) {
+    if (kinds.size >= maxKinds && oldest !== undefined) {
       kinds.get(oldest)?.cancel?.()
       kinds.delete(oldest)
     }
@@ -64,7 +67,7 @@ export function gathering(time: Time, tell: (event: NodeEvent) => void): Gatheri
     if (first?.gatherOn === undefined) return
     const { type, reason, component, key, message, gatherOn: node } = first
     const others = count === 1 ? "1 more Service" : `${count} more Services`
-    tell({ node, type, reason, component, message: `${others} without an Event of their own, as ${key}: ${message}` })
+    record({ node, type, reason, component, message: `${others} without an Event of their own, as ${key}: ${message}` })
   }
 
   return {
