@@ -11,11 +11,8 @@ import type { Actor } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 
 /**
- * The cluster's facts as messages. Each carries the whole present state of one thing. After a (re)start everything that
- * exists is told, then `synced` with all keys: what the subscriber knows beyond them is gone.
- *
- * In a tree it is the last child under `rest_for_one`: when the subscriber restarts, this restarts after it and tells
- * all again, so nobody has to remember what was said.
+ * A watch event, with the full state of one object or list. After each start, the actor sends all objects and then
+ * `synced` with all keys. The subscriber removes any other object that it has.
  */
 export type ApiMessage =
   | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ServiceFacts | undefined }
@@ -38,29 +35,33 @@ interface ApiState {
   readonly stop: () => void
 }
 
+/**
+ * Forwards the API server's watches to a subscriber. It is restarted with the subscriber, and then sends all objects
+ * again.
+ */
 export const apiActor: Actor<ApiConfig, ApiState, never> = {
   kind: "api",
   start({ api, watched, subscriber }, context) {
     const services = new Set<ServiceKey>()
     const nodes = new Set<string>()
-    const keep = <K>(set: Set<K>, key: K, there: boolean) => (there ? set.add(key) : set.delete(key))
-    const tell = (message: ApiMessage) => context.send(subscriber, message)
+    const keep = <K>(set: Set<K>, key: K, exists: boolean) => (exists ? set.add(key) : set.delete(key))
+    const send = (message: ApiMessage) => context.send(subscriber, message)
     return api.watch(watched, {
       service(key, service) {
         keep(services, key, service !== undefined)
-        tell({ kind: "service", key, service })
+        send({ kind: "service", key, service })
       },
-      endpoints: (key, endpoints) => tell({ kind: "endpoints", key, endpoints }),
+      endpoints: (key, endpoints) => send({ kind: "endpoints", key, endpoints }),
       node(name, node) {
         keep(nodes, name, node !== undefined)
-        tell({ kind: "node", name, node })
+        send({ kind: "node", name, node })
       },
-      configuration: (facts) => tell({ kind: "configuration", facts }),
-      speakerPods: (pods) => tell({ kind: "speaker-pods", pods }),
-      serviceReports: (reports) => tell({ kind: "service-reports", reports }),
-      silentNodes: (reports) => tell({ kind: "silent-nodes", reports }),
-      synced: () => tell({ kind: "synced", services: new Set(services), nodes: new Set(nodes) }),
-      connection: (connected, reason) => tell({ kind: "connection", connected, reason }),
+      configuration: (facts) => send({ kind: "configuration", facts }),
+      speakerPods: (pods) => send({ kind: "speaker-pods", pods }),
+      serviceReports: (reports) => send({ kind: "service-reports", reports }),
+      silentNodes: (reports) => send({ kind: "silent-nodes", reports }),
+      synced: () => send({ kind: "synced", services: new Set(services), nodes: new Set(nodes) }),
+      connection: (connected, reason) => send({ kind: "connection", connected, reason }),
     })
   },
   receive: (state) => state,

@@ -10,25 +10,26 @@ import { serviceConditionsActor } from "./service-conditions/service-conditions.
 import type { AllocatorConfig } from "./allocator/allocator-state.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 
+/** The settings of the controller's supervision tree. */
 export interface ControllerConfig extends Pick<AllocatorConfig, "retention" | "probeStore"> {
   readonly api: ClusterApi
-  /** `--lb-class`: only Services of this class are ours. Absent: those without a class. */
+  /** `--lb-class`: the class of the managed Services. Absent: Services without a class are managed. */
   readonly loadBalancerClass?: string
-  /** Where the custom resources live; for texts. */
+  /** The namespace of the custom resources, for messages. */
   readonly namespace?: string
-  /** Writes down what happened. Absent: nobody does. */
+  /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
-  /** Of several controllers one is at work. Asked at every start; absent: this one is. */
+  /** Returns true if this controller is the leader. Called at each start. Absent without leader election. */
   readonly leading?: () => boolean
 }
 
-/** Ask `/controller/allocator`: see `AllocatorMessage`. */
+/** The messages of `/controller/allocator`. */
 export type ControllerMessage = AllocatorMessage
 
-/** To `/controller`. Each may come twice. */
+/** The messages of `/controller`. Both are idempotent. */
 export type ControllerCommand =
   | { readonly kind: "lead" }
-  /** Ends all work, wishes at the API server included; answered when nothing of it runs any more. */
+  /** Stops all children and drops pending writes. The reply follows when they have stopped. */
   | { readonly kind: "stand-by"; readonly replyTo: ActorRef<"standing by"> }
 
 type Message = ControllerCommand | { readonly kind: "gone"; readonly path: string }
@@ -36,21 +37,20 @@ type Self = Context<Message>
 
 interface ControllerState {
   readonly config: ControllerConfig
-  /** Empty: standing by. */
+  /** Empty on a standby. */
   readonly children: readonly ActorRef<never>[]
-  /** Paths of children that are stopping, and who waits for that. */
+  /** The paths of the children that are stopping. */
   readonly leaving: ReadonlySet<string>
   readonly waiting: readonly ActorRef<"standing by">[]
-  /** Told to lead while they were. */
+  /** True if `lead` arrived while children were stopping. */
   readonly leadAfter: boolean
 }
 
-const many = { capacity: 1_000_000, overflow: "drop-newest" } as const
+const largeMailbox = { capacity: 1_000_000, overflow: "drop-newest" } as const
 
 /**
- * The controller's tree, in order of need. Each depends on those before it: when one is restarted, those after it start
- * anew, and the api tells them again all there is. The writer is first because it must outlive them: it knows what is
- * decided and not visible yet. A controller that stands by has none of them.
+ * The root of the controller. A restarted child restarts those after it. The writer comes first, because it holds the
+ * decisions that the watch does not show yet. A standby has no children.
  */
 export const controllerActor: Actor<ControllerConfig, ControllerState, Message> = {
   kind: "controller",
@@ -70,7 +70,7 @@ export const controllerActor: Actor<ControllerConfig, ControllerState, Message> 
       case "stand-by":
         return standBy(state, message.replyTo, context)
       case "gone":
-        return gone(state, message.path, context)
+        return onChildExit(state, message.path, context)
       default:
         return message satisfies never
     }
@@ -85,7 +85,7 @@ function lead(state: ControllerState, context: Self): ControllerState {
     id: "writer",
     actor: writerActor,
     config: { api },
-    mailbox: many,
+    mailbox: largeMailbox,
     shutdownMs: 10_000,
   })
   const config = omitUndefined<AllocatorConfig>({
@@ -96,7 +96,7 @@ function lead(state: ControllerState, context: Self): ControllerState {
     retention,
     probeStore,
   })
-  const allocator = context.spawn({ id: "allocator", actor: allocatorActor, config, mailbox: many })
+  const allocator = context.spawn({ id: "allocator", actor: allocatorActor, config, mailbox: largeMailbox })
   const watched = { services: true, configuration: true }
   const watches = context.spawn({ id: "api", actor: apiActor, config: { api, watched, subscriber: allocator } })
   const conditions = context.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api } })
@@ -115,17 +115,17 @@ function standBy(state: ControllerState, replyTo: ActorRef<"standing by">, conte
     waiting: [...state.waiting, replyTo],
     leadAfter: false,
   }
-  return next.leaving.size > 0 ? next : rest(next, context)
+  return next.leaving.size > 0 ? next : finishStandBy(next, context)
 }
 
-function gone(state: ControllerState, path: string, context: Self): ControllerState {
+function onChildExit(state: ControllerState, path: string, context: Self): ControllerState {
   const leaving = new Set([...state.leaving].filter((one) => one !== path))
   const next = { ...state, leaving }
-  return leaving.size > 0 ? next : rest(next, context)
+  return leaving.size > 0 ? next : finishStandBy(next, context)
 }
 
-function rest(state: ControllerState, context: Self): ControllerState {
-  // What the last of them wished for is not ours to keep.
+function finishStandBy(state: ControllerState, context: Self): ControllerState {
+  // Drop the writes that the children queued while they stopped.
   state.config.api.forgetWishes()
   for (const replyTo of state.waiting) context.send(replyTo, "standing by")
   const next = { ...state, waiting: [] }

@@ -10,23 +10,24 @@ import { refTo } from "../supervision/system.ts"
 import type { WitnessStore } from "../cluster/witness/messages.ts"
 import { witnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
-import type { DrainStatus, Prepared } from "./announcer/drain-messages.ts"
-import type { OnSplit } from "./announcer/yield-to-witness.ts"
+import type { DrainStatus, ShutdownPlan } from "./announcer/drain-messages.ts"
+import type { SplitBrainAction } from "./announcer/yield-to-witness.ts"
 import type { HandedOver, Layer2Address, Layer2Command, Layer2Header, Layer2Table } from "./layer2/messages.ts"
 import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
 import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
-import type { BgpThread, Needed, PeersCommand, PeersStatus } from "./peers/messages.ts"
+import type { BgpThread, ThreadDemand, PeersCommand, PeersStatus } from "./peers/messages.ts"
 import { peersActor } from "./peers/peers.ts"
 import type { HistoryCommand } from "./history/messages.ts"
 import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
 import type { Look, ProbeCommand } from "./probe/messages.ts"
 import { probeActor } from "./probe/probe.ts"
-import type { Secrets } from "./peers/sessions.ts"
+import type { SecretAccess } from "./peers/sessions.ts"
 import type { ReportsCommand } from "./reports/messages.ts"
 import { reportsActor } from "./reports/reports.ts"
 import type { BgpCommand, PeerList, PeersUpdate, PrefixRoutes, RoutesReport } from "./session/messages.ts"
 
+/** The settings of the speaker's supervision tree. */
 export interface SpeakerConfig {
   readonly nodeName: string
   readonly api: ClusterApi
@@ -34,56 +35,57 @@ export interface SpeakerConfig {
     /** Absent: no gossip; every node that the API server knows counts as alive. */
     readonly gossip?: ThreadEntry<GossipCommand>
     readonly layer2: ThreadEntry<Layer2Command>
-    /** Runs only while this node has a BGPPeer, or always where `frr` is given. */
+    /** Runs while this node has a BGPPeer. With `frr`, it always runs. */
     readonly bgp: ThreadEntry<BgpCommand>
-    /** Runs only while BFD watches the path to a peer. Absent: no path is watched. */
+    /** Runs while a peer uses BFD. Absent if BFD is not available. */
     readonly bfd?: ThreadEntry<BfdCommand>
-    /** Runs only while somebody asks whether a Service works. Absent: nobody can. */
+    /** Runs while `troupe diagnose` probes a Service. Absent if probing is not available. */
     readonly observer?: ThreadEntry<Look>
   }
-  /** FRR speaks BGP. Absent: this speaker itself. */
-  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: Secrets }
+  /** The FRR backend. Absent for native BGP. */
+  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: SecretAccess }
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
-  /** What is done about others heard on the wire; only with gossip. Absent: nobody listens. */
+  /** The settings of fast fail-over and conflict detection, which need gossip. Absent if both are off. */
   readonly wire?: { readonly liveness: boolean; readonly strangers: "defend" | "cease" }
-  /** Sees out of the network's way who else announces what this node does. Absent: there is none. */
-  readonly witness?: { readonly store: WitnessStore; readonly onSplit: OnSplit }
-  /** Where the kernels of other nodes are asked whether they are there; only with gossip. Absent: they are not asked. */
+  /** An out-of-band store that detects split brains. Absent if none is configured. */
+  readonly witness?: { readonly store: WitnessStore; readonly onSplit: SplitBrainAction }
+  /** The ports on which other nodes are probed. Needs gossip. Absent if nodes are not probed. */
   readonly nodeWatch?: NodeProbePorts
   /** Label selector of the speaker Pods, whose addresses gossip joins. */
   readonly memberlistLabels?: string
-  /** How long gossip that has just begun may take to hear of the other speakers before elections count with it. */
+  /** How long elections wait for a complete member list after gossip starts. */
   readonly settleMs?: number
-  /** Writes down what happened. Absent: nobody does. */
+  /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
-  /** How long leaving may take, for gossip and the routers at the same time. A Pod has two seconds. */
+  /** The time limit for leaving gossip and closing BGP sessions. The Pod's grace period is two seconds. */
   readonly leaveMs?: number
 }
 
+/** The messages that the daemon sends to `/speaker`. */
 export type SpeakerMessage =
   | { readonly kind: "status"; readonly query?: StatusQuery; readonly replyTo: ActorRef<SpeakerStatus> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics> }
-  /** What the BGP peer of that name has from this node. */
+  /** Requests the Adj-RIB-Out of a peer. */
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
-  /** What gossip has counted; no answer where there is no gossip. */
+  /** Requests gossip's counters. There is no reply if gossip is off. */
   | { readonly kind: "gossip-counters"; readonly replyTo: ActorRef<GossipCounters> }
   /** The gossip key is being rotated. */
   | { readonly kind: "keyring"; readonly keyring: Keyring }
-  /** Hand over what this node announces, and take nothing until told otherwise; outlives every actor below. */
+  /** Starts or ends a drain. The drain survives restarts of the children. */
   | { readonly kind: "drain"; readonly drained: boolean }
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
-  /** What this node sees of a Service. */
+  /** Probes a Service from this node. */
   | ProbeCommand
-  /** Orderly end: nothing new is announced, gossip, BGP and BFD say good-bye, then the answer. Then stop the system. */
+  /** Shuts gossip, BGP and BFD down gracefully. Stop the actor system after the reply. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 type Message =
   | SpeakerMessage
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpThread }
-  | Needed
-  /** Nobody has needed this thread for a while. */
+  | ThreadDemand
+  /** The thread has been unused for `unneededMs`. */
   | { readonly kind: "unneeded"; readonly thread: BgpThread }
   | { readonly kind: "announcer-started" }
   | { readonly kind: "peers-started" }
@@ -108,15 +110,15 @@ interface SpeakerState {
   readonly probe: ActorRef<ProbeCommand> | undefined
   readonly nodeWatch: ActorRef<NodeWatchMessage> | undefined
   readonly api: ActorRef<never> | undefined
-  /** The configuration last accepted: outlives the announcer. */
+  /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: Snapshot | undefined
-  /** The table that the layer 2 thread got last. A new announcer needs it, too. */
+  /** A replica of the layer 2 table, for a restarted announcer. */
   readonly lastTable: Replica<Layer2Header, Ip, Layer2Address>
-  /** What the BGP thread was told last: outlives the actor of BGP peers. */
+  /** A replica of the BGP thread's desired state, for a restarted `peers` actor. */
   readonly lastPeers: Replica<PeerList, string, PrefixRoutes>
   /** A restarted gossip thread starts with the first key, and is sent this keyring. Absent before the first rotation. */
   readonly keyring?: Keyring
-  /** By command: likewise. */
+  /** True after `troupe drain`, for a restarted announcer. */
   readonly drained: boolean
 }
 
@@ -128,23 +130,23 @@ interface SpeakerState {
  *      ├ bfd         thread: BFD sessions, while BFD watches a peer
  *      ├ witness     claims in a store, when there is one
  *      ├ node-watch  which other nodes are silent, when there is gossip
- *      ├ reports     status objects: for people
- *      ├ peers       what BGP peers are told
- *      ├ announcer   who announces what
+ *      ├ reports     status objects and Events
+ *      ├ peers       desired BGP sessions and routes
+ *      ├ announcer   elections and routes
  *      │  └ <namespace>~<name>   one per Service
- *      ├ probe       looks whether a Service works; its thread runs while somebody asks
+ *      ├ probe       probes for `troupe diagnose`; its thread runs on demand
  *      └ api         watches
  *
- * No child takes another one with it. A new incarnation of a thread is told what it should do by its actor: layer 2 by the
- * announcer, BGP and BFD by `peers`. Only the API actor goes with the announcer, because it has to tell a new announcer
- * everything. It is replaced by hand below, since `rest_for_one` would hold for the threads as well.
+ * Children restart independently. A restarted thread gets its full state from its owner: the announcer for layer 2, `peers`
+ * for BGP and BFD. Only the API actor restarts with the announcer, to list all objects again. That is done explicitly, because
+ * `rest_for_one` would also apply to the threads.
  */
 export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   kind: "speaker",
   supervision: {
     strategy: "one_for_one",
-    // A thread that cannot start (a port in use, a capability missing) must not end what the other threads do.
-    // One that has run for a few seconds is back at once the next time.
+    // A thread that cannot start, for example because its port is in use, must not stop the others. The back-off resets
+    // after five seconds.
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 20, maxMs: 5_000, jitter: 0.2 },
   },
@@ -212,7 +214,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         wire: config.wire,
         settleMs: config.settleMs ?? 2000,
       }),
-      // A whole cluster is told at once; a fact that found no room would be missing until the next change.
+      // The initial list arrives at once, and a dropped object would be missing until it changes.
       mailbox: { capacity: 1_000_000, overflow: "drop-newest" },
       started: () => ({ kind: "announcer-started" }),
     })
@@ -255,7 +257,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         context.send(state.peers, { kind: "thread-started", thread: message.thread })
         return withThread(state, message.thread, "running")
       case "bgp-needed":
-        return bgpNeeded(state, message, context)
+        return onThreadDemand(state, message, context)
       case "unneeded":
         return endThread(state, message.thread, context)
       case "peers-started":
@@ -269,7 +271,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         if (state.lastValid !== undefined) {
           context.send(state.announcer, { kind: "last-valid", snapshot: state.lastValid })
         }
-        context.send(state.announcer, { kind: "last-told", saved: state.lastTable.save() })
+        context.send(state.announcer, { kind: "restore", saved: state.lastTable.save() })
         if (state.api !== undefined) context.stop(state.api)
         return { ...state, api: spawnApi(state, context) }
       case "api-started":
@@ -311,25 +313,25 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
 }
 
 const noRoutes: RoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
-const nothingOfPeers: PeersStatus = { sessions: [], bfd: [] }
-/** How long a question about this speaker waits for the actor of BGP peers. */
+const emptyPeersStatus: PeersStatus = { sessions: [], bfd: [] }
+/** How long a status request waits for the `peers` actor. */
 const peersAnswerMs = 500
 
 /**
- * The announcer answers, and is given what BGP peers look like. They are asked beside the mailbox, so that nothing waits
- * here; when there is no answer, the announcer answers without them.
+ * Adds the state of the BGP sessions to a request and forwards it to the announcer, without blocking this actor. After
+ * a time-out the sessions are left out.
  */
 async function answerWithPeers(
   { peers, announcer }: SpeakerState,
-  question: Extract<SpeakerMessage, { readonly kind: "status" | "metrics" | "drain-status" }>,
+  request: Extract<SpeakerMessage, { readonly kind: "status" | "metrics" | "drain-status" }>,
   context: Context<Message>,
 ): Promise<void> {
-  const asked = await context.ask<PeersCommand, PeersStatus>(
+  const reply = await context.ask<PeersCommand, PeersStatus>(
     peers,
     (replyTo) => ({ kind: "status", replyTo }),
     peersAnswerMs,
   )
-  context.send(announcer, { ...question, bgp: asked.ok ? asked.value : nothingOfPeers })
+  context.send(announcer, { ...request, bgp: reply.ok ? reply.value : emptyPeersStatus })
 }
 
 const withThread = (
@@ -338,13 +340,13 @@ const withThread = (
   is: SpeakerState["bgpThreads"][BgpThread],
 ): SpeakerState => ({ ...state, bgpThreads: { ...state.bgpThreads, [thread]: is } })
 
-/** A thread that nobody needs ends after this time: until then its peers have heard its good-bye. */
+/** An unused thread stops after this time, which lets it close its sessions first. */
 const unneededMs = 60_000
 
-/** A thread costs some 14 MB of memory, and most clusters announce by layer 2 alone. */
-function bgpNeeded(state: SpeakerState, { hasPeers, bfd }: Needed, context: Context<Message>): SpeakerState {
+/** Starts and stops the BGP and BFD threads on demand. Each costs about 14 MB. */
+function onThreadDemand(state: SpeakerState, { hasPeers, bfd }: ThreadDemand, context: Context<Message>): SpeakerState {
   let next = state
-  // Without a BGPPeer FRR is told so once: an earlier life may have left it some. It is no thread, and costs nothing.
+  // The FRR backend always runs, because it has to remove the peers of an earlier process. It needs no thread.
   const needed = { bgp: hasPeers || state.config.frr !== undefined, bfd }
   for (const thread of ["bgp", "bfd"] as const) {
     const is = next.bgpThreads[thread]
@@ -376,7 +378,7 @@ function endThread(state: SpeakerState, thread: BgpThread, context: Context<Mess
 function peersStarted(state: SpeakerState, context: Context<Message>): SpeakerState {
   const { peers, lastPeers, bgpThreads, announcer } = state
   const saved = lastPeers.save()
-  if (saved !== undefined) context.send(peers, { kind: "last-told", saved })
+  if (saved !== undefined) context.send(peers, { kind: "restore", saved })
   for (const thread of ["bgp", "bfd"] as const) {
     if (bgpThreads[thread] === "running") context.send(peers, { kind: "thread-started", thread })
   }
@@ -405,14 +407,14 @@ function spawnApi({ config, announcer }: SpeakerState, context: Context<Message>
   })
 }
 
-/** Without liveness on the wire we cannot hear the next leader take over: keep answering this long. */
+/** Without fast fail-over, a take-over is not detected, so this node keeps answering for this time. */
 const handOverMs = 250
-/** How long the announcer may take to decide who comes next, for all Services. */
+/** The time limit for electing the successors of all Services. */
 const prepareMs = 500
 
 /**
- * Make before break. First the layer 2 thread learns what it hands over, then gossip and the routers that we leave; what
- * was ours is answered for until the next leader is heard. Whom nobody can follow is not waited for.
+ * Shuts down, make before break. The layer 2 thread gets its hand-overs first. Then the speaker leaves gossip and
+ * closes its sessions, and answers until the successors have taken over.
  */
 async function shutDown(
   state: SpeakerState,
@@ -426,7 +428,7 @@ async function shutDown(
   const prepared = await prepare(state, context)
   await Promise.all([
     gossip && context.ask<GossipCommand, { kind: "left" }>(gossip, (replyTo) => ({ kind: "leave", replyTo }), leaveMs),
-    sayGoodbyeToRouters(state, leaveMs, context),
+    closeSessions(state, leaveMs, context),
     prepared && handOver(state, prepared, leaveMs, context),
   ])
   if (gossip !== undefined && prepared === undefined)
@@ -436,17 +438,20 @@ async function shutDown(
   return state
 }
 
-/** Undefined: nobody listens on the wire, or the announcer is not there; what is answered for stays as it is to the end. */
+/**
+ * Requests the shutdown plan. Returns undefined if hand-overs are off or the announcer does not reply; the table then
+ * stays unchanged.
+ */
 async function prepare(
   { config, gossip, layer2, announcer }: SpeakerState,
   context: Context<Message>,
-): Promise<Prepared | undefined> {
+): Promise<ShutdownPlan | undefined> {
   if (config.wire !== undefined && gossip !== undefined) {
-    const make = (replyTo: ActorRef<Prepared>): AnnouncerCommand => ({ kind: "leave", replyTo })
-    const prepared = await context.ask<AnnouncerCommand, Prepared>(announcer, make, prepareMs)
+    const make = (replyTo: ActorRef<ShutdownPlan>): AnnouncerCommand => ({ kind: "leave", replyTo })
+    const prepared = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, make, prepareMs)
     if (prepared.ok) return prepared.value
   }
-  // So that nothing wakes BGP up again.
+  // A later update must not reopen BGP sessions.
   context.stop(announcer)
   if (config.wire !== undefined) context.send(layer2, { kind: "leaving" })
   return undefined
@@ -454,7 +459,7 @@ async function prepare(
 
 async function handOver(
   { layer2 }: SpeakerState,
-  { followed, alone }: Prepared,
+  { followed, alone }: ShutdownPlan,
   leaveMs: number,
   context: Context<Message>,
 ): Promise<void> {
@@ -473,13 +478,13 @@ async function handOver(
   )
   const tookMs = Math.round(clock.monotonicMs() - fromMs)
   if (done.ok) context.log.info("addresses are handed over", { ...where, services: followed, tookMs })
-  else context.log.warn("not every address was heard to be taken over", { ...where, services: followed, tookMs })
+  else context.log.warn("the hand-over of some addresses timed out", { ...where, services: followed, tookMs })
 }
 
-/** BGP first: a router that hears BFD end before BGP may take the path for lost. */
-async function sayGoodbyeToRouters(state: SpeakerState, leaveMs: number, context: Context<Message>) {
+/** Closes BGP before BFD, because a router may treat the end of BFD as a path failure. */
+async function closeSessions(state: SpeakerState, leaveMs: number, context: Context<Message>) {
   const { bgp, bfd, bgpThreads, peers } = state
-  // From now on nobody tells the BGP thread what to do.
+  // The BGP thread gets no more updates.
   context.stop(peers)
   if (bgpThreads.bgp === "absent") return
   const { clock } = context.environment
@@ -487,9 +492,9 @@ async function sayGoodbyeToRouters(state: SpeakerState, leaveMs: number, context
   type Done = { readonly kind: "shut-down" }
   await context.ask<BgpCommand, Done>(bgp, (replyTo) => ({ kind: "shutdown", replyTo }), leaveMs)
   if (bgpThreads.bfd === "absent") return
-  const leftMs = Math.max(leastForBfdMs, untilMs - clock.monotonicMs())
+  const leftMs = Math.max(minBfdShutdownMs, untilMs - clock.monotonicMs())
   await context.ask<BfdCommand, Done>(bfd, (replyTo) => ({ kind: "shutdown", replyTo }), leftMs)
 }
 
-/** Even if BGP took all the time: a few packets that say AdminDown. */
-const leastForBfdMs = 100
+/** The minimum time for sending AdminDown, even if BGP used up the limit. */
+const minBfdShutdownMs = 100

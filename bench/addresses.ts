@@ -12,11 +12,11 @@ import { fileURLToPath } from "node:url"
 import { lock, preflight, unlock } from "../lab/lock.ts"
 import { layout } from "../lab/layout.ts"
 import { buildNetwork, nodeMacs } from "../lab/network.ts"
-import type { Heard } from "./addresses/listener.ts"
+import type { FirstAnnouncements } from "./addresses/listener.ts"
 import { addressesLedBy } from "./addresses/plan.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
-const values = takeOptions({ addresses: [1, 1000], runs: 5, requests: 20_000 })
+const values = parseBenchOptions({ addresses: [1, 1000], runs: 5, requests: 20_000 })
 
 const lab = layout("addresses", 3)
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
@@ -58,11 +58,11 @@ class Listener {
     this.#started = inside(lab.client.namespace, process.execPath, listenerProgram, "eth0")
   }
 
-  /** What was announced since the last time. */
-  async heard(): Promise<Heard> {
+  /** Returns the announcements since the last call. */
+  async heard(): Promise<FirstAnnouncements> {
     const line = once(this.#started.lines ?? this.#started.child, "line") as Promise<[string]>
     this.#started.child.stdin?.write("\n")
-    return JSON.parse((await line)[0]) as Heard
+    return JSON.parse((await line)[0]) as FirstAnnouncements
   }
 
   stop(): void {
@@ -99,7 +99,7 @@ async function measure(count: number, prober: string): Promise<Row> {
     for (const { name } of lab.nodes) startSpeaker(name, count)
     await announcedBy(leader, 60_000)
     for (let run = 0; run < values.runs; run++) {
-      // All announcements are over, and who comes next has heard the leader.
+      // Wait until the announcements have ended and the standby monitors the leader.
       await setTimeout(12_000)
       const us = execFileSync(
         "ip",
@@ -137,7 +137,7 @@ async function measure(count: number, prober: string): Promise<Row> {
   return row
 }
 
-/** As the prober wants them: a file would be longer to explain. */
+/** Formats the addresses as the prober's arguments. */
 const addressesOf = (count: number): readonly string[] => [addressesLedBy("node-1", "node-2", count).join(",")]
 
 await preflight()

@@ -16,15 +16,15 @@ import { startController } from "../test/support/allocator/running.ts"
 import { poolsOf } from "../test/support/pools.ts"
 import { holding, service } from "../test/support/service.ts"
 import { until } from "../test/support/supervision/help.ts"
-import { machine, median, printTable } from "./bgp/statistics.ts"
-import { refuse, takeOptions } from "./support/arguments.ts"
+import { describeMachine, median, printTable } from "./bgp/statistics.ts"
+import { exitWithUsageError, parseBenchOptions } from "./support/arguments.ts"
 
-const { rounds } = takeOptions({ rounds: 5 })
-if (rounds < 1) refuse("--rounds: at least 1")
+const { rounds } = parseBenchOptions({ rounds: 5 })
+if (rounds < 1) exitWithUsageError("--rounds: at least 1")
 const percents = [0, 50, 99]
 const roundMs = 200
-/** More do not fit into a cluster. */
-const mostServices = 500_000
+/** The maximum number of Services in a cluster. */
+const maxServices = 500_000
 const poolCount = 1_000
 
 const terms = (key: string): SharingTerms => ({ key, ports: ["TCP/80"], sharing: "", backend: "" })
@@ -34,7 +34,7 @@ const cpuMs = (): number => {
   return (user + system) / 1000
 }
 
-/** After one round to warm up. */
+/** The first round is a warm-up. */
 function perSecond(operate: (i: number) => void): number {
   const results: number[] = []
   for (let i = 0, round = 0; round <= rounds; round++) {
@@ -58,7 +58,7 @@ function onePool(cidr: string, percent: number): OnePool {
   const book = new PoolAllocator(pool)
   const family = pool.blocks[0]?.family ?? "ipv4"
   const wanted = (book.counters().available[family] * BigInt(percent)) / 100n
-  const held = Number(wanted < BigInt(mostServices) ? wanted : BigInt(mostServices))
+  const held = Number(wanted < BigInt(maxServices) ? wanted : BigInt(maxServices))
   for (let i = 0; i < held; i++) book.take(terms(`held/${i}`), [family])
   const aNewOne = perSecond((i) => {
     book.take(terms(`new/${i}`), [family])
@@ -77,7 +77,7 @@ const poolName = (i: number): string => `p${String(i).padStart(4, "0")}`
 const manyPools = (blockOf: (i: number) => string): Record<string, readonly string[]> =>
   Object.fromEntries(Array.from({ length: poolCount }, (_, i) => [poolName(i), [blockOf(i)]]))
 
-/** The book of 1,000 pools with 256 addresses each. */
+/** An allocation table of 1,000 pools with 256 addresses each. */
 function bookOf(pools: ReadonlyMap<string, Pool>, heldIn: (i: number) => number): AllocationTable {
   const book = new AllocationTable(pools)
   for (let i = 0; i < poolCount; i++)
@@ -95,7 +95,7 @@ function oneDecision(book: AllocationTable, annotations: Readonly<Record<string,
   })
 }
 
-/** From Services to their written statuses, for each. */
+/** Measures the time per Service until its status is written. */
 async function live(percent: number): Promise<number> {
   const full = (poolCount * percent) / 100
   const services = 200
@@ -124,7 +124,7 @@ async function live(percent: number): Promise<number> {
 }
 
 const number = (value: number): string => Math.round(value).toLocaleString("en")
-console.log(`one pool: assign + release per second, ${rounds} rounds; ${machine()}`)
+console.log(`one pool: assign + release per second, ${rounds} rounds; ${describeMachine()}`)
 const rows: string[][] = []
 for (const cidr of ["10.0.0.0/24", "10.0.0.0/16", "10.0.0.0/8", "fc00::/64"])
   for (const percent of percents) {
@@ -134,7 +134,9 @@ for (const cidr of ["10.0.0.0/24", "10.0.0.0/16", "10.0.0.0/8", "fc00::/64"])
   }
 printTable(["pool", "full", "held", "a new one", "one of those present"], rows)
 
-console.log(`\n${number(poolCount)} pools: decision + release per second; live: CPU ms for a Service; ${machine()}`)
+console.log(
+  `\n${number(poolCount)} pools: decision + release per second; live: CPU ms for a Service; ${describeMachine()}`,
+)
 const pools = poolsOf(manyPools((i) => `10.${i >> 8}.${i & 255}.0/24`))
 const head = ["full", "names its pool", "any, each pool so full", "any, so many pools full", "live, so many pools full"]
 const table: string[][] = []

@@ -1,19 +1,18 @@
-// What a change costs a speaker that has many Services: `node bin/with-node.mjs bench/announcer.ts [--services 10000] [--rounds 30]`.
-//
-// CPU time of the announcer and its actors, until the threads have been told. Three nodes on virtual time, so the machine's
-// other work does not count; every thread only writes down what it hears.
+// Measures the CPU time of a change in the announcer and its actors. Three nodes run on virtual time, and the threads
+// only record their messages.
+// `node bin/with-node.mjs bench/announcer.ts [--services 10000] [--rounds 30]`
 import type { Member } from "../cluster/messages.ts"
 import { markVersion } from "../cluster/speaker-mark.ts"
 import { node } from "../test/support/announcer/facts.ts"
 import { member, plain, put, speaker } from "../test/support/speaker/harness.ts"
 import { poolNamed } from "../test/support/configuration.ts"
-import { machine, median, percentile, printTable } from "./bgp/statistics.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { describeMachine, median, percentile, printTable } from "./bgp/statistics.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
-const { services, rounds } = takeOptions({ services: 10_000, rounds: 30 })
+const { services, rounds } = parseBenchOptions({ services: 10_000, rounds: 30 })
 
 const addressOf = (i: number): string => `10.${100 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}`
-const marked = (name: string, state: Member["state"] = "alive"): Member => ({
+const troupeMember = (name: string, state: Member["state"] = "alive"): Member => ({
   ...member(name, state),
   mark: { version: markVersion, macs: [`02:00:00:00:00:${name.charCodeAt(0).toString(16)}`] },
 })
@@ -29,14 +28,14 @@ const it = await speaker({ wire: { liveness: true, strangers: "defend" } })
 await it.change((cluster) =>
   cluster.configure({ ...plain, pools: [poolNamed("first", { addresses: ["10.96.0.0/11"] })] }),
 )
-await it.members(marked("alpha"), marked("bravo"), marked("charlie"))
+await it.members(troupeMember("alpha"), troupeMember("bravo"), troupeMember("charlie"))
 const firstMs = await cpuMs(() =>
   it.change((cluster) => {
     for (let i = 0; i < services; i++) put(cluster, `web-${i}`, addressOf(i))
   }),
 )
 
-/** Each is done and undone in turn. */
+/** Even rounds make a change, and odd rounds undo it. */
 const changes: Readonly<Record<string, (round: number) => Promise<unknown>>> = {
   "one Service more, or one less": (round) =>
     it.change((cluster) => {
@@ -44,7 +43,11 @@ const changes: Readonly<Record<string, (round: number) => Promise<unknown>>> = {
       else cluster.deleteService("default/one-more")
     }),
   "a member dies, or is back": (round) =>
-    it.members(marked("alpha"), marked("bravo", round % 2 === 0 ? "dead" : "alive"), marked("charlie")),
+    it.members(
+      troupeMember("alpha"),
+      troupeMember("bravo", round % 2 === 0 ? "dead" : "alive"),
+      troupeMember("charlie"),
+    ),
   "the layer 2 thread reports": (round) => it.layer2Report({ requestsReceived: { eth0: round } }),
   "Kubernetes renews a Node": () => it.change((cluster) => cluster.putNode(node("alpha"))),
 }
@@ -54,6 +57,6 @@ for (const [name, change] of Object.entries(changes)) {
   for (let round = 0; round < rounds; round++) took.push(await cpuMs(() => change(round)))
   rows.push([name, median(took).toFixed(1), percentile(took, 0.95).toFixed(1)])
 }
-console.log(`${machine()}; the first ${services} Services took ${Math.round(firstMs)} ms`)
+console.log(`${describeMachine()}; the first ${services} Services took ${Math.round(firstMs)} ms`)
 printTable(["CPU ms", "p50", "p95"], rows)
 await it.system.stop()

@@ -9,14 +9,14 @@ import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { until, Wire } from "../test/support/io/namespaces.ts"
 import { namespaces, unmet } from "../test/support/prerequisites.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
 const rounds = 3
 const latencyCount = 10_000
 const pauseUs = 100
 const rateSeconds = 2
 const window = 64
-const { realtime } = takeOptions({ realtime: false })
+const { realtime } = parseBenchOptions({ realtime: false })
 
 const implementations = ["c", "troupe"] as const
 type Implementation = (typeof implementations)[number]

@@ -19,15 +19,15 @@ import type { BfdSessionId, BfdSessionReport } from "../actors/bfd/messages.ts"
 import { until } from "../test/support/io/namespaces.ts"
 import { address, type Bird, Network } from "../test/support/bfd/network.ts"
 import { birdRouter, unmet } from "../test/support/prerequisites.ts"
-import { machine, median, percentile, printTable } from "./bgp/statistics.ts"
-import { takeNumbers } from "./support/arguments.ts"
+import { describeMachine, median, percentile, printTable } from "./bgp/statistics.ts"
+import { parseNumbers } from "./support/arguments.ts"
 
 const reason = unmet(birdRouter)
 if (reason !== undefined) {
   console.log(`bench/bfd-busy: skipped, ${reason}`)
   process.exit(0)
 }
-const { short, numbers } = takeNumbers(2)
+const { short, numbers } = parseNumbers(2)
 const [seconds = short ? 20 : 600, rounds = short ? 5 : 60] = numbers
 const id: BfdSessionId = { peer: address.client, multihop: false }
 
@@ -56,14 +56,14 @@ interface Kind {
 const count = ({ net }: Side, kind: string): number =>
   net.speaker.lines.filter((line) => (line as Kind).kind === kind).length
 
-/** Keeps the main thread busy; the answer comes when it is no longer. */
+/** Blocks the main thread, and replies afterwards. */
 function block(one: Side, ms: number): () => Promise<unknown> {
   const before = count(one, "unblocked")
   one.net.tell({ kind: "block", ms })
   return () => until(() => count(one, "unblocked") > before, ms + 60_000)
 }
 
-/** Counters come once a second: two packets more than those of a moment ago were heard since. */
+/** Waits for two more received packets. Counters are reported once a second. */
 async function fresh({ net }: Side): Promise<BfdSessionReport> {
   const heard = net.session(id)?.counters.controlPacketInput ?? 0
   return net.reached(id, ({ counters }) => counters.controlPacketInput > heard + 2, 60_000)
@@ -108,7 +108,7 @@ async function detections(one: Side): Promise<readonly number[]> {
   for (let round = 0; round < rounds; round++) {
     const before = await net.settled(id, 200)
     const unblocked = block(one, 1_000)
-    // Not always at the same time after a packet.
+    // Vary the phase relative to the last packet.
     await sleep(200 + (round % 10) * (intervalMs / 10))
     const stoppedMs = performance.timeOrigin + performance.now()
     process.kill(bird.program.pid, "SIGSTOP")
@@ -135,7 +135,7 @@ try {
   const startMs = performance.now()
   const rows = await Promise.all(sides.map(steady))
   console.log(
-    `main threads blocked, one core kept busy, ${((performance.now() - startMs) / 1000).toFixed(0)} s; ${machine()}`,
+    `main threads blocked, one core kept busy, ${((performance.now() - startMs) / 1000).toFixed(0)} s; ${describeMachine()}`,
   )
   printTable(["", "packets out", "in", "false downs", "BIRD: up since"], rows)
   const found = await Promise.all(sides.map(detections))

@@ -6,14 +6,14 @@ import { setTimeout as sleep } from "node:timers/promises"
 import type { BfdReport, DesiredBfdSession } from "../actors/bfd/messages.ts"
 import { type Program, until, Wire } from "../test/support/io/namespaces.ts"
 import { namespaces, unmet } from "../test/support/prerequisites.ts"
-import { takeNumbers } from "./support/arguments.ts"
+import { parseNumbers } from "./support/arguments.ts"
 
 const reason = unmet(namespaces)
 if (reason !== undefined) {
   console.log(`bench/bfd: skipped, ${reason}`)
   process.exit(0)
 }
-const { short, numbers } = takeNumbers(3)
+const { short, numbers } = parseNumbers(3)
 const [count = short ? 20 : 100, intervalMs = 50, seconds = short ? 3 : 10] = numbers
 const profile = { transmitInterval: intervalMs, receiveInterval: intervalMs, detectMultiplier: 3 }
 const speaker = new URL("../test/support/bfd/programs/speaker.ts", import.meta.url)
@@ -31,7 +31,7 @@ const reportOf = ({ lines }: Program): BfdReport | undefined =>
   lines.findLast((line) => (line as BfdReport).kind === "bfd-report") as BfdReport | undefined
 const sum = (program: Program, name: "controlPacketOutput" | "controlPacketInput" | "sessionDownEvents"): number =>
   reportOf(program)?.sessions.reduce((total, { counters }) => total + counters[name], 0) ?? 0
-/** Of all its threads, in seconds. */
+/** The CPU time of all threads, in seconds. */
 const cpu = ({ pid }: Program): number => {
   const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? []
   return (Number(fields[11]) + Number(fields[12])) / 100

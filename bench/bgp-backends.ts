@@ -25,10 +25,10 @@ import { frrSidecar, unmet } from "../test/support/prerequisites.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
 import { routerPeer } from "./bgp/router-peer.ts"
-import { machine, printTable, spread } from "./bgp/statistics.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
-const options = takeOptions({ rounds: 8, services: 1, only: ["native", "frr", "frr-k8s"], inside: "", who: "" })
+const options = parseBenchOptions({ rounds: 8, services: 1, only: ["native", "frr", "frr-k8s"], inside: "", who: "" })
 const all = prefixes(options.services + 1)
 const one = all[options.services >> 1] ?? ""
 const others = all.filter((prefix) => prefix !== one)
@@ -99,7 +99,13 @@ async function measure(site: Site, { name, want, stop }: Backend): Promise<reado
     removedMs.push(performance.now() - fromMs)
   }
   await stop()
-  return [name, firstMs.toFixed(0), spread(addedMs, 0), spread(removedMs, 0), String(fewest)]
+  return [
+    name,
+    firstMs.toFixed(0),
+    formatMedianAndRange(addedMs, 0),
+    formatMedianAndRange(removedMs, 0),
+    String(fewest),
+  ]
 }
 
 const backends = { native: async () => native(), frr: besideSpeaker, "frr-k8s": frrK8s }
@@ -127,7 +133,7 @@ else {
   const { services, rounds, only } = options
   const rows: (readonly string[])[] = []
   for (const who of only) rows.push(await measureApart(who as keyof typeof backends))
-  console.log(`${rounds} rounds, ${machine()}\n`)
+  console.log(`${rounds} rounds, ${describeMachine()}\n`)
   printTable(["who speaks BGP", `first ${services}, ms`, "one more, ms", "one less, ms", "fewest routes"], rows)
   const { configuration } = toldToFrr([routerPeer(others)])
   const kib = (content: string) => (content.length / 1024).toFixed(1)

@@ -1,7 +1,7 @@
 // One Service more, or one less, among many: from the message to the UPDATE on the wire.
 // `node bin/with-node.mjs bench/bgp-change.ts [short | routes changes]`; 10,000 routes and 1,000 changes; `short`: 100.
 //
-// The message is the whole new set, sent from the main thread to the BGP thread, as the speaker does. The UPDATE has
+// The message is the whole new set, the worst case: a speaker sends only the changed prefixes. The UPDATE has
 // arrived when its last octet is at a socket in the main thread, over loopback. Services come one by one, every 20 ms.
 //
 // Beside it, without the thread: what the difference costs alone, from the new set to the bytes.
@@ -12,10 +12,10 @@ import type { Ip } from "../protocols/ip.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
 import { Sink } from "./bgp/sink.ts"
-import { machine, median, percentile, printTable } from "./bgp/statistics.ts"
-import { takeNumbers } from "./support/arguments.ts"
+import { describeMachine, median, percentile, printTable } from "./bgp/statistics.ts"
+import { parseNumbers } from "./support/arguments.ts"
 
-const { short, numbers } = takeNumbers(2)
+const { short, numbers } = parseNumbers(2)
 const [count = 10_000, changes = short ? 100 : 1_000] = numbers
 const warmUp = 50
 const routes = prefixes(count)
@@ -25,7 +25,7 @@ const group = (wanted: readonly string[]): RouteGroup => ({
   communities: ["65000:1"],
   prefixes: wanted,
 })
-/** A new array each time, as when the announcer has decided anew. */
+/** Creates a new array for each change. */
 const setAt = (i: number): RouteGroup => group(i % 2 === 0 ? [...routes, more].sort() : [...routes])
 
 async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets: number }> {
@@ -85,7 +85,7 @@ function alone(): number[] {
 }
 
 const wire = await onTheWire()
-console.log(`one Service more or less among ${count}, ${changes} times; ${machine()}`)
+console.log(`one Service more or less among ${count}, ${changes} times; ${describeMachine()}`)
 printTable(
   ["", "median ms", "p99 ms", "least", "most"],
   (

@@ -10,13 +10,13 @@ import type { Readable, Writable } from "node:stream"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { until } from "../test/support/session/system.ts"
-import type { Silences } from "./bgp/many-peers.ts"
+import type { MessageGaps } from "./bgp/many-peers.ts"
 import type { ManyCommand, ManyReport } from "./bgp/many-speaker.ts"
-import { used } from "./bgp/process.ts"
-import { machine, median, percentile, printTable } from "./bgp/statistics.ts"
-import { takeNumbers } from "./support/arguments.ts"
+import { readProcessUsage } from "./bgp/process.ts"
+import { describeMachine, median, percentile, printTable } from "./bgp/statistics.ts"
+import { parseNumbers } from "./support/arguments.ts"
 
-const { short, numbers } = takeNumbers(2)
+const { short, numbers } = parseNumbers(2)
 const [count = short ? 20 : 100, routes = short ? 1_000 : 10_000] = numbers
 const blockMs = 5_000
 
@@ -50,8 +50,8 @@ const peers = new Program("many-peers.ts", String(count))
 const speaker = new Program("many-speaker.ts")
 const report = (): ManyReport =>
   (speaker.last as ManyReport | undefined) ?? { established: 0, downs: 0, complete: 0, routes: -1 }
-const memory = (): number => used(speaker.child.pid ?? 0).residentMiB
-const gaps = async (): Promise<readonly number[]> => ((await peers.ask()) as Silences).gapsMs
+const memory = (): number => readProcessUsage(speaker.child.pid ?? 0).residentMiB
+const gaps = async (): Promise<readonly number[]> => ((await peers.ask()) as MessageGaps).gapsMs
 
 try {
   await until("the peers to listen", () => peers.lines > 0)
@@ -81,7 +81,7 @@ try {
   const fullMs = performance.now() - routesMs
   await sleep(5_000)
   const full = memory()
-  console.log(`${count} peers in one speaker; ${machine()}`)
+  console.log(`${count} peers in one speaker; ${describeMachine()}`)
   console.log(
     `  all up ${upMs.toFixed(0)} ms after the order; each with ${routes} routes ${fullMs.toFixed(0)} ms after that order`,
   )

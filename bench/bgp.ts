@@ -25,24 +25,24 @@ import { birdRouter, unmet } from "../test/support/prerequisites.ts"
 import { addLink, Bird, cleanUp, type Link } from "../test/support/session/routers.ts"
 import { until } from "../test/support/session/system.ts"
 import { BirdControl } from "../test/support/session/bird-control.ts"
-import { used } from "./bgp/process.ts"
-import { asns, birdSender, gobgpSender, type Sender, troupeSender } from "./bgp/senders.ts"
-import { machine, median, printTable, spread } from "./bgp/statistics.ts"
+import { readProcessUsage } from "./bgp/process.ts"
+import { asns, birdSender, gobgpSender, type RouteSender, troupeSender } from "./bgp/senders.ts"
+import { describeMachine, median, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
 import { SynWatch } from "./bgp/syn-watch.ts"
 import { countUpdates, type WireCount } from "./bgp/wire-count.ts"
-import { takeNumbersAnd } from "./support/arguments.ts"
+import { parseNumbersAndOption } from "./support/arguments.ts"
 
 const reason = unmet(birdRouter)
 if (reason !== undefined) {
   console.log(`bench/bgp: skipped, ${reason}`)
   process.exit(0)
 }
-const { short, numbers: asked, option } = takeNumbersAnd("rounds")
+const { short, numbers: asked, option } = parseNumbersAndOption("rounds")
 const counts = asked.length > 0 ? asked : short ? [1_000, 10_000] : [1_000, 10_000, 100_000]
 const rounds = option ?? (short ? 2 : 5)
 
 interface Line {
-  readonly sender: Sender
+  readonly sender: RouteSender
   readonly link: Link
   readonly receiver: Bird
   readonly control: BirdControl
@@ -59,7 +59,7 @@ interface Measured {
 const directory = mkdtempSync(path.join(tmpdir(), "troupe-bench-"))
 const lines: Line[] = []
 
-async function line(link: Link, peerAsn: number, sender: Sender): Promise<void> {
+async function line(link: Link, peerAsn: number, sender: RouteSender): Promise<void> {
   const receiver = new Bird(link, { asn: asns.receiver, peerAsn })
   await receiver.start()
   const control = await BirdControl.open(receiver.control)
@@ -81,7 +81,7 @@ async function untilImported({ control, sender }: Line, count: number): Promise<
 async function round(one: Line, count: number, into: Measured | undefined): Promise<void> {
   const { sender, syns } = one
   await sender.prepare(count)
-  const before = used(sender.pid).cpuMs
+  const before = readProcessUsage(sender.pid).cpuMs
   sender.connect()
   const fullMs = await untilImported(one, count)
   await sleep(200)
@@ -92,7 +92,7 @@ async function round(one: Line, count: number, into: Measured | undefined): Prom
   sender.withdraw()
   into?.withdraw.push((await untilImported(one, 0)) - orderMs)
   await sleep(100)
-  into?.cpuMs.push(used(sender.pid).cpuMs - before)
+  into?.cpuMs.push(readProcessUsage(sender.pid).cpuMs - before)
   if (sender.announce !== undefined && into !== undefined) {
     const againMs = nowMs()
     sender.announce()
@@ -132,7 +132,7 @@ async function capture(one: Line, count: number): Promise<WireCount> {
 const perPrefix = (octets: number, count: number): string => (octets / count).toFixed(2)
 
 async function table(count: number): Promise<void> {
-  const measured = new Map<Sender, Measured>()
+  const measured = new Map<RouteSender, Measured>()
   for (const { sender } of lines) measured.set(sender, { session: [], withdraw: [], announce: [], cpuMs: [] })
   // The first is to warm up: code that is not compiled yet, pages that were never touched.
   for (let i = 0; i <= rounds; i++) {
@@ -142,19 +142,19 @@ async function table(count: number): Promise<void> {
   for (const one of lines) {
     const { session, withdraw, announce, cpuMs } = measured.get(one.sender) ?? ({} as Measured)
     const { announcing, withdrawing } = await capture(one, count)
-    const { residentMiB, peakMiB } = used(one.sender.pid)
+    const { residentMiB, peakMiB } = readProcessUsage(one.sender.pid)
     rows.push([
       one.sender.name,
-      spread(session),
-      spread(withdraw),
-      spread(announce),
+      formatMedianAndRange(session),
+      formatMedianAndRange(withdraw),
+      formatMedianAndRange(announce),
       median(cpuMs).toFixed(0),
       `${residentMiB.toFixed(0)} (${peakMiB.toFixed(0)})`,
       `${announcing.messages}, ${perPrefix(announcing.bytes, count)}`,
       `${withdrawing.messages}, ${perPrefix(withdrawing.bytes, count)}`,
     ])
   }
-  console.log(`\n${count} routes, ${rounds} rounds: median (least–most); ${machine()}`)
+  console.log(`\n${count} routes, ${rounds} rounds: median (least–most); ${describeMachine()}`)
   printTable(
     ["", "session ms", "withdraw ms", "announce ms", "CPU ms", "MiB (peak)", "UPDATEs, octets/route", "… withdrawing"],
     rows,

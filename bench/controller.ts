@@ -21,7 +21,7 @@ import { type EmbeddedApi, startEmbeddedApi } from "../api-server/index.ts"
 import { definitions } from "../kubernetes/resources/definitions.ts"
 import { realEnvironment } from "../supervision/real-environment.ts"
 import { refTo, startSystem } from "../supervision/system.ts"
-import { refuse, takeOptions } from "./support/arguments.ts"
+import { exitWithUsageError, parseBenchOptions } from "./support/arguments.ts"
 
 const namespace = "metallb-system"
 const poolCount = 100
@@ -230,7 +230,7 @@ async function start(kubeconfig: string) {
       doneMs = performance.now()
       turns = (await metrics())?.reconciles ?? turns
     },
-    /** No call and no turn for two seconds. */
+    /** Waits for two seconds without an API call or a reconcile. */
     async quiet() {
       for (let was = ""; ; ) {
         turns = (await metrics())?.reconciles ?? turns
@@ -280,9 +280,9 @@ function table(rows: readonly (readonly string[])[]): string {
 
 if (process.argv[2] === "api") await serveApi()
 else {
-  const { services } = takeOptions({ services: 10_000 })
+  const { services } = parseBenchOptions({ services: 10_000 })
   // Every pool gets as many, and has 256 addresses.
   if (services === 0 || services % poolCount !== 0 || services > poolCount * 256)
-    refuse(`--services: not a multiple of ${poolCount} up to ${poolCount * 256}: ${services}`)
+    exitWithUsageError(`--services: not a multiple of ${poolCount} up to ${poolCount * 256}: ${services}`)
   await measure(services)
 }

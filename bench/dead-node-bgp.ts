@@ -12,7 +12,7 @@ import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { addService, installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 import { addWeb, onClusters } from "./support/cluster.ts"
 
 const settings: Readonly<Record<string, { readonly holdTime?: string; readonly bfdMs?: number }>> = {
@@ -21,7 +21,7 @@ const settings: Readonly<Record<string, { readonly holdTime?: string; readonly b
   "bfd-300ms": { bfdMs: 300 },
   "bfd-50ms": { bfdMs: 50 },
 }
-const options = takeOptions({ runs: 3, seconds: 60, peer: Object.keys(settings) })
+const options = parseBenchOptions({ runs: 3, seconds: 60, peer: Object.keys(settings) })
 const results = new Results()
 
 async function setPeer(cluster: DevCluster, peer: string): Promise<void> {

@@ -13,10 +13,10 @@ import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 import { addWeb, onClusters } from "./support/cluster.ts"
 
-const options = takeOptions({
+const options = parseBenchOptions({
   runs: 3,
   nodes: [3],
   seconds: 60,
@@ -85,5 +85,5 @@ for (const deadNodes of options["dead-nodes"])
     )
   }
 results.print()
-// What was under way when somebody interrupted it is not waited for.
+// After an interrupt, do not wait for running measurements.
 process.exit(isDone ? 0 : 1)

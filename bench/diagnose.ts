@@ -10,10 +10,10 @@ import { layout } from "../lab/layout.ts"
 import { layer2Pool, service } from "../lab/objects.ts"
 import { serviceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
-import { takeOptions } from "./support/arguments.ts"
-import { threadsOf } from "./support/threads.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
+import { readThreadCpuTimes } from "./support/threads.ts"
 
-const values = takeOptions({ services: 1000, rounds: 5, name: "diagnose" })
+const values = parseBenchOptions({ services: 1000, rounds: 5, name: "diagnose" })
 const range = "10.20.16.0/20"
 const entry = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
@@ -31,7 +31,7 @@ async function fill(lab: Lab): Promise<void> {
 /** Seconds on a processor since the speakers began, all three together. */
 const speakersCpuSeconds = (lab: Lab): number =>
   lab.layout.nodes
-    .flatMap(({ name }) => [...threadsOf(lab.processes.pid(name) ?? 0).values()])
+    .flatMap(({ name }) => [...readThreadCpuTimes(lab.processes.pid(name) ?? 0).values()])
     .reduce((sum, ns) => sum + ns / 1e9, 0)
 
 await preflight()

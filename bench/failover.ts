@@ -15,9 +15,9 @@ import { layout } from "../lab/layout.ts"
 import { run } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
 import { monotonicMs, type Prober, probe } from "../test/support/lab/arp-watch.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
-const values = takeOptions({
+const values = parseBenchOptions({
   runs: 50,
   nodes: [3, 5],
   faults: ["kill", "link", "stop"],
@@ -50,7 +50,7 @@ const inject: Readonly<Record<Fault, (lab: Lab, node: string) => Promise<Repair>
   },
 }
 
-/** All speakers have heard of each other again, and the first in the election answers. */
+/** Waits until the ring is complete and the elected leader answers. */
 async function calm(lab: Lab, prober: Prober, leader: string | undefined, liveness: boolean): Promise<void> {
   await until("calm", 60_000, async () => {
     if (leader !== undefined && prober.now() !== leader) return undefined
@@ -61,11 +61,11 @@ async function calm(lab: Lab, prober: Prober, leader: string | undefined, livene
     }
     return true
   })
-  // Wherever in their rhythm the probes are.
+  // Vary the phase relative to the heartbeats.
   await setTimeout(1200 + Math.random() * 300)
 }
 
-/** Who answers when nothing is wrong. */
+/** The leader when all nodes are healthy. */
 async function leaderOf(lab: Lab, prober: Prober, liveness: boolean): Promise<string> {
   await calm(lab, prober, undefined, liveness)
   return until("an answer", 30_000, async () => prober.now())
@@ -112,7 +112,7 @@ async function withLab(
   }
 }
 
-/** Lines of all speakers' logs that say so. */
+/** Counts matching lines in the logs of all speakers. */
 const logged = (lab: Lab, event: string): string[] =>
   lab.layout.nodes.flatMap(({ name }) =>
     fs

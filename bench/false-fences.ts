@@ -20,14 +20,20 @@ import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { withParentDeathSignal } from "../dev-cluster/process.ts"
 import { type SteadyClient, steadyClient } from "../dev-cluster/steady-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
-import { type Chance, type Disturbance, disturbances, loseFrames, recovered } from "./false-fences/disturbances.ts"
-import { deaths } from "./false-fences/deaths.ts"
+import {
+  type SeededChoices,
+  type Disturbance,
+  disturbances,
+  loseFrames,
+  waitForRecovery,
+} from "./false-fences/disturbances.ts"
+import { listDeadNodeEvents } from "./false-fences/deaths.ts"
 import { watchFencedPods } from "./false-fences/pod-writes.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 import { addWeb, onClusters } from "./support/cluster.ts"
 
 const all = Object.keys(disturbances) as Disturbance[]
-const options = takeOptions({ minutes: 60, seed: 1, busy: 0, disturbances: all })
+const options = parseBenchOptions({ minutes: 60, seed: 1, busy: 0, disturbances: all })
 const chosen = all.filter((kind) => options.disturbances.includes(kind))
 
 interface Row {
@@ -44,7 +50,7 @@ const lastAnswerMs = 2_500
 /** After a restart of the API server, the controller believes reports again within this time. */
 const reconnectedMs = 60_000
 
-function chanceOf(seed: number): Chance {
+function chanceOf(seed: number): SeededChoices {
   const generator = xoroshiro128plus(seed)
   const between = (low: number, high: number) => uniformInt(generator, low, high)
   return { between, of: <T>(all: readonly T[]) => all[between(0, all.length - 1)] as T }
@@ -64,19 +70,19 @@ async function explain(cluster: DevCluster): Promise<void> {
     console.log(await cluster.kubectl(question).catch(String))
 }
 
-async function disturb(cluster: DevCluster, client: SteadyClient, chance: Chance): Promise<void> {
+async function disturb(cluster: DevCluster, client: SteadyClient, chance: SeededChoices): Promise<void> {
   const kind = chance.of(chosen)
   const isLossy = chance.between(1, 3) === 1
-  const [asked, failed, dead] = [client.results.length, client.failed().length, await deaths(cluster)]
+  const [asked, failed, dead] = [client.results.length, client.failed().length, await listDeadNodeEvents(cluster)]
   if (isLossy) await loseFrames(cluster, lossPercent)
   const { done, told } = await disturbances[kind](cluster, chance).then(
     (words) => ({ done: kind, told: words }),
     (error: unknown) => ({ done: `${kind}, not completed`, told: String(error) }),
   )
   if (isLossy) await loseFrames(cluster, 0)
-  await recovered(cluster)
+  await waitForRecovery(cluster)
   await setTimeout(lastAnswerMs + chance.between(0, 15_000))
-  const newlyDead = [...(await deaths(cluster))].filter(([id]) => !dead.has(id))
+  const newlyDead = [...(await listDeadNodeEvents(cluster))].filter(([id]) => !dead.has(id))
   const what = isLossy ? `${done}, ${lossPercent} % loss` : done
   const row = rows.get(what) ?? { times: 0, requests: 0, failed: 0, fenced: 0 }
   rows.set(what, row)
@@ -117,7 +123,7 @@ async function disturbAll(cluster: DevCluster): Promise<void> {
 async function loseNode(cluster: DevCluster, fencedPods: () => number): Promise<void> {
   await setTimeout(reconnectedMs)
   await cluster.powerOff("node-1")
-  const isSeen = async () => fencedPods() > 0 && (await deaths(cluster)).size > 0
+  const isSeen = async () => fencedPods() > 0 && (await listDeadNodeEvents(cluster)).size > 0
   await until("a fenced Pod and an Event for a node without power", 40_000, isSeen)
   console.log("node-1 lost its power, and was fenced")
 }

@@ -17,10 +17,10 @@ import { kubeconfig, memoryLog } from "../test/support/kubernetes/client/fake-ap
 import { until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
 import { routerPeer } from "./bgp/router-peer.ts"
-import { machine, printTable } from "./bgp/statistics.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { describeMachine, printTable } from "./bgp/statistics.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
-const { services, seconds } = takeOptions({ services: 1000, seconds: [0, 2, 10] })
+const { services, seconds } = parseBenchOptions({ services: 1000, seconds: [0, 2, 10] })
 const all = prefixes(services)
 const namespace = "metallb-system"
 
@@ -60,6 +60,6 @@ async function measure(arriveSeconds: number): Promise<readonly string[]> {
 
 const rows: (readonly string[])[] = []
 for (const one of seconds) rows.push(await measure(one))
-console.log(`${services} Services, ${machine()}\n`)
+console.log(`${services} Services, ${describeMachine()}\n`)
 printTable(["they arrive within", "writes", "object, KiB", "all are in it after, ms"], rows)
 process.exit()

@@ -9,18 +9,18 @@ import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import { buildReal } from "../test/support/gossip/processes.ts"
 import { goProgram, unmet } from "../test/support/prerequisites.ts"
-import type { Measured } from "./gossip/ring.ts"
+import type { RingMeasurement } from "./gossip/ring.ts"
 import { simulatedRing } from "./gossip/simulated.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
-const { memberlist, troupe, simulated, seconds } = takeOptions({
+const { memberlist, troupe, simulated, seconds } = parseBenchOptions({
   memberlist: [3, 50, 200],
   troupe: [3, 50],
   simulated: [3, 50, 200],
   seconds: 90,
 })
 
-async function ring(kind: "ours" | "memberlist", size: number, binary: string): Promise<Measured> {
+async function ring(kind: "ours" | "memberlist", size: number, binary: string): Promise<RingMeasurement> {
   const namespace = `troupe-bench-${process.pid}-gossip`
   const ip = (...args: readonly string[]) => execFileSync("ip", args)
   ip("netns", "add", namespace)
@@ -33,13 +33,13 @@ async function ring(kind: "ours" | "memberlist", size: number, binary: string): 
     const ended = once(child, "close").then(() => Promise.reject(new Error(`the ring of ${kind} ended early`)))
     const [text] = await Promise.race([line, ended])
     await ended.catch(() => undefined)
-    return JSON.parse(text) as Measured
+    return JSON.parse(text) as RingMeasurement
   } finally {
     ip("netns", "del", namespace)
   }
 }
 
-function row(what: string, size: number, { bytes, packets, cpuSeconds }: Measured): void {
+function row(what: string, size: number, { bytes, packets, cpuSeconds }: RingMeasurement): void {
   const perNode = (value: number) => value / size / seconds
   const cells = [
     perNode(bytes).toFixed(0),

@@ -13,7 +13,7 @@ import { until } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { probe } from "../test/support/lab/arp-watch.ts"
 import { load, type LoadOptions, type Outcome } from "../test/support/lab/load.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
 interface Way {
   readonly words: string
@@ -51,7 +51,7 @@ const ways: Readonly<Record<string, Way>> = {
   "out-of-service": taint("node.kubernetes.io/out-of-service"),
 }
 
-const values = takeOptions({
+const values = parseBenchOptions({
   runs: 5,
   nodes: 3,
   rate: 200,
@@ -62,7 +62,7 @@ const values = takeOptions({
 
 const settleMs = 2000
 
-/** From before the node goes until it is back and has it all again. */
+/** Measures from before the node leaves until it has its addresses back. */
 async function run(
   lab: Lab,
   { leave, back }: Way,

@@ -1,9 +1,9 @@
 // Packet rates and fail-over times on a simulated segment: `node bin/with-node.mjs bench/heartbeats.ts [--nodes 3,100,1000]`.
 import type { Ip } from "../protocols/ip.ts"
 import { Model, peakPerSecond, randomFrom } from "../test/support/liveness/model.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
-const options = takeOptions({ nodes: [3, 100, 1000], addresses: 5000, runs: 5 })
+const options = parseBenchOptions({ nodes: [3, 100, 1000], addresses: 5000, runs: 5 })
 
 /** Runs `work` and returns the highest rates of any node in any second. Announcements are not counted. */
 function peaks(model: Model, work: () => void): readonly number[] {

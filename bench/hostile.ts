@@ -1,6 +1,6 @@
-// What a stranger's attacks cost: memory and CPU of a speaker and of the controller, and how many questions they answer meanwhile.
-// `node bin/with-node.mjs bench/hostile.ts [--seconds 10] [--attacks frames,dead,…] [--keys with,without]`. It builds a lab of its
-// own (Linux, root, arping). The stranger is the lab's client, for the controller it is this host. Nobody else is attacked.
+// Measures memory, CPU and responsiveness of a speaker and the controller under attack, in its own lab. Needs Linux,
+// root and arping. The attacker is the lab's client, or this host for the controller.
+// `node bin/with-node.mjs bench/hostile.ts [--seconds 10] [--attacks frames,dead,…] [--keys with,without]`
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
@@ -17,7 +17,7 @@ import { systemNamespace } from "../lab/objects.ts"
 import { troupe } from "../lab/processes.ts"
 import { run } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
 const onSpeaker = ["none", "frames", "dead", "array", "names", "claims"] as const
 const onController = ["idle", "bodies"] as const
@@ -31,7 +31,7 @@ const what: Readonly<Record<string, string>> = {
   idle: "600 idle connections to the health port",
   bodies: "200 unfinished bodies of 16 MiB to the webhook port",
 }
-const { seconds, attacks, keys } = takeOptions({
+const { seconds, attacks, keys } = parseBenchOptions({
   seconds: 10,
   attacks: [...onSpeaker, ...onController],
   keys: ["with", "without"],
@@ -40,12 +40,12 @@ const { seconds, attacks, keys } = takeOptions({
 interface Row {
   readonly beforeMiB: number
   readonly growthMiB: number
-  /** Of one core. */
+  /** The share of one core. */
   readonly cpu: number
   readonly answered: string
 }
 
-const stranger = fileURLToPath(new URL("hostile/stranger.ts", import.meta.url))
+const attacker = fileURLToPath(new URL("hostile/attacker.ts", import.meta.url))
 const memoryMiB = (pid: number): number =>
   Number(/^VmRSS:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024
 function cpuSeconds(pid: number): number {
@@ -98,7 +98,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
     const ask = async () => (await run("ip", [...inClient.slice(1), "arping", ...arping])).code === 0
     for (const attack of onSpeaker) {
       if (!attacks.includes(attack)) continue
-      const args = [process.execPath, stranger, attack, address, "7946", `${seconds}`, ...names, ipv6]
+      const args = [process.execPath, attacker, attack, address, "7946", `${seconds}`, ...names, ipv6]
       const command = attack === "none" ? undefined : [...inClient, ...args]
       print(attack, key, await attacked(lab.processes.pid(leader) ?? 0, command, ask))
       await actions.speakersAgree(lab)
@@ -132,7 +132,7 @@ async function controllerUnderAttack(lab: Lab): Promise<void> {
   for (const attack of onController) {
     if (!attacks.includes(attack)) continue
     const port = attack === "idle" ? health : webhook
-    const command = [process.execPath, stranger, attack, "127.0.0.1", `${port}`, `${seconds}`]
+    const command = [process.execPath, attacker, attack, "127.0.0.1", `${port}`, `${seconds}`]
     const ask = attack === "idle" ? healthy : reviewed
     print(attack, "–", await attacked(lab.processes.pid(name) ?? 0, command, ask))
   }

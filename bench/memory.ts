@@ -14,9 +14,9 @@ import { until } from "../lab/wait.ts"
 import { type DevCluster, startCluster } from "../dev-cluster/cluster.ts"
 import { firstProcess } from "../dev-cluster/node.ts"
 import { addService, application, configure, installTroupe } from "../dev-cluster/troupe.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
-const { services, seconds, metallb } = takeOptions({ services: 1000, seconds: 30, metallb: "" })
+const { services, seconds, metallb } = parseBenchOptions({ services: 1000, seconds: 30, metallb: "" })
 
 interface Process {
   readonly name: string

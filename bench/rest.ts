@@ -10,10 +10,10 @@ import { layer2Pool, service } from "../lab/objects.ts"
 import { serviceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
-import { takeOptions } from "./support/arguments.ts"
-import { threadsOf } from "./support/threads.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
+import { readThreadCpuTimes } from "./support/threads.ts"
 
-const values = takeOptions({ nodes: 3, services: 200, seconds: 60, rounds: 3, liveness: "both", name: "rest" })
+const values = parseBenchOptions({ nodes: 3, services: 200, seconds: 60, rounds: 3, liveness: "both", name: "rest" })
 
 /** 200 addresses of a documentation range that no host of the lab has. */
 const pool = layer2Pool("rest", ["198.51.100.0/24"])
@@ -43,13 +43,13 @@ async function measure(lab: Lab): Promise<Shares> {
   const shares: Shares = new Map()
   const note = (key: string, percent: number) => shares.set(key, [...(shares.get(key) ?? []), percent])
   for (let round = 0; round < values.rounds; round++) {
-    const before = names.map((name) => threadsOf(lab.processes.pid(name) ?? 0))
+    const before = names.map((name) => readThreadCpuTimes(lab.processes.pid(name) ?? 0))
     const fromNs = process.hrtime.bigint()
     await setTimeout(values.seconds * 1000)
     const tookNs = Number(process.hrtime.bigint() - fromNs)
     for (const [i, name] of names.entries()) {
       let all = 0
-      for (const [thread, ns] of threadsOf(lab.processes.pid(name) ?? 0)) {
+      for (const [thread, ns] of readThreadCpuTimes(lab.processes.pid(name) ?? 0)) {
         const spentNs = ns - (before[i]?.get(thread) ?? 0)
         all += spentNs
         note(`${name === "controller" ? name : "speaker"} ${thread}`, (100 * spentNs) / tookNs)
@@ -72,7 +72,7 @@ for (const liveness of values.liveness === "both" ? [false, true] : [values.live
   )
   try {
     await fill(lab, liveness)
-    // Announcements, and what a start leaves to be collected and compiled.
+    // Wait for the announcements, and for garbage collection and compilation after the start.
     await setTimeout(20_000)
     const shares = await measure(lab)
     console.log(

@@ -14,13 +14,13 @@ import { setTimeout } from "node:timers/promises"
 import { promisify } from "node:util"
 import { until } from "../lab/wait.ts"
 import { get } from "../test/support/cli/get.ts"
-import { machine, printTable, spread } from "./bgp/statistics.ts"
+import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
 import { apiAddress, type BenchCluster, ip, serviceAddress, startBenchCluster } from "./scale/cluster.ts"
 import { bundledTroupe, type Daemon, type Program, startDaemon } from "./scale/daemon.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
 const parts = { services, start, links, "cpu-limit": cpuLimit, memory }
-const options = takeOptions({
+const options = parseBenchOptions({
   only: Object.keys(parts),
   runs: 5,
   metallb: "",
@@ -318,10 +318,13 @@ if (options.baseline !== "")
 process.once("SIGINT", () => process.exit(130))
 process.once("exit", () => {
   fs.rmSync(directory, { recursive: true })
-  console.log(`\n${machine()}; median (minimum–maximum)`)
+  console.log(`\n${describeMachine()}; median (minimum–maximum)`)
   printTable(
     ["", ...programs.map(({ name }) => name)],
-    [...results].map(([row, columns]) => [row, ...programs.map((program) => spread(columns.get(program) ?? [], 2))]),
+    [...results].map(([row, columns]) => [
+      row,
+      ...programs.map((program) => formatMedianAndRange(columns.get(program) ?? [], 2)),
+    ]),
   )
 })
 

@@ -15,10 +15,10 @@ import { until } from "../lab/wait.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
 import { apiServersOf, findLeaders, moveEtcdLeader, moveManagerAway, pinApiServer } from "./dead-node/roles.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 import { addWeb, onClusters } from "./support/cluster.ts"
 
-const options = takeOptions({ runs: 5, seconds: 60, roles: ["api-server", "etcd", "manager", "controller"] })
+const options = parseBenchOptions({ runs: 5, seconds: 60, roles: ["api-server", "etcd", "manager", "controller"] })
 const results = new Results()
 
 /** Picks a node, and gives it this role and no other. */

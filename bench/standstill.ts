@@ -11,12 +11,12 @@ import { until } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { steadyClient } from "../dev-cluster/steady-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
-import { deaths } from "./false-fences/deaths.ts"
+import { listDeadNodeEvents } from "./false-fences/deaths.ts"
 import { stopProcesses } from "./false-fences/disturbances.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 import { addWeb, onCluster } from "./support/cluster.ts"
 
-const options = takeOptions({ runs: 3, seconds: [1.5, 3], after: [0, 5] })
+const options = parseBenchOptions({ runs: 3, seconds: [1.5, 3], after: [0, 5] })
 /** For some seconds after a start the controller does not believe reports: they may be old. */
 const settledMs = 15_000
 /** How long the requests are watched after the machine runs again. */
@@ -38,7 +38,7 @@ async function standStill(cluster: DevCluster, node: string, seconds: number): P
 async function measure(cluster: DevCluster, ip: string, after: number, seconds: number): Promise<void> {
   await setTimeout(settledMs)
   const node = cluster.layout.nodes.at(-1)?.name ?? ""
-  const before = await deaths(cluster)
+  const before = await listDeadNodeEvents(cluster)
   const client = steadyClient(cluster.layout.client.namespace, ip)
   try {
     const answers = () => client.results.filter(({ answer }) => answer === node)
@@ -51,7 +51,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
     rows.push({
       "--dead-node-after": `${after}s`,
       "stands still, s": seconds,
-      fenced: (await deaths(cluster)).size > before.size,
+      fenced: (await listDeadNodeEvents(cluster)).size > before.size,
       "requests failed": failures.length,
       "last failure after, s": inSeconds(Math.max(0, ...failures)),
       "its Pod answers again after, s": back === undefined ? "never" : inSeconds(back.atMs - fromMs),

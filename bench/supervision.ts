@@ -5,9 +5,9 @@ import type { Actor } from "../supervision/actor.ts"
 import { realEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { refTo, startSystem, type System } from "../supervision/system.ts"
-import { takeOptions } from "./support/arguments.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
 
-takeOptions({})
+parseBenchOptions({})
 
 const runs = 5
 const many = 10_000
@@ -125,7 +125,7 @@ const spawns = async () => {
   return withTree(many, () => Promise.resolve((many / (performance.now() - startMs)) * 1_000))
 }
 
-/** What is reachable: what earlier rows left behind goes in more than one round. */
+/** Returns the live heap, after several garbage collections. */
 async function heapBytes(): Promise<number> {
   for (let round = 0; round < 5; round++) {
     globalThis.gc?.()
@@ -161,7 +161,7 @@ const player: Actor<undefined, undefined, Ball> = {
   },
 }
 const exchanges = 100_000
-/** Microseconds for there and back. */
+/** The round-trip time in microseconds. */
 const pingPong = async () => {
   const system = startSystem({ name: "bench", environment: realEnvironment(), log })
   const a = system.spawn({ id: "a", actor: player, config: undefined })

@@ -2,19 +2,25 @@ import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.
 import { selectsAny } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { isLocal, isReady, nodesOf, servable } from "../../decisions/announcement/endpoints.ts"
-import { nodeFault } from "../../decisions/announcement/node-eligibility.ts"
+import {
+  hasLocalTrafficPolicy,
+  isEndpointReady,
+  endpointNodes,
+  servingEndpoints,
+} from "../../decisions/announcement/endpoints.ts"
+import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
-/** How many nodes announce a Service of that pool by BGP, this node included. */
+/** Counts the nodes that advertise a Service by BGP, including this node. */
 export type CountBgpNodes = (service: ServiceFacts, endpoints: EndpointFacts | undefined, poolName: string) => number
 
-/** All nodes decide by the same rules, so this node can count the others. */
-export function bgpNodesIn({ snapshot, ...view }: ClusterView): CountBgpNodes {
+/** Creates a counter for one view. All nodes apply the same rules, so this node can count the others. */
+export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): CountBgpNodes {
   const { nodes, speakers } = view
-  const able = [...nodes.values()].filter(
-    ({ name }) => (typeof speakers === "string" || speakers.has(name)) && nodeFault(view, name) === undefined,
+  const eligible = [...nodes.values()].filter(
+    ({ name }) =>
+      (typeof speakers === "string" || speakers.has(name)) && findIneligibleReason(view, name) === undefined,
   )
-  const tellsPeer = ({ name, labels }: NodeFacts, advertisement: BGPAdvertisement) =>
+  const advertisesToPeer = ({ name, labels }: NodeFacts, advertisement: BGPAdvertisement) =>
     advertisement.nodes.has(name) &&
     snapshot.peers.some(
       (peer) =>
@@ -31,11 +37,15 @@ export function bgpNodesIn({ snapshot, ...view }: ClusterView): CountBgpNodes {
     const key = [poolName, ...advertisements.map(({ name }) => name)].join(" ")
     const announcing =
       known.get(key) ??
-      new Set(able.flatMap((node) => (advertisements.some((one) => tellsPeer(node, one)) ? [node.name] : [])))
+      new Set(
+        eligible.flatMap((node) => (advertisements.some((one) => advertisesToPeer(node, one)) ? [node.name] : [])),
+      )
     known.set(key, announcing)
-    if (!isLocal(service)) return announcing.size
+    if (!hasLocalTrafficPolicy(service)) return announcing.size
     const ready =
-      view.mixedRing === true ? 0 : nodesOf(servable(endpoints).filter(isReady)).intersection(announcing).size
-    return ready > 0 ? ready : nodesOf(servable(endpoints)).intersection(announcing).size
+      view.mixedRing === true
+        ? 0
+        : endpointNodes(servingEndpoints(endpoints).filter(isEndpointReady)).intersection(announcing).size
+    return ready > 0 ? ready : endpointNodes(servingEndpoints(endpoints)).intersection(announcing).size
   }
 }

@@ -10,28 +10,28 @@ import type { Log } from "../../supervision/actor.ts"
 import type { Announcements } from "./facts.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
-/** The newest resources, and those in force. */
-export interface Configuration {
-  /** The newest that the API server has told. */
+/** The newest custom resources, and the active configuration. */
+export interface SpeakerConfiguration {
+  /** The newest resources from the API server. */
   readonly facts: ConfigurationFacts | undefined
   /** Names of its BGPPeers, valid or not. */
   readonly peerNames: ReadonlySet<string>
-  /** In force. */
+  /** The active configuration. */
   readonly snapshot: Snapshot | undefined
-  /** The newest resources are not in force; `faults` says why. */
+  /** True if the newest resources were rejected. */
   readonly stale: boolean
   readonly faults: readonly string[]
-  /** The Service for whose sake the newest resources are held back. */
+  /** The announced Service that would lose its pool under the newest resources. */
   readonly refusedFor: ServiceKey | undefined
-  /** The ConfigurationState says this. */
+  /** The condition last written to the ConfigurationState. */
   readonly reported: ConfigurationCondition | undefined
-  /** Resources that were refused for the sake of a Service. */
+  /** Counts configurations that were rejected because a Service would lose its pool. */
   readonly updateErrors: number
   /** How long compiling takes. */
   readonly meter: WorkMeter
 }
 
-export const noConfiguration = (nowMs: () => number): Configuration => ({
+export const initialConfiguration = (nowMs: () => number): SpeakerConfiguration => ({
   facts: undefined,
   peerNames: new Set(),
   snapshot: undefined,
@@ -44,33 +44,36 @@ export const noConfiguration = (nowMs: () => number): Configuration => ({
 })
 
 export type ConfigurationVerdict =
-  /** `notes`: what these resources say without an effect. */
+  /** `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: Snapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly faults: readonly ConfigurationFault[] }
   /** Valid, but an announced Service would be without a pool: to be tried again when the announcements change. */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
-/** Whether these resources come into force on this node. In every other case the configuration before them stays. */
+/** Decides whether the resources become active on this node. Otherwise the previous configuration stays active. */
 export function decideConfiguration(
   facts: ConfigurationFacts,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: Mode },
-  inForce: Snapshot | undefined,
+  active: Snapshot | undefined,
   announcements: Announcements,
 ): ConfigurationVerdict {
   const compiled = compile(facts, { nodeName, mode })
   if (!compiled.ok) return { kind: "invalid", faults: compiled.error }
   const snapshot = compiled.value
   const notes = modeNotes(mode, facts).map(({ text }) => text)
-  if (inForce !== undefined && isDeepStrictEqual(inForce, snapshot)) return { kind: "unchanged", notes }
+  if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
   for (const [service, { ips }] of announcements) {
     if (findServicePool(ips, snapshot, {}) === undefined) return { kind: "refused", service }
   }
   return { kind: "accepted", snapshot, notes }
 }
 
-/** For the ConfigurationState. Resources that are held back for a Service are an error, as invalid ones are. */
-export function conditionOf(verdict: ConfigurationVerdict): ConfigurationCondition {
+/**
+ * Returns the condition for the ConfigurationState. A configuration that a Service blocks is an error, like an invalid
+ * one.
+ */
+export function toConfigurationCondition(verdict: ConfigurationVerdict): ConfigurationCondition {
   const texts =
     verdict.kind === "invalid"
       ? verdict.faults.map(({ text }) => text)
@@ -88,34 +91,35 @@ export const refusal = "service has no configuration under new config"
 
 export const describeRefusal = (service: ServiceKey): string => `${service}: ${refusal}`
 
-export const describeFault = ({ object, field, text }: ConfigurationFault): string =>
+/** Formats a validation error with its object and field. */
+export const formatConfigurationError = ({ object, field, text }: ConfigurationFault): string =>
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
 
-/** The API server has told newer resources; `tryFacts` decides about them. */
-export function withFacts(configuration: Configuration, facts: ConfigurationFacts): Configuration {
+/** Stores newer resources without activating them. */
+export function withResources(configuration: SpeakerConfiguration, facts: ConfigurationFacts): SpeakerConfiguration {
   const names = new Set(facts.peers.map(({ name }) => name))
   const isSame = names.symmetricDifference(configuration.peerNames).size === 0
   return { ...configuration, facts, peerNames: isSame ? configuration.peerNames : names }
 }
 
-/** Whether the newest resources come into force, and what follows from that. */
-export function tryFacts(
-  configuration: Configuration,
+/** Activates the resources if they are acceptable. Returns the new state and the verdict. */
+export function applyResources(
+  configuration: SpeakerConfiguration,
   facts: ConfigurationFacts,
   at: { readonly nodeName: string; readonly mode?: Mode },
   announcements: Announcements,
-): { readonly next: Configuration; readonly verdict: ConfigurationVerdict } {
+): { readonly next: SpeakerConfiguration; readonly verdict: ConfigurationVerdict } {
   const { snapshot, reported, refusedFor, meter } = configuration
   meter.begin("configuration")
   const verdict = decideConfiguration(facts, at, snapshot, announcements)
   meter.end("configuration", verdict.kind === "refused" ? "error" : "success")
   const refused = verdict.kind === "refused" ? verdict.service : undefined
-  const condition = conditionOf(verdict)
-  const next: Configuration = {
+  const condition = toConfigurationCondition(verdict)
+  const next: SpeakerConfiguration = {
     ...configuration,
     snapshot: verdict.kind === "accepted" ? verdict.snapshot : snapshot,
     stale: verdict.kind === "invalid" || verdict.kind === "refused",
-    faults: faultsOf(verdict),
+    faults: errorTextsOf(verdict),
     refusedFor: refused,
     updateErrors: configuration.updateErrors + (refused === undefined || refused === refusedFor ? 0 : 1),
     reported: isDeepStrictEqual(condition, reported) ? reported : condition,
@@ -123,13 +127,17 @@ export function tryFacts(
   return { next, verdict }
 }
 
-function faultsOf(verdict: ConfigurationVerdict): readonly string[] {
-  if (verdict.kind === "invalid") return verdict.faults.map(describeFault)
+function errorTextsOf(verdict: ConfigurationVerdict): readonly string[] {
+  if (verdict.kind === "invalid") return verdict.faults.map(formatConfigurationError)
   return verdict.kind === "refused" ? [describeRefusal(verdict.service)] : []
 }
 
 /** Logs the verdict. A configuration that is refused again because of the same Service is logged only once. */
-export function logVerdict(verdict: ConfigurationVerdict, { refusedFor }: Configuration, log: Log): void {
+export function logConfigurationVerdict(
+  verdict: ConfigurationVerdict,
+  { refusedFor }: SpeakerConfiguration,
+  log: Log,
+): void {
   switch (verdict.kind) {
     case "accepted":
       log.info("config reloaded", { event: "config reloaded" })
@@ -138,7 +146,7 @@ export function logVerdict(verdict: ConfigurationVerdict, { refusedFor }: Config
     case "unchanged":
       return log.debug("configuration did not change, ignoring")
     case "invalid": {
-      const faults = faultsOf(verdict)
+      const faults = errorTextsOf(verdict)
       return log.error("failed to parse the configuration", { error: faults[0], faults })
     }
     case "refused":

@@ -1,22 +1,22 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { NodeFault } from "../../decisions/announcement/node-eligibility.ts"
+import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
-/** This node is ready to be left: the layer 2 thread knows what it hands over. */
-export interface Prepared {
+/** The announcer's reply at shutdown, sent once the layer 2 thread has the addresses to hand over. */
+export interface ShutdownPlan {
   readonly kind: "prepared"
-  /** Services whose addresses another node leads next. */
+  /** The number of Services that another node takes over. */
   readonly followed: number
-  /** Services of layer 2 that nobody else can announce. */
+  /** Layer 2 Services that no other node can announce. */
   readonly alone: readonly ServiceKey[]
 }
 
-/** Whether this node is drained, and what became of what it announced. */
+/** The progress of a drain on this node. */
 export interface DrainStatus {
   readonly node: string
-  /** By `troupe drain`. */
+  /** True if `troupe drain` drained this node. */
   readonly command: boolean
-  /** Why this node may not announce, whoever asked for it. */
-  readonly fault?: NodeFault
+  /** The reason why this node may not announce. Absent if it is eligible. */
+  readonly fault?: IneligibleReason
   readonly services: readonly DrainedService[]
   /** Prefixes that peers still have from this node, by peer. */
   readonly routes: Readonly<Record<string, number>>
@@ -30,13 +30,15 @@ export interface DrainedService {
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]
   /**
-   * announced: here, as ever. handing-over: until `to` is heard. gone: `to` leads, or for BGP others announce. stays:
-   * drained, and still announced, since the speakers that would be next ignore drains. nobody: no other node can
-   * announce it.
+   * - `announced`: this node announces it and is not drained.
+   * - `handing-over`: this node answers until `to` takes over.
+   * - `gone`: other nodes announce it.
+   * - `stays`: this node is drained and still announces it, because the next speakers do not support drains.
+   * - `nobody`: no other node can announce it.
    */
   readonly state: "announced" | "handing-over" | "gone" | "stays" | "nobody"
-  /** Who leads instead, or would if this node were drained. Absent: nobody, or BGP. */
+  /** The layer 2 leader after the drain. Absent if there is none, and for BGP. */
   readonly to?: string
-  /** Drained, this node would leave nobody to announce it. */
+  /** True if no other node can announce the Service. */
   readonly alone: boolean
 }

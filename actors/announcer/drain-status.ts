@@ -6,20 +6,20 @@ import type { PeersStatus } from "../peers/messages.ts"
 import { decideBgp } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isOnlyDrained } from "../../decisions/announcement/layer2.ts"
-import { isOurOwn, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
+import { isTroupeOnlyReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { decideService, type ServiceDecision } from "../../decisions/announcement/service.ts"
 import type { DrainedService, DrainStatus } from "./drain-messages.ts"
-import { drainsIn, isHandingOver } from "./drain.ts"
-import type { Facts, ServiceRecord } from "./facts.ts"
+import { findDrainedNodes, isHandingOver } from "./drain.ts"
+import type { AnnouncerFacts, ServiceRecord } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
-/** Computed when asked: what is, and what a drain would do, by the same decisions. */
-export function drainStatusOf(state: AnnouncerState, { sessions }: PeersStatus, nowMs: number): DrainStatus {
+/** Computes the progress of a drain. On a node that is not drained, it predicts the effect of a drain. */
+export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersStatus, nowMs: number): DrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
   // The view names speakers that ignore drains only during a drain, so they are looked up here.
-  const drains = drainsIn({ ...drain, drained: true }, state.members, node)
+  const drains = findDrainedNodes({ ...drain, drained: true }, state.members, node)
   const services =
     view === undefined
       ? []
@@ -31,7 +31,7 @@ export function drainStatusOf(state: AnnouncerState, { sessions }: PeersStatus, 
   return omitUndefined({
     node,
     command: drain.drained,
-    fault: view && nodeFault(view, node),
+    fault: view && findIneligibleReason(view, node),
     services: services.sort((a, b) => (`${a.service} ${a.protocol}` < `${b.service} ${b.protocol}` ? -1 : 1)),
     routes,
     done: isEmpty && drain.waitingFor === undefined && Object.keys(routes).length === 0,
@@ -80,7 +80,7 @@ function layer2Status(
   const ips = now.layer2Ips ?? now.ips
   const isHere = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
-  const isDrained = nodeFault(view, nodeName) !== undefined
+  const isDrained = findIneligibleReason(view, nodeName) !== undefined
   const leader = then.layer2.because.find((reason) => reason.rule === "election")?.candidates[0]?.node
   const to = leader === nodeName ? undefined : leader
   const wasHere = ips.some(wasOwn) && (isDrained || !isDone)
@@ -92,12 +92,12 @@ function layer2Status(
 }
 
 function bgpStatus(
-  { endpoints }: Facts,
+  { endpoints }: AnnouncerFacts,
   { service, announcement, now }: CurrentDecision,
   view: ClusterView,
 ): DrainedService | undefined {
   const isHere = announcement?.bgp !== undefined
-  const dropped = now.bgp.because.some((reason) => reason.rule === "node-fault" && isOurOwn(reason.fault))
+  const dropped = now.bgp.because.some((reason) => reason.rule === "node-fault" && isTroupeOnlyReason(reason.fault))
   if (!isHere && !dropped) return undefined
   const pool = findServicePool(now.ips, view.snapshot, service.labels)
   const { speakers, nodes, nodeName } = view

@@ -4,42 +4,40 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Layer2Address, Layer2Happened } from "../layer2/messages.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import type { Prepared } from "./drain-messages.ts"
-import type { Records } from "./facts.ts"
-import type { Layer2 } from "./layer2-table.ts"
+import type { ShutdownPlan } from "./drain-messages.ts"
+import type { ServiceRecords } from "./facts.ts"
+import type { Layer2Publication } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
-import type { Decided } from "./service.ts"
+import type { DecisionResult } from "./service.ts"
 
 /**
- * This node is drained by command, or its speaker is about to end. Then, in this order:
- *
- * 1. All Services are decided anew. `decision/electorate.ts` says which nodes may take over.
- * 2. The layer 2 thread is told which addresses it hands over. It goes on answering for each until it hears the next node,
- *    for two seconds at most (`cluster/liveness/ownership.ts`).
- * 3. Gossip tells the other speakers of the drain, and they take the addresses over.
- *
- * Meanwhile BGP peers hear that the routes are about to go (`../session/routes.ts`), and 0.3 s later they are withdrawn. A
- * taint does the same, but there the API server tells the other speakers.
+ * The state of a drain by command, or of a shutdown. The steps are:
+ * 1. All Services are decided again.
+ * 2. The layer 2 thread gets the addresses to hand over. It answers until the new leader announces, for at most two
+ * seconds.
+ * 3. Gossip spreads the drain, and the other speakers take over.
+ * Meanwhile BGP routes get GRACEFUL_SHUTDOWN (RFC 8326), and are withdrawn 0.3 s later. A taint has the same effect,
+ * but the other speakers learn of it from the API server.
  */
-export interface Drain {
-  /** By `troupe drain`. */
+export interface DrainState {
+  /** True if `troupe drain` drained this node. */
   readonly drained: boolean
-  /** Gossip was told so. */
+  /** True if the node metadata in gossip shows the drain. */
   readonly marked: boolean
-  /** The speaker is about to end. */
+  /** True while the speaker shuts down. */
   readonly leaving: boolean
-  /** Services that have to be decided before the others may know. Undefined: the others know. */
+  /** The Services to decide before the drain is published. Undefined once it is published. */
   readonly waitingFor: Set<ServiceKey> | undefined
-  /** Who is told when this node is ready to be left. */
-  readonly replyTo: ActorRef<Prepared> | undefined
-  /** Addresses that the layer 2 thread was told to hand over, by when, until it says what became of them. */
+  /** The recipient of the shutdown plan. */
+  readonly replyTo: ActorRef<ShutdownPlan> | undefined
+  /** The start time of each hand-over whose result the layer 2 thread has not reported. */
   readonly handingOver: Map<string, number>
-  /** Addresses handed over so far: `heard` to be taken by another node, or given up without hearing one. */
+  /** Counts hand-overs that the new leader confirmed (`heard`), and those that timed out. */
   readonly handOvers: { heard: number; unheard: number }
 }
 
 /** `waitingFor`, `handingOver` and `handOvers` are changed in place: ten thousand addresses may go at once. */
-export const notDraining = (): Drain => ({
+export const initialDrainState = (): DrainState => ({
   drained: false,
   marked: false,
   leaving: false,
@@ -49,18 +47,21 @@ export const notDraining = (): Drain => ({
   handOvers: { heard: 0, unheard: 0 },
 })
 
-/** All Services that have an actor. Nothing is waited for while nothing can be decided. */
-export const allToDecide = (records: Records, canDecide: boolean): Set<ServiceKey> =>
+/** Returns the Services that a drain waits for: those with a running actor, or none if nothing can be decided yet. */
+export const listServicesToDecide = (records: ServiceRecords, canDecide: boolean): Set<ServiceKey> =>
   new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
-/** A Service was decided, or is none of ours any more. */
-export function noteDecided({ waitingFor, leaving, drained }: Drain, { key, on: { view } }: Decided): void {
+/** Stops waiting for a Service if its decision already reflects the drain. */
+export function recordDrainDecision(
+  { waitingFor, leaving, drained }: DrainState,
+  { key, on: { view } }: DecisionResult,
+): void {
   const isNew = (view.leaving === true) === leaving && (view.drained?.has(view.nodeName) === true) === drained
   if (isNew) waitingFor?.delete(key)
 }
 
-/** The answer to a speaker that is about to end: who takes over what this node announced. */
-export function preparedBy(records: Records, { table }: Layer2): Prepared {
+/** Summarizes which Services other nodes take over at shutdown. */
+export function planShutdown(records: ServiceRecords, { table }: Layer2Publication): ShutdownPlan {
   let followed = 0
   const alone: ServiceKey[] = []
   for (const [key, { decided }] of records) {
@@ -71,12 +72,12 @@ export function preparedBy(records: Records, { table }: Layer2): Prepared {
   return { kind: "prepared", followed, alone: alone.sort() }
 }
 
-/** The thread gives up after two seconds; it may have died meanwhile, and then it says nothing. */
+/** The thread ends a hand-over after two seconds. This time-out covers a thread that crashes before it reports. */
 const handOverWithinMs = 3000
 
 /** Records the start of a hand-over when the table entry of an address changes from `before` to `after`. */
-export function noteHandOver(
-  { handingOver }: Drain,
+export function recordHandOverStart(
+  { handingOver }: DrainState,
   ip: string,
   before: Layer2Address | undefined,
   after: Layer2Address | undefined,
@@ -86,21 +87,27 @@ export function noteHandOver(
   else if (before?.role === "own") handingOver.set(ip, nowMs)
 }
 
-/** The layer 2 thread has handed an address over, or has given up waiting for the node that takes it. */
-export function noteHandedOver({ handingOver, handOvers }: Drain, { happening }: Layer2Happened): void {
+/** Records that a hand-over has completed or timed out. */
+export function recordHandOverEnd({ handingOver, handOvers }: DrainState, { happening }: Layer2Happened): void {
   if (happening.what !== "handed-over") return
   handingOver.delete(happening.ip)
   if (happening.mac === undefined) handOvers.unheard++
   else handOvers.heard++
 }
 
-export const isHandingOver = ({ handingOver }: Drain, { report }: Layer2, ip: string, nowMs: number): boolean =>
+/** Returns true while this node still answers for an address that another node leads. */
+export const isHandingOver = (
+  { handingOver }: DrainState,
+  { report }: Layer2Publication,
+  ip: string,
+  nowMs: number,
+): boolean =>
   nowMs - (handingOver.get(ip) ?? Number.NEGATIVE_INFINITY) < handOverWithinMs ||
   report?.wire?.handingOver?.includes(ip) === true
 
-/** Nodes that are drained by their own word, and living speakers that ignore drains, as MetalLB's do. */
-export function drainsIn(
-  { drained: own }: Drain,
+/** Returns the nodes that are drained by command, and the live speakers that do not support drains, such as MetalLB's. */
+export function findDrainedNodes(
+  { drained: own }: DrainState,
   { byName }: KnownMembers,
   nodeName: string,
 ): Pick<ClusterView, "drained" | "unaware"> {

@@ -6,27 +6,27 @@ import { takeAll } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { isEmptied } from "../../decisions/announcement/node-eligibility.ts"
+import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { servicesSharing, sharedAddressOf } from "../../decisions/announcement/shared-address.ts"
 import { compareViews, isAffected } from "../../decisions/announcement/view-change.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { drainsIn } from "./drain.ts"
-import { electionOf, spreadAnew } from "./election-facts.ts"
-import { inputOf, isWanted, prefixesOf, updateRecord } from "./facts.ts"
-import { downLinksIn, livenessOf, stateOf } from "./members.ts"
-import { type Decided, serviceActor } from "./service.ts"
+import { findDrainedNodes } from "./drain.ts"
+import { collectElectionFacts, updateSpread } from "./election-facts.ts"
+import { inputOf, isManagedService, prefixesOf, updateRecord } from "./facts.ts"
+import { downLinksIn, livenessOf, memberStateOf } from "./members.ts"
+import { type DecisionResult, announcedServiceActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
-import type { Message } from "./wiring.ts"
+import type { AnnouncerMessage } from "./wiring.ts"
 
 /** Builds the facts for the decisions on all Services, from all parts of the state. */
-function viewOf(state: AnnouncerState): ClusterView | undefined {
+function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, facts, members, layer2, drain, spreading } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
-  const { drained, unaware } = drainsIn(drain, members, config.nodeName)
+  const { drained, unaware } = findDrainedNodes(drain, members, config.nodeName)
   // Speakers that ignore drains matter only while there is a drain.
-  const matters = drained !== undefined || facts.nodes.values().some(isEmptied)
+  const matters = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
   return omitUndefined({
     nodeName: config.nodeName,
     snapshot,
@@ -37,7 +37,7 @@ function viewOf(state: AnnouncerState): ClusterView | undefined {
       members.byName
         .values()
         .some(
-          (member) => member.name !== config.nodeName && member.mark === undefined && stateOf(member) === "alive",
+          (member) => member.name !== config.nodeName && member.mark === undefined && memberStateOf(member) === "alive",
         ) || undefined,
     nodesWithoutPeer: nodesWithoutPeer(state),
     interfaces: layer2.report && namedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
@@ -45,7 +45,7 @@ function viewOf(state: AnnouncerState): ClusterView | undefined {
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     standings: livenessOf(config, members) === "on" || undefined,
-    election: electionOf(config, snapshot, members, spreading),
+    election: collectElectionFacts(config, snapshot, members, spreading),
     downLinks: livenessOf(config, members) === "on" ? downLinksIn(members) : undefined,
     drained,
     unaware: matters ? unaware : undefined,
@@ -77,15 +77,15 @@ function nodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet
 }
 
 /** Rebuilds the view, and queues the Services that its changes affect. */
-export function renewView(state: AnnouncerState, context: Context<Message>): void {
+export function renewView(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const before = state.view
-  const view = viewOf(state)
+  const view = buildView(state)
   if (isDeepStrictEqual(before, view)) return
   state.view = view
   logElection(before?.election, view?.election, context)
   if (before === undefined || view === undefined) return decideAll(state, context)
   // Even if no Service is affected, `spread` and the headers of the desired states may be.
-  if (askSoon(state, context)) queueAffected(state, before, view)
+  if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
 function queueAffected(state: AnnouncerState, before: ClusterView, view: ClusterView): void {
@@ -114,7 +114,7 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
 function logElection(
   before: ElectionFacts | undefined,
   now: ElectionFacts | undefined,
-  { log }: Context<Message>,
+  { log }: Context<AnnouncerMessage>,
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
   if (now.kind === "on") return log.info("election policies are in force", { event: "electionPolicies" })
@@ -122,15 +122,15 @@ function logElection(
 }
 
 /** Queues all Services for a new decision. */
-export function decideAll(state: AnnouncerState, context: Context<Message>): void {
-  state.pending.untold = true
-  if (askSoon(state, context)) queueAll(state)
+export function decideAll(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+  state.pending.isDirty = true
+  if (scheduleEvaluation(state, context)) queueAll(state)
 }
 
 /** Queues a Service whose own facts changed. */
-export function decideOne(state: AnnouncerState, key: ServiceKey, context: Context<Message>): void {
+export function decideOne(state: AnnouncerState, key: ServiceKey, context: Context<AnnouncerMessage>): void {
   const record = state.facts.records.get(key)
-  if (record === undefined || !askSoon(state, context)) return
+  if (record === undefined || !scheduleEvaluation(state, context)) return
   queue(state, key)
   for (const ip of record.ips) state.pending.sharing.add(ip)
 }
@@ -147,23 +147,23 @@ function queue({ pending }: AnnouncerState, key: ServiceKey): void {
   pending.deciding.add(key)
 }
 
-/** Behind whatever is in the mailbox already. False: nothing can be decided yet. */
-function askSoon({ facts, view, pending }: AnnouncerState, context: Context<Message>): boolean {
+/** Schedules an evaluation behind the queued messages. Returns false if nothing can be decided yet. */
+function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
   if (!facts.synced || view === undefined) return false
   if (!pending.isEvaluating) context.send(context.self, { kind: "evaluate-due" })
   pending.isEvaluating = true
   return true
 }
 
-/** Asks the actors of all Services that are due. False: there was nobody to ask. */
-export function evaluateDue(state: AnnouncerState, context: Context<Message>): boolean {
+/** Requests a decision for each queued Service. Returns false if no request was sent. */
+export function evaluateDue(state: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
   const { pending } = state
   pending.isEvaluating = false
   renewSharing(state)
   renewSpread(state)
-  let asked = 0
-  for (const key of takeAll(pending.due)) if (evaluate(state, key, context)) asked++
-  return asked > 0
+  let requestCount = 0
+  for (const key of takeAll(pending.due)) if (evaluate(state, key, context)) requestCount++
+  return requestCount > 0
 }
 
 /** Recomputes the common election of Services that share an address, and queues those for which it changed. */
@@ -187,19 +187,23 @@ function renewSharing(state: AnnouncerState): void {
   }
 }
 
-/** Addresses with the policy `spread` are laid out once for all that is due, just before it is decided. */
+/** Updates the distribution for the policy `spread`, once per batch. */
 function renewSpread(state: AnnouncerState): void {
   const { view, spreading, facts } = state
   if (view?.election?.kind !== "on") return
-  state.spreading = spreadAnew(spreading, facts, view)
+  state.spreading = updateSpread(spreading, facts, view)
   const { spread } = state.spreading
   if (spread === spreading.spread) return
   state.view = { ...view, election: { ...view.election, spread } }
   queueAffected(state, view, state.view)
 }
 
-/** An actor that has not started yet is asked when it has. */
-function evaluate({ facts, view, pending }: AnnouncerState, key: ServiceKey, context: Context<Message>): boolean {
+/** Requests one decision. Returns false if the actor has not started; its start queues the Service again. */
+function evaluate(
+  { facts, view, pending }: AnnouncerState,
+  key: ServiceKey,
+  context: Context<AnnouncerMessage>,
+): boolean {
   const record = facts.records.get(key)
   if (record === undefined || record.starts === 0 || !facts.synced || view === undefined) return false
   pending.deciding.begin(key)
@@ -208,20 +212,20 @@ function evaluate({ facts, view, pending }: AnnouncerState, key: ServiceKey, con
   return true
 }
 
-/** A Service that is ours to announce gets an actor. */
-export function serviceChanged(
+/** Stores a changed Service and queues it. A new managed Service gets an actor. */
+export function onServiceChanged(
   state: AnnouncerState,
   key: ServiceKey,
   service: ServiceFacts | undefined,
-  context: Context<Message>,
+  context: Context<AnnouncerMessage>,
 ): void {
   const { facts, config, pending } = state
   let record = facts.records.get(key)
   if (record === undefined) {
-    if (!isWanted(service, config.loadBalancerClass)) return
+    if (!isManagedService(service, config.loadBalancerClass)) return
     const actor = context.spawn({
       id: key.replace("/", "~"),
-      actor: serviceActor,
+      actor: announcedServiceActor,
       config: { key, api: config.api, announcer: context.self },
       started: () => ({ kind: "service-started", key }),
     })
@@ -234,21 +238,25 @@ export function serviceChanged(
   decideOne(state, key, context)
 }
 
-/** An actor that has died so often without a decision does not hold up the others any longer. */
-const startsWaitedFor = 3
+/** After this many starts without a decision, a Service no longer blocks publishing. */
+const maxBlockingStarts = 3
 
-/** True: the others need not wait for this Service any longer. */
-export function serviceStarted(state: AnnouncerState, key: ServiceKey, context: Context<Message>): boolean {
+/** Queues a Service whose actor has started. Returns true if it has crashed so often that it stops blocking publishing. */
+export function onServiceStarted(state: AnnouncerState, key: ServiceKey, context: Context<AnnouncerMessage>): boolean {
   const record = state.facts.records.get(key)
   if (record === undefined) return false
   record.starts++
-  // Not at once: where addresses are spread, they have to be laid out with this one first.
+  // The Service is queued, because `spread` has to place its address first.
   decideOne(state, key, context)
-  return record.starts > startsWaitedFor && state.pending.undecided.delete(key)
+  return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }
 
 /** Stores a decision, and marks the addresses and prefixes that it may have changed. */
-export function decided({ config, facts, pending }: AnnouncerState, message: Decided, context: Context<Message>): void {
+export function onDecided(
+  { config, facts, pending }: AnnouncerState,
+  message: DecisionResult,
+  context: Context<AnnouncerMessage>,
+): void {
   const { key, outcome, on } = message
   const { announcement } = outcome
   const { records } = facts
@@ -262,7 +270,7 @@ export function decided({ config, facts, pending }: AnnouncerState, message: Dec
       for (const prefix of prefixesOf(one)) pending.prefixes.add(prefix)
   }
   pending.reports.add(key)
-  pending.untold = true
+  pending.isDirty = true
   const before = record.decided?.announcement
   if (config.history !== undefined && announcement !== before) {
     const atMs = context.environment.clock.wallMs()
@@ -275,8 +283,8 @@ export function decided({ config, facts, pending }: AnnouncerState, message: Dec
   const { loadBalancerClass } = config
   if (
     announcement === undefined &&
-    !isWanted(on.service, loadBalancerClass) &&
-    !isWanted(record.service, loadBalancerClass)
+    !isManagedService(on.service, loadBalancerClass) &&
+    !isManagedService(record.service, loadBalancerClass)
   ) {
     updateRecord(facts, key, record, { ips: [], decided: undefined })
     records.delete(key)

@@ -3,28 +3,28 @@ import type { Member } from "../../cluster/messages.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { interfacesOf } from "../../decisions/announcement/interfaces.ts"
+import { unionOfInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { DesiredState } from "../../supervision/desired-state.ts"
 import { mergeReports } from "../layer2/counts.ts"
 import type { Layer2Address, Layer2Happened, Layer2Header, Layer2Report } from "../layer2/messages.ts"
-import type { Facts } from "./facts.ts"
-import { type KnownMembers, livenessOf, stateOf } from "./members.ts"
+import type { AnnouncerFacts } from "./facts.ts"
+import { type KnownMembers, livenessOf, memberStateOf } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
-/** The table that the announcer sent to the layer 2 thread last, and the last report of that thread. */
-export interface Layer2 {
+/** The desired state of the layer 2 thread, and its last report. */
+export interface Layer2Publication {
   /** Until it is published, this holds the table of the previous announcer, by which the thread still answers. */
   readonly table: DesiredState<Layer2Header, Ip, Layer2Address>
-  /** The thread has started when there was nothing to tell. */
+  /** True if the thread started before there was a table. */
   readonly waits: boolean
   readonly report: Layer2Report | undefined
-  /** Addresses taken from a silent leader, by when, until the report names them. Changed in place: there may be thousands. */
+  /** The time of each take-over that no report lists yet. Changed in place. */
   readonly taken: Map<Ip, number>
-  /** Addresses left to a node that comes before this one: likewise. */
+  /** The time of each yield that no report lists yet. Changed in place. */
   readonly yielded: Map<Ip, number>
 }
 
-export const nothingTold = (table: Layer2["table"]): Layer2 => ({
+export const initialLayer2Publication = (table: Layer2Publication["table"]): Layer2Publication => ({
   table,
   waits: false,
   report: undefined,
@@ -32,14 +32,14 @@ export const nothingTold = (table: Layer2["table"]): Layer2 => ({
   yielded: new Map(),
 })
 
-/** How long what has just changed hands counts before the thread's report has to name it too. */
+/** How long a take-over or yield counts without a report that lists it. */
 const reportWithinMs = 1500
 
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
-/** What was remembered until this report names it is forgotten. */
-export function withReport(layer2: Layer2, report: Layer2Report, nowMs: number): Layer2 {
+/** Stores a report, and drops the expired take-overs and yields. */
+export function withReport(layer2: Layer2Publication, report: Layer2Report, nowMs: number): Layer2Publication {
   const recent = (noted: ReadonlyMap<Ip, number>) => new Map([...noted].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
@@ -49,8 +49,12 @@ export function withReport(layer2: Layer2, report: Layer2Report, nowMs: number):
   }
 }
 
-/** The thread's report comes up to 1 s later; until then remember it here. */
-export function noteTakeover({ taken, yielded }: Layer2, { happening }: Layer2Happened, nowMs: number): void {
+/** Records a take-over or yield. The thread's report follows up to one second later. */
+export function recordOwnershipChange(
+  { taken, yielded }: Layer2Publication,
+  { happening }: Layer2Happened,
+  nowMs: number,
+): void {
   if (happening.what !== "taken-over" && happening.what !== "yielded") return
   const ip = parseIp(happening.ip)
   if (ip === undefined) return
@@ -59,8 +63,8 @@ export function noteTakeover({ taken, yielded }: Layer2, { happening }: Layer2Ha
   to.set(ip, nowMs)
 }
 
-/** The addresses that changed hands on the wire, by the thread's report or since. */
-export function changedHands({ report, taken, yielded }: Layer2, nowMs: number) {
+/** Returns predicates for the addresses that this node has taken over or yielded. */
+export function findOwnershipChanges({ report, taken, yielded }: Layer2Publication, nowMs: number) {
   const reported = new Set<string>(report?.wire?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
@@ -71,10 +75,10 @@ export function changedHands({ report, taken, yielded }: Layer2, nowMs: number) 
 /** The facts that table entries are made from, besides the previous entry. */
 export interface TableFacts {
   readonly config: Pick<AnnouncerConfig, "wire">
-  readonly facts: Pick<Facts, "records" | "byAddress">
+  readonly facts: Pick<AnnouncerFacts, "records" | "byAddress">
   /** Addresses that this node leads, and leaves to another node because of the witness. */
   readonly yieldedToWitness: ReadonlySet<string>
-  /** The result of `takenIn`. */
+  /** The result of `listTakenAddresses`. */
   readonly taken: ReadonlySet<Ip>
   /** Addresses whose hand-over has not ended. */
   readonly handingOver: ReadonlyMap<string, unknown>
@@ -84,7 +88,7 @@ export interface TableFacts {
  * Returns the table entry of an address, or undefined if this node has no role for it. A shared address stays until its last
  * Service goes, and is answered on the interfaces of all its Services.
  */
-export function tableEntry(
+export function buildTableEntry(
   ip: Ip,
   before: Layer2Address | undefined,
   { config, facts, yieldedToWitness, taken, handingOver }: TableFacts,
@@ -101,7 +105,7 @@ export function tableEntry(
   if (announced.length > 0 && !yieldedToWitness.has(ip)) {
     return omitUndefined({
       role: "own",
-      interfaces: interfacesOf(announced),
+      interfaces: unionOfInterfaces(announced),
       ahead,
       aheadIfGossipIsLate: standing?.aheadIfGossipIsLate,
     })
@@ -123,7 +127,7 @@ export function tableEntry(
 }
 
 /** Returns the settings of the layer 2 thread that belong to no address. */
-export function tableHeader(
+export function buildTableHeader(
   config: AnnouncerConfig,
   byName: KnownMembers["byName"],
   { snapshot }: ClusterView,
@@ -139,20 +143,20 @@ export function tableHeader(
       self,
       liveness: livenessOf(config, { byName }) === "on",
       strangers: wire.strangers,
-      members: [...byName.values()].filter(({ name }) => name !== self).flatMap(onWire),
-      watchesNodesOn: covering.length > 0 ? interfacesOf(covering) : undefined,
+      members: [...byName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
+      watchesNodesOn: covering.length > 0 ? unionOfInterfaces(covering) : undefined,
       gossip,
     }),
   }
 }
 
 /** Returns the addresses that this node took over from failed nodes. */
-export const takenIn = ({ taken, report }: Layer2): ReadonlySet<Ip> =>
+export const listTakenAddresses = ({ taken, report }: Layer2Publication): ReadonlySet<Ip> =>
   new Set([...taken.keys(), ...(report?.wire?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 
-function onWire(member: Member): WireMember[] {
+function toLivenessMember(member: Member): WireMember[] {
   const address = parseIp(member.address)
   if (address === undefined) return []
   const { name, port, mark } = member
-  return [{ name, address, port, macs: mark?.macs ?? [], state: stateOf(member) }]
+  return [{ name, address, port, macs: mark?.macs ?? [], state: memberStateOf(member) }]
 }

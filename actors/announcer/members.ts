@@ -6,57 +6,60 @@ import type { NodeFacts } from "../../config/facts.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
-/** The other speakers: who should be there, who is alive, and what each said of itself. */
+/** The speakers of the cluster: their Pods, their state in gossip, and their node metadata. */
 export interface KnownMembers {
-  /** Addresses of the speaker Pods, by the API server. Undefined: not told yet. */
+  /** The addresses of the speaker Pods. Undefined until they are listed. */
   readonly speakerAddresses: readonly string[] | undefined
-  /** Those of them that gossip was told to join. Undefined: it has not joined anybody. */
+  /** The addresses last sent to gossip. Undefined before the first join. */
   readonly joined: readonly string[] | undefined
   readonly membership: Membership
-  /** Everybody that gossip has ever named, as last heard of, while there is a node of that name. */
+  /** The last known state of each member. A dead member is kept while its Node exists. */
   readonly byName: ReadonlyMap<string, Member>
-  /** Members with which gossip was last asked to exchange tables, and when. */
+  /** The time of the last push/pull request, by member. */
   readonly compared: ReadonlyMap<string, number>
 }
 
 /**
- * Which speakers are alive, as far as elections rely on it. A gossip actor that has just begun knows only this node; if
- * elections believed it, this node would lead every address. So elections wait until gossip has named every speaker
- * that the API server knows, or until some time has passed. Until then they go on with the speakers from before.
+ * The member list that elections use. After a start, gossip knows only this node, which would then lead every address.
+ * So elections keep the previous list until gossip has found all speaker Pods, or until a time-out.
  */
 export interface Membership {
-  /** In force. */
+  /** The live speakers that elections count. */
   readonly speakers: ReadonlySet<string> | "unknown"
-  /** The newest that gossip said, in force or not. Undefined: nothing since it began. */
+  /** The newest list from gossip, accepted or not. Undefined if gossip has not reported since it started. */
   readonly heard?: readonly Member[]
   readonly settled: boolean
 }
 
-export const nothingHeard: Membership = { speakers: "unknown", settled: false }
+export const initialMembership: Membership = { speakers: "unknown", settled: false }
 
-export const nobodyKnown: KnownMembers = {
+export const initialMembers: KnownMembers = {
   speakerAddresses: undefined,
   joined: undefined,
-  membership: nothingHeard,
+  membership: initialMembership,
   byName: new Map(),
   compared: new Map(),
 }
 
-/** Gossip began anew. */
-export const unsettled = ({ speakers }: Membership): Membership => ({ speakers, settled: false })
+/** Restarts the start-up wait after a restart of the gossip thread. */
+export const restartMembership = ({ speakers }: Membership): Membership => ({ speakers, settled: false })
 
-/** `speakerAddresses`: of the Pods that should be members; undefined while the API server has not told them. */
-export function hear(
+/**
+ * Stores a member list, and accepts it if it is complete or the start-up wait is over. `speakerAddresses` is undefined
+ * until the Pods are listed.
+ */
+export function receiveMembers(
   membership: Membership,
   heard: readonly Member[],
   speakerAddresses: readonly string[] | undefined,
 ): Membership {
-  if (!membership.settled && !knowsAll(heard, membership.speakers, speakerAddresses)) return { ...membership, heard }
-  return settle({ ...membership, heard })
+  if (!membership.settled && !listsAllSpeakers(heard, membership.speakers, speakerAddresses))
+    return { ...membership, heard }
+  return acceptMembers({ ...membership, heard })
 }
 
-/** Enough waiting: what was heard counts. */
-export function settle({ speakers, heard }: Membership): Membership {
+/** Ends the start-up wait and uses the current member list. */
+export function acceptMembers({ speakers, heard }: Membership): Membership {
   if (heard === undefined) return { speakers, settled: false }
   return { speakers: alive(heard), heard, settled: true }
 }
@@ -65,8 +68,8 @@ export function settle({ speakers, heard }: Membership): Membership {
 const alive = (members: readonly Member[]): ReadonlySet<string> =>
   new Set(members.filter(({ state }) => state === "alive" || state === "suspect").map(({ name }) => name))
 
-/** True: gossip has named every speaker that it should know. Those that it calls dead count, too. */
-function knowsAll(
+/** Returns true if gossip lists every expected speaker, alive or dead. */
+function listsAllSpeakers(
   heard: readonly Member[],
   before: Membership["speakers"],
   speakerAddresses: readonly string[] | undefined,
@@ -80,42 +83,42 @@ function knowsAll(
   )
 }
 
-const againAfterMs = 5_000
+const syncIntervalMs = 5_000
 
 /**
- * A member announces an address that is ours by all that this node knows. So one of the two has missed what the other said
- * of itself: that it is drained or not any more, or what it claims. Gossip says everything once, and repairs what was lost
- * only every thirty seconds or less often, with whole tables. So this node asks gossip to exchange tables with that member
- * now. `askFor` names the member; undefined: it was asked for already, or nobody contests anything.
+ * Handles a member that announces an address of this node. One of the two has missed a drain or a claim, and gossip's
+ * periodic push/pull takes 30 seconds or more. `syncWith` names the member for an immediate push/pull. It is undefined
+ * for other events, and after a recent request.
  */
 export function withContested(
   members: KnownMembers,
   { happening }: Layer2Happened,
   nowMs: number,
-): { readonly next: KnownMembers; readonly askFor: string | undefined } {
-  if (happening.what !== "contested") return { next: members, askFor: undefined }
+): { readonly next: KnownMembers; readonly syncWith: string | undefined } {
+  if (happening.what !== "contested") return { next: members, syncWith: undefined }
   const { by } = happening
-  const compared = new Map([...members.compared].filter(([, atMs]) => nowMs - atMs < againAfterMs))
-  // A thousand contested addresses are one reason to ask.
-  if (compared.has(by)) return { next: members, askFor: undefined }
-  return { next: { ...members, compared: compared.set(by, nowMs) }, askFor: by }
+  const compared = new Map([...members.compared].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
+  // Many contested addresses cause one request.
+  if (compared.has(by)) return { next: members, syncWith: undefined }
+  return { next: { ...members, compared: compared.set(by, nowMs) }, syncWith: by }
 }
 
-/** A suspect is alive, as in elections. */
-export const stateOf = (member: Member | undefined): WireMember["state"] =>
+/** Maps a gossip state to alive, left or dead. A suspect counts as alive. */
+export const memberStateOf = (member: Member | undefined): WireMember["state"] =>
   member?.state === "left" ? "left" : member?.state === "alive" || member?.state === "suspect" ? "alive" : "dead"
 
 /** Returns the down links of all live members by name, or undefined if there are none. */
 export function downLinksIn({ byName }: KnownMembers): ReadonlyMap<string, DownLinks> | undefined {
   const found = new Map<string, DownLinks>()
   for (const [name, member] of byName)
-    if (member.mark?.downLinks !== undefined && stateOf(member) === "alive") found.set(name, member.mark.downLinks)
+    if (member.mark?.downLinks !== undefined && memberStateOf(member) === "alive")
+      found.set(name, member.mark.downLinks)
   return found.size === 0 ? undefined : found
 }
 
 /**
- * Whether speakers take addresses over by what they hear on the wire. All living speakers must take part: one that does
- * not would go on answering for an address that another has taken. Undefined: this node does not listen.
+ * Returns whether fast fail-over is on, or the reason why it is off. All live speakers must support it, or one would
+ * keep answering after a take-over. Returns undefined if it is not configured.
  */
 export function livenessOf(
   config: Pick<AnnouncerConfig, "wire" | "gossip">,
@@ -124,15 +127,15 @@ export function livenessOf(
   if (config.wire === undefined) return undefined
   if (config.gossip === undefined) return { off: "there is no gossip" }
   if (!config.wire.liveness) return { off: "it is switched off" }
-  if (byName.size === 0) return { off: "gossip has just begun" }
+  if (byName.size === 0) return { off: "gossip is starting" }
   const takesPart = ({ mark }: Member) => mark !== undefined && mark.deaf !== true
-  const other = byName.values().find((member) => stateOf(member) === "alive" && !takesPart(member))
-  return other === undefined ? "on" : { off: `${other.name} takes no part in it` }
+  const other = byName.values().find((member) => memberStateOf(member) === "alive" && !takesPart(member))
+  return other === undefined ? "on" : { off: `${other.name} does not send heartbeats` }
 }
 
 /**
- * What gossip says counts from now on. `byName` gets gossip's members, plus dead ones whose node still exists, with what
- * they said of themselves last. It stays the same object when nothing in it is new.
+ * Applies an accepted member list. `byName` also keeps dead members whose Node exists, and keeps its identity if it is
+ * unchanged.
  */
 export function withMembership(
   members: KnownMembers,
@@ -149,11 +152,11 @@ export function withMembership(
     if (!names.has(name) && nodes.has(name)) next.set(name, { ...member, state: "dead" })
   }
   for (const member of heard) {
-    const mark = markOf(member, byName.get(member.name)?.mark)
+    const mark = mergeNodeMeta(member, byName.get(member.name)?.mark)
     next.set(member.name, mark === undefined ? member : { ...member, mark })
   }
   const port = heard.find(({ name }) => name === nodeName)?.port
-  for (const member of neverHeard(nodes, speakerAddresses, port)) {
+  for (const member of membersFromPods(nodes, speakerAddresses, port)) {
     if (!next.has(member.name)) next.set(member.name, member)
   }
   const inOrder = new Map([...next].sort(([a], [b]) => (a < b ? -1 : 1)))
@@ -161,10 +164,10 @@ export function withMembership(
 }
 
 /**
- * Nodes that have a speaker by the Kubernetes API, which gossip has never named. They may be in a ring of their own, as
- * after a restart behind a partition or with another key: on the wire they must not be taken for strangers.
+ * Returns the nodes that have a speaker Pod, as dead members. One that gossip never listed may be in a separate ring,
+ * and its announcements are not address conflicts.
  */
-function neverHeard(
+function membersFromPods(
   nodes: ReadonlyMap<string, NodeFacts>,
   speakerAddresses: readonly string[] | undefined,
   port: number | undefined,
@@ -177,13 +180,10 @@ function neverHeard(
   })
 }
 
-/**
- * What a member told about its subnets and claims. A member that has just started again, or is dead, has not repeated it: then
- * this node keeps what the member told before.
- */
-function markOf(member: Member, before: SpeakerMark | undefined): SpeakerMark | undefined {
+/** Returns a member's metadata. A restarted or dead member keeps its previous subnets and claims. */
+function mergeNodeMeta(member: Member, before: SpeakerMark | undefined): SpeakerMark | undefined {
   const { mark } = member
-  if (mark === undefined) return stateOf(member) === "alive" ? undefined : before
+  if (mark === undefined) return memberStateOf(member) === "alive" ? undefined : before
   const subnets = mark.subnets ?? before?.subnets
   const claims = mark.claims ?? before?.claims
   return { ...mark, ...(subnets !== undefined && { subnets }), ...(claims !== undefined && { claims }) }

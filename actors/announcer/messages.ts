@@ -8,40 +8,40 @@ import type { SavedState } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
 import type { PeersStatus } from "../peers/messages.ts"
-import type { AboutService } from "./about-service.ts"
-import type { DrainStatus, Prepared } from "./drain-messages.ts"
+import type { ServiceDetails } from "./service-details.ts"
+import type { DrainStatus, ShutdownPlan } from "./drain-messages.ts"
 import type { Layer2Address, Layer2Happened, Layer2Header, Layer2Report, Layer2WireReport } from "../layer2/messages.ts"
-import type { OnSplit } from "./yield-to-witness.ts"
+import type { SplitBrainAction } from "./yield-to-witness.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
-import type { NodeFault } from "../../decisions/announcement/node-eligibility.ts"
-import type { Protocol } from "../../decisions/announcement/transition.ts"
-import type { Withdrawal } from "../../decisions/announcement/withdrawal.ts"
+import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
+import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
 
-/** What the announcer hears from others. */
+/** The messages that other actors send to the announcer. */
 export type AnnouncerCommand =
   | ApiMessage
-  /** The API actor is no more; the next one tells everything again. */
+  /** The API actor has stopped. Its successor sends all objects again. */
   | { readonly kind: "api-gone" }
   | Members
   | Layer2Report
   | Layer2Happened
   | WitnessReport
-  /** A new incarnation, which knows nothing. */
+  /** The thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
-  /** These two have begun anew, and know nothing. */
+  /** The actor has started or restarted, and needs its full state. */
   | { readonly kind: "peers-started" }
   | { readonly kind: "reports-started" }
   /** The last valid configuration before the announcer crashed. It is in force if the present one is not valid. */
   | { readonly kind: "last-valid"; readonly snapshot: Snapshot }
   /** The last table before the announcer crashed. A thread that starts before the first decisions gets this table. */
-  | { readonly kind: "last-told"; readonly saved: SavedState<Layer2Header, Ip, Layer2Address> | undefined }
-  /** What `troupe drain` has asked for; told again to each new announcer. */
+  | { readonly kind: "restore"; readonly saved: SavedState<Layer2Header, Ip, Layer2Address> | undefined }
+  /** Sets the drain by command. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly drained: boolean }
-  /** `bgp`: how BGP peers stand, for the same answer. */
+  /** `bgp` is the state of the sessions, which the reply includes. */
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: PeersStatus }
-  /** The speaker is about to end: hand everything over. BGP is not told; its thread says good-bye itself. */
-  | { readonly kind: "leave"; readonly replyTo: ActorRef<Prepared> }
-  | { readonly kind: "about-service"; readonly key: ServiceKey; readonly replyTo: ActorRef<AboutService> }
+  /** Hands all addresses over before a shutdown. The BGP thread closes its sessions separately. */
+  | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownPlan> }
+  | { readonly kind: "about-service"; readonly key: ServiceKey; readonly replyTo: ActorRef<ServiceDetails> }
   | {
       readonly kind: "status"
       readonly query?: StatusQuery
@@ -60,59 +60,61 @@ export interface StatusQuery {
   readonly continue?: string
 }
 
-/** What this speaker does and why, for people. Plain data; no secrets. */
+/** The status of a speaker, for `troupe status`. Plain data without secrets. */
 export interface SpeakerStatus extends PeersStatus {
   readonly node: string
-  /** Everything that the API server had was told once. */
+  /** True after the initial list from the API server. */
   readonly synced: boolean
-  /** Why this node may not announce, as that it is drained. Absent: it may. */
-  readonly fault?: NodeFault
-  /** The last word on the connection to the API server. */
+  /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
+  readonly fault?: IneligibleReason
+  /** The last reported state of the connection to the API server. */
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
   readonly gossip: "off" | "unknown" | GossipStatus
-  /** What this node waits for before it has joined all other speakers. Absent: it has joined them. */
+  /** Describes what blocks this node from joining all speakers. Absent once it has joined. */
   readonly missingToJoin?: string
-  /** Of this node, as the layer 2 thread sees them. */
+  /** The names of this node's interfaces. */
   readonly interfaces: readonly string[]
-  /** Members that hear each other on the wire take over from one another before gossip knows. Absent: not looked at. */
+  /** The state of fast fail-over. Absent if it is not configured. */
   readonly liveness?: LivenessStatus
-  /** Absent: no L2Advertisement asks for an election policy. */
+  /** Absent if no L2Advertisement sets an election policy. */
   readonly policies?: PoliciesStatus
-  /** Absent: there is none. */
+  /** Absent if no witness is configured. */
   readonly witness?: WitnessStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
-  readonly counts: Readonly<Record<"services" | Protocol, number>>
+  readonly counts: Readonly<Record<"services" | AnnouncementProtocol, number>>
   /** One page of the Services that the query selects, in key order. */
   readonly services: readonly ServiceStatus[]
   /** Requests the next page. Absent on the last page. */
   readonly continue?: string
 }
 
+/** The state of the election policies. */
 export interface PoliciesStatus {
   readonly state: "on" | "off"
-  /** Why they are off. */
+  /** The reason why policies are off. */
   readonly reason?: string
-  /** What this node claims by the policy `sticky`, whether it finds room in gossip or not. */
+  /** The number of this node's `sticky` claims, including those that do not fit into the node metadata. */
   readonly claims: number
 }
 
+/** The last report of the witness, and its effect on this node. */
 export interface WitnessStatus extends Omit<WitnessReport, "kind"> {
-  readonly onSplit: OnSplit
-  /** Not answered for, because of a newer claim. */
+  readonly onSplit: SplitBrainAction
+  /** The addresses that this node yields to a newer claim. */
   readonly left: readonly string[]
 }
 
 export interface LivenessStatus {
   readonly state: "on" | "off"
-  /** Why it is off. */
+  /** The reason why fast fail-over is off. */
   readonly reason?: string
   readonly wire?: Layer2WireReport
 }
 
 interface ConfigurationStatus {
   readonly loaded: boolean
-  /** The newest resources are not in force; `faults` says why. */
+  /** True if the newest resources were rejected. */
   readonly stale: boolean
   readonly faults: readonly string[]
 }
@@ -122,39 +124,44 @@ interface GossipStatus {
   readonly members: readonly Member[]
   /** How many members are left out, and how many of those are alive. Absent if all are listed. */
   readonly omitted?: { readonly members: number; readonly alive: number }
-  /** Names of those that elections count with. */
+  /** The live speakers that elections count. */
   readonly speakers: readonly string[]
   readonly settled: boolean
 }
 
+/** Whether this node announces a Service, with the reasons. */
 export interface ServiceStatus {
   readonly key: ServiceKey
   readonly ips: readonly string[]
   readonly pool?: string
-  /** The rules that come before the protocols, in words. */
+  /** The reasons that apply to both protocols, as text. */
   readonly reasons: readonly string[]
   readonly bgp: ProtocolStatus
   readonly layer2: ProtocolStatus & {
     readonly interfaces?: "all" | readonly string[]
     readonly leader?: string
   }
-  /** All of it as data. */
+  /** The decision with its reasons as data. */
   readonly verdict: ServiceVerdict
 }
 
 interface ProtocolStatus {
   readonly announced: boolean
-  readonly withheld?: Withdrawal
+  readonly withheld?: WithdrawalReason
   readonly reasons: readonly string[]
 }
 
-/** The numbers behind the metrics; names and labels are given where they are exported. */
+/** The values of the speaker's metrics. `daemon/metrics/speaker.ts` gives them names and labels. */
 export interface SpeakerMetrics extends PeersStatus {
   readonly node: string
-  readonly announced: readonly { readonly service: ServiceKey; readonly protocol: Protocol; readonly ip: string }[]
-  /** Why this node may not announce; absent: it may. */
-  readonly fault?: NodeFault
-  /** Addresses that another node leads now: `heard` to have taken them, or nobody was in time. */
+  readonly announced: readonly {
+    readonly service: ServiceKey
+    readonly protocol: AnnouncementProtocol
+    readonly ip: string
+  }[]
+  /** The reason why this node may not announce. Absent if it is eligible. */
+  readonly fault?: IneligibleReason
+  /** Counts hand-overs that the new leader confirmed (`heard`), and those that timed out. */
   readonly handOvers: { readonly heard: number; readonly unheard: number }
   readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "wire">
   readonly policies?: PoliciesStatus

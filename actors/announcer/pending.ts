@@ -2,8 +2,8 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** What is still to be done: Services to decide, and threads to tell. Changed in place. */
-export interface Pending {
+/** The announcer's work queues. Changed in place. */
+export interface PendingWork {
   /** Services to decide again. */
   readonly due: Set<ServiceKey>
   /** An `evaluate-due` is on its way. */
@@ -15,21 +15,21 @@ export interface Pending {
   readonly prefixes: Set<string>
   readonly reports: Set<ServiceKey>
   /**
-   * Services without a decision so far. While there is one, no thread is told anything: a table without it would take
-   * away what the thread still answers for from the announcer before this one.
+   * Services without a first decision. They block publishing: a table without them would remove addresses that the
+   * previous announcer had published.
    */
   readonly undecided: Set<ServiceKey>
-  /** Something that the threads' desired state is made of has changed since they were told. */
-  untold: boolean
+  /** True if an input of the desired states changed since the last flush. */
+  isDirty: boolean
   /** A `flush` is on its way. */
   flushing: boolean
-  /** People are told by then at the latest. Undefined: there is nothing to tell them. */
-  tellPeopleByMs: number | undefined
+  /** The deadline for the next update to `../reports`. Undefined if none is due. */
+  reportDeadlineMs: number | undefined
   /** How long Services wait for their decisions, and how long those take. */
   readonly deciding: WorkMeter
 }
 
-export const nothingPending = (nowMs: () => number): Pending => ({
+export const initialPendingWork = (nowMs: () => number): PendingWork => ({
   due: new Set(),
   isEvaluating: false,
   sharing: new Set(),
@@ -37,8 +37,8 @@ export const nothingPending = (nowMs: () => number): Pending => ({
   prefixes: new Set(),
   reports: new Set(),
   undecided: new Set(),
-  untold: false,
+  isDirty: false,
   flushing: false,
-  tellPeopleByMs: undefined,
+  reportDeadlineMs: undefined,
   deciding: workMeter(nowMs),
 })

@@ -3,47 +3,46 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { complaintsOf } from "./complaints.ts"
-import { successorIn } from "../../decisions/announcement/layer2.ts"
+import { findVerdictWarnings } from "./warnings.ts"
+import { findSuccessor } from "../../decisions/announcement/layer2.ts"
 import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import { type ElectionInput, type Shortlist, shortlistFor } from "../../decisions/announcement/shortlist.ts"
-import { type Standing, standingOf } from "../../decisions/announcement/standing.ts"
-import { type Announcement, move, type Step } from "../../decisions/announcement/transition.ts"
+import { type FailoverRank, computeFailoverRank } from "../../decisions/announcement/failover-rank.ts"
+import { type Announcement, applyDecision, type AnnouncementStep } from "../../decisions/announcement/transition.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
-/** Everything that the decision needs. Each message is complete: earlier ones do not matter. */
-export interface Evaluate {
+/** Requests a decision. Each request has all its inputs. */
+export interface DecisionRequest {
   readonly kind: "evaluate"
-  readonly on: DecidedOn
-  /**
-   * What was announced by the last decision. Only an actor that has just started reads it, so that people are not told
-   * the same again.
-   */
+  readonly on: DecisionInput
+  /** The previous announcement. A restarted actor reads it, so that it does not repeat Events and log lines. */
   readonly announcement: Announcement | undefined
 }
 
-export type DecidedOn = ElectionInput
+/** The facts that a decision was made from. */
+export type DecisionInput = ElectionInput
 
-export interface Decided {
+/** A Service actor's reply to a request for a decision. */
+export interface DecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
-  readonly outcome: Outcome
+  readonly outcome: ServiceOutcome
   readonly verdict: ServiceVerdict
   /** The facts that the decision was made from. */
-  readonly on: DecidedOn
+  readonly on: DecisionInput
 }
 
 /** The part of a decision that the announcer keeps. Reasons are computed again when they are asked for. */
-export interface Outcome {
+export interface ServiceOutcome {
   /** Empty if the Service has no valid address in a pool. */
   readonly ips: readonly Ip[]
   /** Those of `ips` that layer 2 applies to. They differ only for a Service with two pools. */
   readonly layer2Ips: readonly Ip[]
   /** Keeps its identity while it is unchanged. */
   readonly announcement: Announcement | undefined
-  /** Undefined if this node is no candidate, or fast fail-over is off. */
-  readonly standing: Standing | undefined
+  /** Undefined if this node is not a candidate, or fast fail-over is off. */
+  readonly standing: FailoverRank | undefined
   /** The node that answers ARP and NDP. */
   readonly leader: string | undefined
   /** Another node leads, and this node can keep answering until that node takes over. */
@@ -58,17 +57,17 @@ export interface Outcome {
 interface ServiceConfig {
   readonly key: ServiceKey
   readonly api: Pick<ClusterApi, "recordEvent">
-  readonly announcer: ActorRef<Decided>
+  readonly announcer: ActorRef<DecisionResult>
 }
 
 interface ServiceState {
   readonly config: ServiceConfig
   /** Undefined before the first decision. */
-  readonly last?: { readonly announcement: Announcement | undefined; readonly complaints: readonly string[] }
+  readonly last?: { readonly announcement: Announcement | undefined; readonly warnings: readonly string[] }
 }
 
-/** One Service on this node: decides whether and how it is announced, tells people, and reports to the announcer. */
-export const serviceActor: Actor<ServiceConfig, ServiceState, Evaluate> = {
+/** Decides one Service on this node, emits its Events and log lines, and sends the result to the announcer. */
+export const announcedServiceActor: Actor<ServiceConfig, ServiceState, DecisionRequest> = {
   kind: "announced-service",
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
@@ -76,17 +75,17 @@ export const serviceActor: Actor<ServiceConfig, ServiceState, Evaluate> = {
     const shortlist = shortlistFor(on)
     const verdict = decideService(on.service, on.endpoints, on.view, { shared: on.shared, shortlist })
     const before = last === undefined ? message.announcement : last.announcement
-    const { after, steps } = move(before, verdict.decision)
-    for (const step of steps) tell(step, config, on, policyWords(verdict), context)
+    const { after, steps } = applyDecision(before, verdict.decision)
+    for (const step of steps) reportStep(step, config, on, describePolicyReasons(verdict), context)
 
-    const complaints = portWarnings(after, on)
-    for (const message of complaints)
-      if (!last?.complaints.includes(message)) recorderFor(config, on)("Warning", "announceFailed", message)
-    for (const complaint of complaintsOf(verdict)) {
-      const text = JSON.stringify(complaint)
-      complaints.push(text)
-      if (last?.complaints.includes(text)) continue
-      context.log[complaint.level](complaint.message, { service: config.key, ...complaint.fields })
+    const warnings = portWarnings(after, on)
+    for (const message of warnings)
+      if (!last?.warnings.includes(message)) recorderFor(config, on)("Warning", "announceFailed", message)
+    for (const warning of findVerdictWarnings(verdict)) {
+      const text = JSON.stringify(warning)
+      warnings.push(text)
+      if (last?.warnings.includes(text)) continue
+      context.log[warning.level](warning.message, { service: config.key, ...warning.fields })
     }
     context.send(config.announcer, {
       kind: "decided",
@@ -95,7 +94,7 @@ export const serviceActor: Actor<ServiceConfig, ServiceState, Evaluate> = {
       verdict,
       on,
     })
-    return { config, last: { announcement: after, complaints } }
+    return { config, last: { announcement: after, warnings } }
   },
 }
 
@@ -103,8 +102,8 @@ function outcomeOf(
   { decision }: ServiceVerdict,
   announcement: Announcement | undefined,
   shortlist: Shortlist | undefined,
-  { service, endpoints, view, shared }: DecidedOn,
-): Outcome {
+  { service, endpoints, view, shared }: DecisionInput,
+): ServiceOutcome {
   const considered = decision.kind === "considered" ? decision : undefined
   const { ips = [], layer2Ips = ips, layer2 } = considered ?? {}
   const advertisements =
@@ -119,9 +118,9 @@ function outcomeOf(
       service &&
       considered &&
       advertisements &&
-      standingOf(service, considered, advertisements, endpoints, view, { shared, shortlist }),
+      computeFailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
     leader: layer2?.because.find((reason) => reason.rule === "election")?.candidates[0]?.node,
-    canHandOver: layer2 !== undefined && successorIn(layer2, view.nodeName) !== undefined,
+    canHandOver: layer2 !== undefined && findSuccessor(layer2, view.nodeName) !== undefined,
     isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",
     isProvisional: view.speakers === "unknown",
     shortlist,
@@ -129,13 +128,13 @@ function outcomeOf(
 }
 
 /** The reasons that election policies gave, for the log. */
-const policyWords = ({ decision }: ServiceVerdict): readonly string[] =>
+const describePolicyReasons = ({ decision }: ServiceVerdict): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.because.flatMap((reason) => (isPolicyReason(reason) ? [describePolicy(reason)] : []))
     : []
 
 /** Describes the named interfaces that answer nothing because they are ports, unless their master is named too. */
-function portWarnings(announcement: Announcement | undefined, { view }: DecidedOn): string[] {
+function portWarnings(announcement: Announcement | undefined, { view }: DecisionInput): string[] {
   const names = announcement?.layer2?.interfaces ?? "all"
   if (names === "all") return []
   return [...(view.masters ?? [])]
@@ -147,7 +146,7 @@ function portWarnings(announcement: Announcement | undefined, { view }: DecidedO
 }
 
 const recorderFor =
-  ({ key, api }: ServiceConfig, { service, view }: DecidedOn) =>
+  ({ key, api }: ServiceConfig, { service, view }: DecisionInput) =>
   (type: "Normal" | "Warning", reason: string, message: string): void => {
     if (service === undefined) return
     api.recordEvent({
@@ -161,12 +160,12 @@ const recorderFor =
     })
   }
 
-function tell(
-  step: Step,
+function reportStep(
+  step: AnnouncementStep,
   config: ServiceConfig,
-  on: DecidedOn,
+  on: DecisionInput,
   policies: readonly string[],
-  { log }: Context<Evaluate>,
+  { log }: Context<DecisionRequest>,
 ): void {
   const { key } = config
   const { nodeName } = on.view
@@ -186,8 +185,15 @@ function tell(
           numAds,
         })
       }
-      const why = protocol === "layer2" && policies.length > 0 ? { because: policies } : {}
-      log.info("service has IP, announcing", { event: "serviceAnnounced", service: key, ips, pool, protocol, ...why })
+      const policyFields = protocol === "layer2" && policies.length > 0 ? { because: policies } : {}
+      log.info("service has IP, announcing", {
+        event: "serviceAnnounced",
+        service: key,
+        ips,
+        pool,
+        protocol,
+        ...policyFields,
+      })
       record("Normal", "nodeAssigned", `announcing from node "${nodeName}" with protocol "${protocol}"`)
       return
     }

@@ -2,60 +2,62 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredState } from "../../supervision/desired-state.ts"
 import type { BgpSettings } from "../peers/messages.ts"
-import type { KnownService, Neighbours, ServicesHeader } from "../reports/messages.ts"
+import type { ReportedService, NetworkState, ServicesHeader } from "../reports/messages.ts"
 import type { PrefixRoutes } from "../session/messages.ts"
-import { type Configuration, noConfiguration } from "./configuration.ts"
+import { type SpeakerConfiguration, initialConfiguration } from "./configuration.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { type Drain, notDraining } from "./drain.ts"
-import { nothingSpread, type Spreading } from "./election-facts.ts"
-import { type Facts, noFacts } from "./facts.ts"
-import { type Layer2, nothingTold } from "./layer2-table.ts"
-import { type KnownMembers, nobodyKnown } from "./members.ts"
-import { nothingPending, type Pending } from "./pending.ts"
-import { nothingClaimed, type StickyClaims } from "./sticky-claims.ts"
-import type { AnnouncerConfig, Message } from "./wiring.ts"
-import { nothingWitnessed, type Witness } from "./witness.ts"
+import { type DrainState, initialDrainState } from "./drain.ts"
+import { initialSpreadState, type SpreadState } from "./election-facts.ts"
+import { type AnnouncerFacts, initialFacts } from "./facts.ts"
+import { type Layer2Publication, initialLayer2Publication } from "./layer2-table.ts"
+import { type KnownMembers, initialMembers } from "./members.ts"
+import { initialPendingWork, type PendingWork } from "./pending.ts"
+import { initialStickyClaims, type StickyClaims } from "./sticky-claims.ts"
+import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
+import { initialWitnessExchange, type WitnessExchange } from "./witness.ts"
 
 /**
- * The parts of the announcer's state, each in a file of its own. A part in which something changes is replaced by another
- * object; what is changed in place instead says so. Only `announcer.ts`, `evaluate.ts`, `tell.ts`, `status.ts` and
- * `drain-status.ts` know the whole: every other function is given the parts that it needs.
+ * The announcer's state. Each part has its own file. A changed part is replaced by a new object, unless its comment
+ * says that it is changed in place.
  */
 export interface AnnouncerState {
   readonly config: AnnouncerConfig
-  facts: Facts
-  configuration: Configuration
+  facts: AnnouncerFacts
+  configuration: SpeakerConfiguration
   members: KnownMembers
-  layer2: Layer2
+  layer2: Layer2Publication
   sticky: StickyClaims
-  witness: Witness
-  drain: Drain
-  /** What Services are decided from. Undefined: there is no configuration, so nothing can be decided. */
+  witness: WitnessExchange
+  drain: DrainState
+  /** The cluster-wide input of decisions. Undefined without a valid configuration. */
   view: ClusterView | undefined
-  spreading: Spreading
-  readonly pending: Pending
+  spreading: SpreadState
+  readonly pending: PendingWork
   /** The desired state of `../peers`. */
   readonly routes: DesiredState<BgpSettings, string, PrefixRoutes>
   /** The desired state of `../reports`. */
-  readonly services: DesiredState<ServicesHeader, ServiceKey, KnownService>
-  /** What `../reports` was told last of other nodes. */
-  neighbours: Neighbours | undefined
+  readonly services: DesiredState<ServicesHeader, ServiceKey, ReportedService>
+  /** The network state last sent to `../reports`. */
+  neighbours: NetworkState | undefined
 }
 
-export function beginning(config: AnnouncerConfig, { self, environment: { clock } }: Context<Message>): AnnouncerState {
+export function initialAnnouncerState(
+  config: AnnouncerConfig,
+  { self, environment: { clock } }: Context<AnnouncerMessage>,
+): AnnouncerState {
   const nowMs = () => clock.monotonicMs()
   return {
     config,
-    facts: noFacts(),
-    configuration: noConfiguration(nowMs),
-    members: nobodyKnown,
-    layer2: nothingTold(new DesiredState(self, "table")),
-    sticky: nothingClaimed,
-    witness: nothingWitnessed,
-    drain: notDraining(),
+    facts: initialFacts(),
+    configuration: initialConfiguration(nowMs),
+    members: initialMembers,
+    layer2: initialLayer2Publication(new DesiredState(self, "table")),
+    sticky: initialStickyClaims,
+    witness: initialWitnessExchange,
+    drain: initialDrainState(),
     view: undefined,
-    spreading: nothingSpread,
-    pending: nothingPending(nowMs),
+    spreading: initialSpreadState,
+    pending: initialPendingWork(nowMs),
     routes: new DesiredState(self, "routes"),
     services: new DesiredState(self, "services"),
     neighbours: undefined,

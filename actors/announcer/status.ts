@@ -1,14 +1,18 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { PeersStatus } from "../peers/messages.ts"
-import { type BgpDecision, describeBgp } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2 } from "../../decisions/announcement/layer2-reasons.ts"
+import { type BgpDecision, describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import type { Layer2Decision } from "../../decisions/announcement/layer2.ts"
-import { type NodeFault, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
-import { decideService, describeService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import { type Announcement, type Protocol, announcedAddresses } from "../../decisions/announcement/transition.ts"
-import type { Withdrawal } from "../../decisions/announcement/withdrawal.ts"
-import { missingToJoin } from "./joining.ts"
+import { type IneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { decideService, describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import {
+  type Announcement,
+  type AnnouncementProtocol,
+  announcedAddresses,
+} from "../../decisions/announcement/transition.ts"
+import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
+import { describeJoinBlocker } from "./joining.ts"
 import { livenessOf } from "./members.ts"
 import type {
   LivenessStatus,
@@ -22,12 +26,13 @@ import type {
 import { announcementsOf } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
 
-export function statusOf(state: AnnouncerState, bgp: PeersStatus, query: StatusQuery = {}): SpeakerStatus {
+/** Builds the speaker's status, with one page of the Services that `query` selects. */
+export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, query: StatusQuery = {}): SpeakerStatus {
   const { config, facts, configuration, layer2 } = state
   return omitUndefined({
     node: config.nodeName,
     synced: facts.synced,
-    fault: faultOf(state),
+    fault: ownIneligibleReason(state),
     connection: facts.connection,
     configuration: {
       loaded: configuration.snapshot !== undefined,
@@ -35,7 +40,7 @@ export function statusOf(state: AnnouncerState, bgp: PeersStatus, query: StatusQ
       faults: configuration.faults,
     },
     gossip: gossipOf(state),
-    missingToJoin: missingToJoin(state),
+    missingToJoin: describeJoinBlocker(state),
     interfaces: layer2.report?.interfaces ?? [],
     liveness: livenessStatus(state),
     policies: policiesStatus(state),
@@ -80,7 +85,8 @@ function pageOf({ facts, view }: AnnouncerState, query: StatusQuery): Pick<Speak
   return { services }
 }
 
-const faultOf = ({ view, config }: AnnouncerState): NodeFault | undefined => view && nodeFault(view, config.nodeName)
+const ownIneligibleReason = ({ view, config }: AnnouncerState): IneligibleReason | undefined =>
+  view && findIneligibleReason(view, config.nodeName)
 
 function livenessStatus({ config, members, layer2 }: AnnouncerState): LivenessStatus | undefined {
   const liveness = livenessOf(config, members)
@@ -126,7 +132,7 @@ function serviceStatus(
   verdict: ServiceVerdict,
 ): ServiceStatus {
   const { decision, because } = verdict
-  const common = { key, reasons: because.map(describeService), verdict }
+  const common = { key, reasons: because.map(describeServiceReason), verdict }
   if (decision.kind !== "considered") {
     const withheld = decision.kind === "stopped" ? decision.reason : undefined
     const neither: ServiceStatus["bgp"] = omitUndefined({ announced: false, withheld, reasons: [] })
@@ -141,23 +147,24 @@ function serviceStatus(
     bgp: omitUndefined({
       announced: announcement?.bgp !== undefined,
       withheld: withheldBy(bgp.decision),
-      reasons: bgp.because.map(describeBgp),
+      reasons: bgp.because.map(describeBgpReason),
     }),
     layer2: omitUndefined({
       announced: announcement?.layer2 !== undefined,
       withheld: withheldBy(layer2.decision),
-      reasons: layer2.because.map(describeLayer2),
+      reasons: layer2.because.map(describeLayer2Reason),
       interfaces: layer2.decision.kind === "announce" ? layer2.decision.interfaces : undefined,
       leader: election?.candidates[0]?.node,
     }),
   }
 }
 
-const withheldBy = (decision: BgpDecision | Layer2Decision): Withdrawal | undefined =>
+const withheldBy = (decision: BgpDecision | Layer2Decision): WithdrawalReason | undefined =>
   decision.kind === "withhold" ? decision.reason : undefined
 
-export function metricsOf(state: AnnouncerState, bgp: PeersStatus): SpeakerMetrics {
-  const announced: { service: ServiceKey; protocol: Protocol; ip: string }[] = []
+/** Collects the values of the speaker's metrics. */
+export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): SpeakerMetrics {
+  const announced: { service: ServiceKey; protocol: AnnouncementProtocol; ip: string }[] = []
   const { config, facts, configuration, drain, layer2 } = state
   for (const [service, announcement] of announcementsOf(facts.records)) {
     for (const protocol of ["bgp", "layer2"] as const) {
@@ -168,7 +175,7 @@ export function metricsOf(state: AnnouncerState, bgp: PeersStatus): SpeakerMetri
   return omitUndefined({
     node: config.nodeName,
     announced,
-    fault: faultOf(state),
+    fault: ownIneligibleReason(state),
     handOvers: { ...drain.handOvers },
     layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, wire }),
     policies: policiesStatus(state),

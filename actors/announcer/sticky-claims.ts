@@ -4,58 +4,57 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { relevantDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
-import type { Records } from "./facts.ts"
-import { changedHands, type Layer2 } from "./layer2-table.ts"
+import type { ServiceRecords } from "./facts.ts"
+import { findOwnershipChanges, type Layer2Publication } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /**
- * The policy `sticky` keeps an address on the node that answers for it. That node claims the address in gossip, and the
- * election puts the newest claim first (`decision/election.ts`). Beside the claims: what this node said of itself last.
+ * The state of the policy `sticky`, and the node metadata last sent to gossip. A node claims the addresses that it
+ * answers for, and elections rank the newest claim first.
  */
 export interface StickyClaims {
-  /** Undefined: not known yet. */
-  readonly claiming: Claiming | undefined
+  /** Undefined before the first table is published. */
+  readonly claiming: ClaimState | undefined
   readonly mark: SpeakerMark | undefined
 }
 
-export const nothingClaimed: StickyClaims = { claiming: undefined, mark: undefined }
+export const initialStickyClaims: StickyClaims = { claiming: undefined, mark: undefined }
 
 /** An address with the policy `sticky` that this node answers for. */
-export interface Held {
+export interface HeldAddress {
   /** This node would lead without any claim, if all nodes were alive. */
   readonly usual: boolean
-  /** Taken over on the wire from a silent leader. That is certain at once, so the claim need not wait. */
+  /** True after a take-over from a failed leader. Such an address is claimed at once. */
   readonly taken: boolean
 }
 
-export interface Claiming {
-  /** The most important first: gossip cuts off what it has no room for. */
+export interface ClaimState {
+  /** Sorted by importance, because the node metadata drops claims that do not fit. */
   readonly claims: readonly MarkClaim[]
   /** Since when each address is answered for without a break. */
   readonly sinceMs: ReadonlyMap<Ip, number>
-  /** When to look again; infinity: nothing will change by itself. */
+  /** The time at which the next claim is due, or infinity. */
   readonly dueMs: number
 }
 
 /**
- * When gossip is cut, each side elects a leader. If they hear each other on the wire, one of them gives way within a
- * second and a half. A claim that it had made before that would outlast the cut.
+ * The delay before a new claim. In a gossip partition, one of two leaders on a segment yields within 1.5 seconds. An
+ * earlier claim would outlast the partition.
  */
 const claimAfterMs = 2000
-const mostEpoch = 65_535
+const maxEpoch = 65_535
 
 /**
- * The claims that this node should make. A new claim gets a higher epoch than any that another node, alive or dead, is
- * known to have. So if two nodes claim an address after a partition, the one that took it from the other has the higher
- * epoch.
+ * Computes this node's claims. A new claim gets a higher epoch than any known claim, so after a partition the node that
+ * took the address over wins.
  */
 export function nextClaims(
-  before: Pick<Claiming, "claims" | "sinceMs">,
-  held: ReadonlyMap<Ip, Held>,
+  before: Pick<ClaimState, "claims" | "sinceMs">,
+  held: ReadonlyMap<Ip, HeldAddress>,
   othersEpoch: (address: number) => number | undefined,
   nowMs: number,
-): Claiming {
+): ClaimState {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly usual: boolean }>()
@@ -69,10 +68,10 @@ export function nextClaims(
       dueMs = Math.min(dueMs, since + claimAfterMs)
       continue
     }
-    const next = epoch ?? Math.min(mostEpoch, (othersEpoch(address) ?? 0) + 1)
+    const next = epoch ?? Math.min(maxEpoch, (othersEpoch(address) ?? 0) + 1)
     claims.set(address, { epoch: next, usual: usual && (claims.get(address)?.usual ?? true) })
   }
-  // A claim that has room in gossip keeps it: if it were pushed out, its address would move.
+  // Existing claims keep their position. If one were dropped from the metadata, its address would move.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const placeOf = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -81,24 +80,24 @@ export function nextClaims(
   return { claims: inOrder.map(([address, { epoch }]) => ({ address, epoch })), sinceMs, dueMs }
 }
 
-/** A node that leaves gives many addresses to others at once: they are claimed together, after this time. */
+/** Take-overs within this time are claimed in one update. */
 export const claimTakenAfterMs = 10
 
-/** What the claims of this node are made of. */
+/** The inputs of this node's claims. */
 export interface ClaimFacts {
   readonly nodeName: string
-  readonly records: Records
+  readonly records: ServiceRecords
   readonly members: Pick<KnownMembers, "byName" | "membership">
-  readonly layer2: Layer2
+  readonly layer2: Layer2Publication
   /** Addresses that this node leads, and leaves to another node because of the witness. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
 
 /**
- * What this node keeps by the policy `sticky`, to be said in gossip. Only what stands in gossip counts in elections, for
- * this node too: so all speakers decide from the same facts.
+ * Computes the claims to publish. Elections use only published claims, also on this node, so all speakers have the same
+ * input.
  */
-export function claimsOf(before: Claiming | undefined, facts: ClaimFacts, nowMs: number): Claiming {
+export function computeClaims(before: ClaimState | undefined, facts: ClaimFacts, nowMs: number): ClaimState {
   const { nodeName, members } = facts
   const epochs = new Map<number, number>()
   for (const { name, mark } of members.byName.values()) {
@@ -107,12 +106,12 @@ export function claimsOf(before: Claiming | undefined, facts: ClaimFacts, nowMs:
   }
   const claims = ownClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
-  return nextClaims({ claims, sinceMs }, heldIn(facts, nowMs), (address) => epochs.get(address), nowMs)
+  return nextClaims({ claims, sinceMs }, findHeldAddresses(facts, nowMs), (address) => epochs.get(address), nowMs)
 }
 
-/** Before this announcer has claimed anything: what gossip knows from an announcer before it. */
+/** Returns this node's claims. After a restart of the announcer, they are read back from gossip. */
 const ownClaims = (
-  claiming: Claiming | undefined,
+  claiming: ClaimState | undefined,
   nodeName: string,
   { byName, membership }: ClaimFacts["members"],
 ): SpeakerMark["claims"] =>
@@ -120,11 +119,14 @@ const ownClaims = (
   byName.get(nodeName)?.mark?.claims ??
   membership.heard?.find(({ name }) => name === nodeName)?.mark?.claims
 
-/** Without a link nothing is held, whatever gossip says to a node that hears nobody. */
-function heldIn({ records, layer2, yieldedToWitness }: ClaimFacts, nowMs: number): ReadonlyMap<Ip, Held> {
-  const held = new Map<Ip, Held>()
+/** Returns the `sticky` addresses that this node answers for. A node without a link holds none. */
+function findHeldAddresses(
+  { records, layer2, yieldedToWitness }: ClaimFacts,
+  nowMs: number,
+): ReadonlyMap<Ip, HeldAddress> {
+  const held = new Map<Ip, HeldAddress>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isJustTaken, isYielded } = changedHands(layer2, nowMs)
+  const { isJustTaken, isYielded } = findOwnershipChanges(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { standing, announcement } = decided ?? {}
     const [ip] = standing?.ips ?? []
@@ -137,11 +139,8 @@ function heldIn({ records, layer2, yieldedToWitness }: ClaimFacts, nowMs: number
   return held
 }
 
-/**
- * What this node says of itself in gossip: by which MACs it announces, in which subnets it is, and what it claims.
- * Undefined: it says nothing, or not yet.
- */
-export function markOfOurs(
+/** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
+export function buildOwnNodeMeta(
   { claiming }: StickyClaims,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "wire">,
   members: ClaimFacts["members"],
@@ -150,7 +149,7 @@ export function markOfOurs(
   view: ClusterView | undefined,
 ): SpeakerMark | undefined {
   if (config.gossip === undefined || config.wire === undefined || report?.macs === undefined) return undefined
-  // An announcer before this one may have claimed addresses: gossip tells first which.
+  // Wait for gossip, which has the claims of the previous announcer.
   if (claiming === undefined && members.membership.heard === undefined) return undefined
   return omitUndefined({
     version: markVersion,

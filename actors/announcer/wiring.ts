@@ -10,9 +10,9 @@ import type { PeersCommand } from "../peers/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
 import type { WitnessLink } from "./yield-to-witness.ts"
 import type { AnnouncerCommand } from "./messages.ts"
-import type { Decided } from "./service.ts"
+import type { DecisionResult } from "./service.ts"
 
-/** What the announcer is given when it starts: its settings, and whom it talks to. */
+/** The announcer's settings, and the actors that it sends to. */
 export interface AnnouncerConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "recordEvent" | "reportConfiguration">
@@ -21,25 +21,25 @@ export interface AnnouncerConfig {
   readonly layer2: ActorRef<Layer2Command>
   readonly peers: ActorRef<PeersCommand>
   readonly reports: ActorRef<ReportsCommand>
-  /** Absent: nobody writes down what happened. */
+  /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
-  /** Keeps each accepted configuration and what the threads were told, and gives it to the next incarnation. */
+  /** Keeps the accepted configuration and the layer 2 table across restarts of the announcer. */
   readonly keeper: ActorRef<{ readonly kind: "accepted"; readonly snapshot: Snapshot } | Layer2Table>
-  /** Who speaks BGP. Absent: this speaker itself. */
+  /** The BGP backend. Absent for native BGP. */
   readonly mode?: "frr" | "frr-k8s"
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
-  /** Absent: there is none. */
+  /** Absent if no witness is configured. */
   readonly witness?: WitnessLink
-  /** Absent: nobody listens on the wire to what others claim. */
+  /** The settings of fast fail-over and conflict detection. Absent if both are off. */
   readonly wire?: { readonly liveness: boolean; readonly strangers: "defend" | "cease" }
-  /** How long gossip that has just begun may take to hear of the other speakers. */
+  /** How long elections wait for a complete member list after gossip starts. */
   readonly settleMs: number
 }
 
-/** All that the announcer hears: from others, from the actors of its Services, and from itself. */
-export type Message = AnnouncerCommand | Decided | Resync | Own
-type Own =
+/** All messages of the announcer, including those from its children and timers. */
+export type AnnouncerMessage = AnnouncerCommand | DecisionResult | Resync | InternalMessage
+type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   | { readonly kind: "evaluate-due" }
   /** Endpoints that did not count yet count now. */
@@ -47,8 +47,8 @@ type Own =
   | { readonly kind: "flush" }
   | { readonly kind: "check-versions" }
   | { readonly kind: "settle" }
-  /** Time to say why this node is not in the ring yet. `said`: what the log has of it. */
-  | { readonly kind: "joining-due"; readonly said?: string }
+  /** Logs what blocks the join, unless it equals `lastLogged`. */
+  | { readonly kind: "joining-due"; readonly lastLogged?: string }
   | { readonly kind: "claims-due" }
   | { readonly kind: "witness-due" }
   | { readonly kind: "reports-due" }

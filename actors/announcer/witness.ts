@@ -1,35 +1,35 @@
 import type { Member } from "../../cluster/messages.ts"
 import type { WitnessCommand, WitnessReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { toYield, type OnSplit, settleAfterMs } from "./yield-to-witness.ts"
-import type { Layer2 } from "./layer2-table.ts"
+import { selectAddressesToYield, type SplitBrainAction, settleAfterMs } from "./yield-to-witness.ts"
+import type { Layer2Publication } from "./layer2-table.ts"
 
-/** What the witness has found and was told, and which addresses this node leaves to others because of that. */
-export interface Witness {
+/** The last exchange with the witness, and the addresses that this node yields as a result. */
+export interface WitnessExchange {
   readonly report: WitnessReport | undefined
-  readonly told: WitnessCommand | undefined
+  readonly lastSent: WitnessCommand | undefined
   /** Addresses that this node leads, and leaves to another node with a newer claim. */
   readonly yielded: ReadonlySet<string>
-  /** Since when gossip reaches the nodes that announce the same, by address and node. */
+  /** Since when each conflicting node has been alive in gossip, by address and node. */
   readonly reachedSince: ReadonlyMap<string, number>
 }
 
-export const nothingWitnessed: Witness = {
+export const initialWitnessExchange: WitnessExchange = {
   report: undefined,
-  told: undefined,
+  lastSent: undefined,
   yielded: new Set(),
   reachedSince: new Map(),
 }
 
 /**
- * Which addresses this node leaves to others; asked whenever the witness or gossip has news. `yielded` stays the same object
- * when it does not change. `dueMs`: when to ask again although there is no news; infinity: never.
+ * Recomputes the yielded addresses. An unchanged set keeps its identity. `dueMs` is the time of the next check, or
+ * infinity.
  */
 export function withYielded(
-  witness: Witness,
-  by: { readonly self: string; readonly onSplit: OnSplit; readonly members: ReadonlyMap<string, Member> },
+  witness: WitnessExchange,
+  by: { readonly self: string; readonly onSplit: SplitBrainAction; readonly members: ReadonlyMap<string, Member> },
   nowMs: number,
-): { readonly next: Witness; readonly dueMs: number } {
+): { readonly next: WitnessExchange; readonly dueMs: number } {
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
@@ -38,7 +38,7 @@ export function withYielded(
     const pair = `${ip} ${node}`
     since.set(pair, witness.reachedSince.get(pair) ?? nowMs)
   }
-  const yielded = toYield(witness.yielded, conflicts, {
+  const yielded = selectAddressesToYield(witness.yielded, conflicts, {
     self: by.self,
     onSplit: by.onSplit,
     reachedMs({ ip, node }) {
@@ -53,18 +53,22 @@ export function withYielded(
   }
 }
 
-export function logYielded(before: Witness, { yielded, report }: Witness, log: Log): void {
+/** Logs the addresses that this node starts or stops yielding. */
+export function logYielded(before: WitnessExchange, { yielded, report }: WitnessExchange, log: Log): void {
   for (const ip of yielded.difference(before.yielded)) {
     const { node, epoch } = report?.conflicts.find((conflict) => conflict.ip === ip) ?? {}
-    log.warn("address is left to a node with a newer claim", { event: "leftByWitness", ip, node, epoch })
+    log.warn("yielding the address to a node with a newer claim", { event: "leftByWitness", ip, node, epoch })
   }
   for (const ip of before.yielded.difference(yielded)) {
-    log.info("address is not left to another node any more", { event: "backByWitness", ip })
+    log.info("no longer yielding the address", { event: "backByWitness", ip })
   }
 }
 
-/** What this node announces, for the witness. Undefined: the layer 2 thread was told nothing yet. */
-export function announcedTo(witness: Witness, { table, report }: Layer2): WitnessCommand | undefined {
+/** Builds the command that lists this node's addresses for the witness. Returns undefined before the first table. */
+export function buildWitnessCommand(
+  witness: WitnessExchange,
+  { table, report }: Layer2Publication,
+): WitnessCommand | undefined {
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []
   const yielded = new Set(report?.wire?.yielded)
@@ -72,7 +76,7 @@ export function announcedTo(witness: Witness, { table, report }: Layer2): Witnes
   return {
     kind: "announced",
     macs,
-    // Without an interface that can answer nothing is announced, whatever the table says.
+    // A node without a usable interface announces nothing.
     claim: macs.length === 0 ? [] : [...new Set([...answered, ...(report?.wire?.taken ?? [])])].sort(),
     watch: [...witness.yielded],
   }

@@ -3,37 +3,35 @@ import type { WitnessCommand, WitnessConflict } from "../../cluster/witness/mess
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
- * What this node does when the witness shows that another node announces the same address. `report`: people are told.
- * `settle`: if gossip has reached the other node all the while, no wire is cut, and the node with the older claim
- * stops; nodes that are cut off from each other both go on, each for its side. `fence`: the node with the older claim
- * stops in every case.
+ * The reaction when the witness shows that two nodes announce one address.
+ * - `report`: only report it.
+ * - `settle`: the older claim yields if the nodes reach each other by gossip. In a partition, both keep announcing.
+ * - `fence`: the older claim always yields.
  */
-export type OnSplit = "report" | "settle" | "fence"
-export const onSplitChoices: readonly OnSplit[] = ["report", "settle", "fence"]
+export type SplitBrainAction = "report" | "settle" | "fence"
+/** The valid reactions to a split brain. */
+export const splitBrainActions: readonly SplitBrainAction[] = ["report", "settle", "fence"]
 
 export interface WitnessLink {
   readonly ref: ActorRef<WitnessCommand>
-  readonly onSplit: OnSplit
+  readonly onSplit: SplitBrainAction
 }
 
-interface LeavingBy {
+interface YieldContext {
   readonly self: string
-  readonly onSplit: OnSplit
-  /** For how long gossip has reached that node since the conflict was seen first. Undefined: it does not. */
+  readonly onSplit: SplitBrainAction
+  /** Returns how long the other node has been alive in gossip during the conflict, or undefined if it is not alive. */
   readonly reachedMs: (conflict: WitnessConflict) => number | undefined
 }
 
-/**
- * Right after a cut, gossip still calls the nodes behind it alive. It notices later the more nodes there are; this is
- * long enough.
- */
+/** Longer than gossip needs to detect a partition. */
 export const settleAfterMs = 20_000
 
-/** The addresses that this node leads, and leaves to another node because of the witness. */
-export function toYield(
+/** Returns the addresses that this node leads but yields to a newer claim at the witness. */
+export function selectAddressesToYield(
   before: ReadonlySet<string>,
   conflicts: readonly WitnessConflict[],
-  { self, onSplit, reachedMs }: LeavingBy,
+  { self, onSplit, reachedMs }: YieldContext,
 ): ReadonlySet<string> {
   const yielded = conflicts.filter((conflict) => {
     const reached = reachedMs(conflict)

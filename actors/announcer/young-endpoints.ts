@@ -1,5 +1,5 @@
 import type { EndpointFacts } from "../../config/facts.ts"
-import { isReady, nodesOf, servable } from "../../decisions/announcement/endpoints.ts"
+import { isEndpointReady, endpointNodes, servingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /*
  * kube-proxy learns of an endpoint when the speakers do, and needs up to a second for its rules, or more on a busy node. With
@@ -25,12 +25,12 @@ export function countEndpoints(
   before: { readonly counted: EndpointFacts | undefined; readonly young: YoungEndpoints | undefined },
   nowMs: number,
 ): { readonly counted: EndpointFacts; readonly young?: YoungEndpoints } {
-  const known = nodesOf(servable(before.counted))
-  const established = servable(all).filter(({ nodeName = "" }) => known.has(nodeName))
+  const known = endpointNodes(servingEndpoints(before.counted))
+  const established = servingEndpoints(all).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: all }
-  const waitMs = established.some(isReady) ? delayMs : shortDelayMs
+  const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
   const sinceMs = new Map(
-    [...nodesOf(servable(all)).difference(known)]
+    [...endpointNodes(servingEndpoints(all)).difference(known)]
       .map((node) => [node, before.young?.sinceMs.get(node) ?? nowMs] as const)
       .filter(([, atMs]) => nowMs < atMs + waitMs),
   )

@@ -1,8 +1,12 @@
-import { describeBgp } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
-import { successorIn } from "../../decisions/announcement/layer2.ts"
-import { describeService, type ServiceDecision, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import { type Protocol, announcedAddresses } from "../../decisions/announcement/transition.ts"
+import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { findSuccessor } from "../../decisions/announcement/layer2.ts"
+import {
+  describeServiceReason,
+  type ServiceDecision,
+  type ServiceVerdict,
+} from "../../decisions/announcement/service.ts"
+import { type AnnouncementProtocol, announcedAddresses } from "../../decisions/announcement/transition.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AnnouncementChanged } from "./messages.ts"
 
@@ -17,11 +21,11 @@ export const announcementEntries = ({ before, after, ...decided }: AnnouncementC
     return announcementEntry(change, decided) ?? []
   })
 
-const protocols: readonly Protocol[] = ["bgp", "layer2"]
+const protocols: readonly AnnouncementProtocol[] = ["bgp", "layer2"]
 
 /** The addresses that a node announces with one protocol, before and after a decision. Undefined means none. */
 interface Change {
-  readonly protocol: Protocol
+  readonly protocol: AnnouncementProtocol
   readonly before: readonly string[] | undefined
   readonly after: readonly string[] | undefined
 }
@@ -39,12 +43,15 @@ export function announcementEntry(
 }
 
 const leaderIn = (decision: ServiceDecision, nodeName: string): string | undefined =>
-  decision.kind === "considered" ? successorIn(decision.layer2, nodeName) : undefined
+  decision.kind === "considered" ? findSuccessor(decision.layer2, nodeName) : undefined
 
 /** Describes a verdict's reasons for one protocol in one line. */
-export function describeAnnouncementReasons({ decision, because }: ServiceVerdict, protocol: Protocol): string {
-  if (decision.kind !== "considered") return because.map(describeService).join("; ")
-  if (protocol === "bgp") return decision.bgp.because.map(describeBgp).join("; ")
+export function describeAnnouncementReasons(
+  { decision, because }: ServiceVerdict,
+  protocol: AnnouncementProtocol,
+): string {
+  if (decision.kind !== "considered") return because.map(describeServiceReason).join("; ")
+  if (protocol === "bgp") return decision.bgp.because.map(describeBgpReason).join("; ")
   const reasons = decision.layer2.because.filter(({ rule }) => rule !== "interfaces")
   return reasons.map(summarizeLayer2).join("; ")
 }
@@ -53,7 +60,7 @@ const maxCandidates = 3
 
 /** Summarizes an election as leader and standbys. `troupe explain` shows the scores and hashes. */
 function summarizeLayer2(reason: Layer2Reason): string {
-  if (reason.rule !== "election") return describeLayer2(reason)
+  if (reason.rule !== "election") return describeLayer2Reason(reason)
   const names = reason.candidates.map(({ node }) => node)
   const [leader, ...standbys] = names.slice(0, maxCandidates)
   const more = names.length > maxCandidates ? " and others" : ""

@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Protocol } from "../../decisions/announcement/transition.ts"
+import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 
 /** One event in the history of a controller or speaker. */
 export type HistoryEntry = {
@@ -38,13 +38,13 @@ type AnnouncementEntry =
       readonly what: "announcement-begun"
       readonly service: ServiceKey
       readonly ips: readonly string[]
-      readonly protocol: Protocol
+      readonly protocol: AnnouncementProtocol
     }
   | {
       readonly what: "announcement-ended"
       readonly service: ServiceKey
       readonly ips: readonly string[]
-      readonly protocol: Protocol
+      readonly protocol: AnnouncementProtocol
       /** The new leader, if any. This node keeps answering until the new leader announces the address. */
       readonly to?: string
     }

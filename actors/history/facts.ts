@@ -6,7 +6,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { SharedAddress } from "../../decisions/announcement/candidates.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { canServe, isReady } from "../../decisions/announcement/endpoints.ts"
+import { canServe, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { noSpread } from "../../decisions/announcement/spread.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
@@ -157,7 +157,7 @@ function endpointFact({ key, endpoints }: EndpointFacts): EndpointFacts {
   const kinds = Map.groupBy(serving, ({ nodeName = "", addresses }) => `${nodeName} ${addresses.length > 0}`)
   const inOrder = [...kinds.keys()]
     .sort()
-    .flatMap((kind) => kinds.get(kind)?.find(isReady) ?? kinds.get(kind)?.[0] ?? [])
+    .flatMap((kind) => kinds.get(kind)?.find(isEndpointReady) ?? kinds.get(kind)?.[0] ?? [])
   return {
     key,
     endpoints: inOrder.map(({ addresses, nodeName, ready }) =>

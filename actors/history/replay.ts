@@ -12,7 +12,11 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { decideService } from "../../decisions/announcement/service.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
-import { type Protocol, announcedAddresses, move } from "../../decisions/announcement/transition.ts"
+import {
+  type AnnouncementProtocol,
+  announcedAddresses,
+  applyDecision,
+} from "../../decisions/announcement/transition.ts"
 import { addressEntry } from "./addresses.ts"
 import { announcementEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
@@ -77,7 +81,7 @@ const isSame = (was: Decision, now: ReplayDifference["now"]): boolean =>
   isDeepStrictEqual({ ...was, because: "", overwrittenBy: "" }, { ...now, because: "", overwrittenBy: "" })
 
 function replayAnnouncement(
-  entry: Extract<Decision, { readonly protocol: Protocol }>,
+  entry: Extract<Decision, { readonly protocol: AnnouncementProtocol }>,
   facts: FactStore,
 ): HistoryEntry | Unchanged | undefined {
   const { atMs, service: key, protocol, ips } = entry
@@ -87,7 +91,7 @@ function replayAnnouncement(
   const verdict = decideService(on.service, on.endpoints, on.view, on)
   const { decision } = verdict
   const chosen = decision.kind === "considered" ? decision[protocol].decision.kind : "withhold"
-  const after = announcedAddresses(move(undefined, decision).after, protocol)
+  const after = announcedAddresses(applyDecision(undefined, decision).after, protocol)
   const change = { protocol, before, after: chosen === "undecided" ? before : after }
   return (
     announcementEntry(change, { atMs, service: key, verdict, on }) ?? {

@@ -5,20 +5,20 @@ import { bfdKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.
 import type { Paths, SessionReport } from "../session/messages.ts"
 
 /** The BFD session of each peer that has one, by the peer's name. */
-export type WatchedPaths = ReadonlyMap<string, DesiredBfdSession>
+export type BfdSessionsByPeer = ReadonlyMap<string, DesiredBfdSession>
 
-/** By the peer's name: the link-local address that its BGP session has found on the link, if it has no other. */
-export type FoundRouters = ReadonlyMap<string, string>
+/** The discovered link-local address of each unnumbered peer, by peer name. */
+export type DiscoveredRouters = ReadonlyMap<string, string>
 
 /**
- * The peers of this node whose path BFD watches. An unnumbered peer has no address until BGP has found the router. An
- * internal peer may be several hops away, as in FRR; an external peer is on the link unless its BGPPeer says otherwise.
+ * Returns the BFD session of each peer with a profile. An unnumbered peer has none until its address is discovered. As
+ * in FRR, an iBGP peer may be several hops away, and an eBGP peer only with `ebgpMultiHop`.
  */
-export function watchedPaths(
+export function selectBfdSessions(
   peers: readonly Peer[],
   labels: Readonly<Record<string, string>>,
-  found: FoundRouters,
-): WatchedPaths {
+  found: DiscoveredRouters,
+): BfdSessionsByPeer {
   const watched = new Map<string, DesiredBfdSession>()
   for (const { name, session, bfd, nodeSelectors, multihop = false } of peers) {
     const { sourceAddress, interface: device, vrf, myASN, peerASN } = session
@@ -39,25 +39,25 @@ export function watchedPaths(
   return watched
 }
 
-/** Adds the routers that BGP has found. A lost session takes none away: BFD has to say when the router is back. */
-export function foundRouters(known: FoundRouters, sessions: readonly SessionReport[]): FoundRouters {
-  const news = sessions.flatMap(({ name, transport: { interface: device, remote } }) =>
+/** Adds newly discovered addresses. They stay when a BGP session goes down, so that BFD detects the router's return. */
+export function addDiscoveredRouters(known: DiscoveredRouters, sessions: readonly SessionReport[]): DiscoveredRouters {
+  const discovered = sessions.flatMap(({ name, transport: { interface: device, remote } }) =>
     device !== undefined && remote.address !== device && known.get(name) !== remote.address
       ? [[name, remote.address] as const]
       : [],
   )
-  return news.length === 0 ? known : new Map([...known, ...news])
+  return discovered.length === 0 ? known : new Map([...known, ...discovered])
 }
 
-/** Peers that differ only in their port share one BFD session, with the profile of the first. */
-export function bfdSessionsOf(watched: WatchedPaths): readonly DesiredBfdSession[] {
+/** Returns the distinct BFD sessions. Peers that differ only in their port share one, with the profile of the first. */
+export function bfdSessionsOf(watched: BfdSessionsByPeer): readonly DesiredBfdSession[] {
   const byKey = new Map<string, DesiredBfdSession>()
   for (const session of watched.values()) if (!byKey.has(bfdKey(session))) byKey.set(bfdKey(session), session)
   return [...byKey.values()]
 }
 
-/** What the BGP thread needs to know of each path. A peer is left out until BFD has reported its session. */
-export function pathsOf(watched: WatchedPaths, report: BfdReport | undefined): Paths {
+/** Returns the BFD state of each peer for the BGP thread. A peer is absent until BFD has reported its session. */
+export function bfdStatesOf(watched: BfdSessionsByPeer, report: BfdReport | undefined): Paths {
   const byKey = new Map(report?.sessions.map((session) => [session.key, session]))
   const paths = [...watched].flatMap(([name, desired]) => {
     const session = byKey.get(bfdKey(desired))

@@ -12,10 +12,10 @@ export type PeerChange =
     }
 
 /**
- * Which sessions begin and end, as MetalLB counts them: other settings make another session, whose old one was removed
- * from the configuration. `configured`: names of all BGPPeers there are, for this node or not.
+ * Returns the added and removed sessions. As in MetalLB, changed settings count as a removal and an addition.
+ * `configured` has the names of all BGPPeers, for any node.
  */
-export function peerChanges(before: PeerList, after: PeerList, configured: ReadonlySet<string>): readonly PeerChange[] {
+export function diffPeers(before: PeerList, after: PeerList, configured: ReadonlySet<string>): readonly PeerChange[] {
   const wanted = new Map(after.map((peer) => [peer.name, peer]))
   const known = new Map(before.map((peer) => [peer.name, peer]))
   const same = (a: PeerList[number], b: PeerList[number] | undefined) => isDeepStrictEqual(a.session, b?.session)
@@ -31,7 +31,7 @@ export function peerChanges(before: PeerList, after: PeerList, configured: Reado
   return [...removed, ...added]
 }
 
-/** MetalLB's lines; an unnumbered peer goes by its interface. */
+/** Logs a change with MetalLB's messages. An unnumbered peer is named by its interface. */
 export function logPeerChange(log: Log, change: PeerChange): void {
   const { kind, name, address: peer } = change
   if (kind === "added") return log.info("peer configured, starting BGP session", { event: "peerAdded", peer, name })

@@ -11,15 +11,15 @@ import type { BgpReport, PeerList, PrefixRoutes, SessionReport } from "../sessio
  *                                 └── peers ──► reports
  */
 
-/** What the actor of BGP peers hears. */
+/** The messages of `/speaker/peers`. */
 export type PeersCommand =
-  | Advertise
+  | RoutesUpdate
   | Resync
-  /** A new incarnation of a thread, which knows nothing. */
+  /** The thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: BgpThread }
   | { readonly kind: "thread-ended"; readonly thread: BgpThread }
-  /** What the BGP thread was told before this actor began: holds until the announcer says more. */
-  | { readonly kind: "last-told"; readonly saved: SavedState<PeerList, string, PrefixRoutes> }
+  /** The desired state from before a restart. It applies until the announcer sends an update. */
+  | { readonly kind: "restore"; readonly saved: SavedState<PeerList, string, PrefixRoutes> }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<PeersStatus> }
   | BgpReport
@@ -28,35 +28,35 @@ export type PeersCommand =
 export type BgpThread = "bgp" | "bfd"
 
 /** Updates the routes of this node, by prefix. */
-export interface Advertise {
+export interface RoutesUpdate {
   readonly kind: "advertise"
   readonly update: StateUpdate<BgpSettings, string, PrefixRoutes>
 }
 
 /** The facts that the sessions of this node are made from. */
 export interface BgpSettings {
-  /** The BGPPeers in force, for this node or not. */
+  /** The BGPPeers of the active configuration. */
   readonly peers: readonly Peer[]
-  /** Names of all BGPPeers there are, valid or not: for the reason why a session ends. */
+  /** The names of all BGPPeers, valid or not. They determine the logged reason for a removed session. */
   readonly configured: ReadonlySet<string>
-  /** Of this node. */
+  /** The labels of this node. */
   readonly labels: Readonly<Record<string, string>>
-  /** This node hands over what it announces. */
+  /** True if this node is drained, so that routes are withdrawn gracefully. */
   readonly drained: boolean
 }
 
-/** To `/speaker`: which threads are needed. */
-export interface Needed {
+/** Reports to `/speaker` which threads have to run. */
+export interface ThreadDemand {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
-  /** BFD watches the path to some peer. Absent: not known yet. */
+  /** True if a peer uses BFD. Absent if that is not known yet. */
   readonly bfd?: boolean
 }
 
-/** What the threads have reported last. */
+/** The last reports of the BGP and BFD threads. */
 export interface PeersStatus extends Pick<BgpReport, "listeners" | "kernel" | "problem"> {
   readonly sessions: readonly SessionReport[]
-  /** Of the peers whose path is watched; peers that differ in their port alone share one. */
+  /** The BFD sessions. Peers that differ only in their port share one. */
   readonly bfd: readonly BfdSessionReport[]
   /** Packets to BFD's ports that belong to no session, by reason. */
   readonly bfdDropped?: BfdReport["dropped"]

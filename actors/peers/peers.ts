@@ -10,16 +10,16 @@ import type { ReportsCommand } from "../reports/messages.ts"
 import type { BgpCommand, BgpReport, Paths, PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
 import {
   bfdSessionsOf,
-  type FoundRouters,
-  foundRouters,
-  pathsOf,
-  type WatchedPaths,
-  watchedPaths,
+  type DiscoveredRouters,
+  addDiscoveredRouters,
+  bfdStatesOf,
+  type BfdSessionsByPeer,
+  selectBfdSessions,
 } from "./bfd-paths.ts"
-import { logPeerChange, peerChanges } from "./changes.ts"
-import type { Advertise, BgpSettings, BgpThread, Needed, PeersCommand, PeersStatus } from "./messages.ts"
-import { desiredPeers, type Secrets } from "./sessions.ts"
-import { gist, type Sessions, sessionStates } from "./session-states.ts"
+import { logPeerChange, diffPeers } from "./changes.ts"
+import type { RoutesUpdate, BgpSettings, BgpThread, ThreadDemand, PeersCommand, PeersStatus } from "./messages.ts"
+import { desiredPeers, type SecretAccess } from "./sessions.ts"
+import { summarizeSessionStates, type SessionStates, buildSessionStates } from "./session-states.ts"
 
 export interface PeersConfig {
   readonly nodeName: string
@@ -27,11 +27,11 @@ export interface PeersConfig {
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
   readonly reports: ActorRef<ReportsCommand>
-  /** Absent: nobody writes down what happened. */
+  /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
-  /** Starts and ends the threads, and keeps what the BGP thread was told for the next incarnation of this actor. */
-  readonly keeper: ActorRef<Needed | PeersUpdate>
-  readonly secrets?: Secrets
+  /** Starts and stops the threads, and keeps the desired state across restarts of this actor. */
+  readonly keeper: ActorRef<ThreadDemand | PeersUpdate>
+  readonly secrets?: SecretAccess
 }
 
 type Message = PeersCommand | { readonly kind: "write-session-states" | "check-versions" }
@@ -42,20 +42,20 @@ interface PeersState {
   readonly advertised: Replica<BgpSettings, string, PrefixRoutes>
   /** The desired state of the BGP thread. */
   readonly desired: DesiredState<PeerList, string, PrefixRoutes>
-  /** Undefined: the announcer has said nothing yet, and the BFD thread goes on with what it does. */
-  readonly watched: WatchedPaths | undefined
-  readonly found: FoundRouters
+  /** Undefined before the announcer's first update. Until then the BFD thread keeps its sessions. */
+  readonly watched: BfdSessionsByPeer | undefined
+  readonly found: DiscoveredRouters
   readonly paths: Paths
   readonly bgp: BgpReport | undefined
   readonly bfd: BfdReport | undefined
-  /** What the API edge was given last, and how soon it is to be given more. */
-  readonly written: Sessions | undefined
+  /** The session states last written, and the delay of the scheduled write. */
+  readonly written: SessionStates | undefined
   readonly writeInMs: number | undefined
 }
 
 /**
- * What BGP peers are told: sessions, routes, and the paths that BFD watches. It lives apart from the announcer, so that
- * trouble with BGP delays no layer 2 fail-over.
+ * Owns the desired BGP sessions, routes and BFD sessions. It is separate from the announcer, so that a BGP failure does
+ * not delay a layer 2 fail-over.
  */
 export const peersActor: Actor<PeersConfig, PeersState, Message> = {
   kind: "peers",
@@ -79,12 +79,12 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
     switch (message.kind) {
       case "advertise":
         return advertise(state, message, context)
-      case "last-told":
+      case "restore":
         if (state.desired.isPublished) return state
         state.desired.restore(message.saved)
         publish(state, state.desired.commit(message.saved.header), context)
-        tellNeeded(state, context)
-        return writeSoon(state, context)
+        publishThreadDemand(state, context)
+        return scheduleWrite(state, context)
       case "resync":
         publish(state, state.desired.fullUpdate(), context)
         return state
@@ -92,7 +92,7 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
         publish(state, state.desired.versionCheck(), context)
         return state
       case "thread-started":
-        return threadStarted(
+        return onThreadStarted(
           { ...state, running: new Set([...state.running, message.thread]) },
           message.thread,
           context,
@@ -100,16 +100,19 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
       case "thread-ended":
         return { ...state, running: new Set([...state.running].filter((thread) => thread !== message.thread)) }
       case "bgp-report":
-        tellProblem(state, message.problem, context)
+        reportFrrError(state, message.problem, context)
         context.send(state.config.reports, { kind: "sessions", sessions: message.sessions })
         if (state.config.history !== undefined) context.send(state.config.history, message)
-        return writeSoon(
-          watch({ ...state, bgp: message, found: foundRouters(state.found, message.sessions) }, context),
+        return scheduleWrite(
+          publishBfdSessions(
+            { ...state, bgp: message, found: addDiscoveredRouters(state.found, message.sessions) },
+            context,
+          ),
           context,
         )
       case "bfd-report":
         if (state.config.history !== undefined) context.send(state.config.history, message)
-        return writeSoon(tellPaths({ ...state, bfd: message }, context), context)
+        return scheduleWrite(publishBfdStates({ ...state, bfd: message }, context), context)
       case "write-session-states":
         return writeSessionStates(state)
       case "reports-started":
@@ -124,7 +127,7 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
   },
 }
 
-function advertise(state: PeersState, { update }: Advertise, context: Context<Message>): PeersState {
+function advertise(state: PeersState, { update }: RoutesUpdate, context: Context<Message>): PeersState {
   const { advertised, desired, config } = state
   const restored = advertised.header === undefined ? [...desired.entries.keys()] : []
   const previous = advertised.apply(update, context)
@@ -134,10 +137,10 @@ function advertise(state: PeersState, { update }: Advertise, context: Context<Me
   const before = desired.header
   const peers = desiredPeers(settings, config.nodeName, config.secrets)
   publish(state, desired.commit(peers), context)
-  if (desired.header === before) return watch(state, context)
-  for (const change of peerChanges(before ?? [], peers, settings.configured)) logPeerChange(context.log, change)
-  tellNeeded(state, context)
-  return watch(writeSoon(state, context), context)
+  if (desired.header === before) return publishBfdSessions(state, context)
+  for (const change of diffPeers(before ?? [], peers, settings.configured)) logPeerChange(context.log, change)
+  publishThreadDemand(state, context)
+  return publishBfdSessions(scheduleWrite(state, context), context)
 }
 
 function publish(
@@ -157,34 +160,34 @@ function sendFullState({ desired }: PeersState, to: ActorRef<PeersUpdate>, conte
   if (update !== undefined) context.send(to, { kind: "peers-update", update })
 }
 
-function tellNeeded({ config, desired, watched }: PeersState, context: Context<Message>): void {
+function publishThreadDemand({ config, desired, watched }: PeersState, context: Context<Message>): void {
   const hasPeers = (desired.header?.length ?? 0) > 0
   context.send(config.keeper, { kind: "bgp-needed", hasPeers, ...(watched && { bfd: watched.size > 0 }) })
 }
 
-/** Tells the BFD thread whose paths it watches, if that has changed. */
-function watch(state: PeersState, context: Context<Message>): PeersState {
+/** Sends the desired sessions to the BFD thread if they changed. */
+function publishBfdSessions(state: PeersState, context: Context<Message>): PeersState {
   const { found, config, running } = state
   const advertised = state.advertised.header
   if (advertised === undefined) return state
-  const watched = watchedPaths(advertised.peers, advertised.labels, found)
+  const watched = selectBfdSessions(advertised.peers, advertised.labels, found)
   if (isDeepStrictEqual(watched, state.watched)) return state
   const next = { ...state, watched }
   if (running.has("bfd")) context.send(config.bfd, { kind: "sessions", sessions: bfdSessionsOf(watched) })
-  tellNeeded(next, context)
-  return tellPaths(next, context)
+  publishThreadDemand(next, context)
+  return publishBfdStates(next, context)
 }
 
-/** Tells the BGP thread how the watched paths stand, if that has changed. */
-function tellPaths(state: PeersState, context: Context<Message>): PeersState {
-  const paths = pathsOf(state.watched ?? new Map(), state.bfd)
+/** Sends the BFD states to the BGP thread if they changed. */
+function publishBfdStates(state: PeersState, context: Context<Message>): PeersState {
+  const paths = bfdStatesOf(state.watched ?? new Map(), state.bfd)
   if (isDeepStrictEqual(paths, state.paths)) return state
   if (state.running.has("bgp")) context.send(state.config.bgp, { kind: "paths", paths })
   return { ...state, paths }
 }
 
-/** A new thread knows nothing: it is told everything. */
-function threadStarted(state: PeersState, thread: BgpThread, context: Context<Message>): PeersState {
+/** Sends a started or restarted thread its full state. */
+function onThreadStarted(state: PeersState, thread: BgpThread, context: Context<Message>): PeersState {
   const { config, paths, watched } = state
   if (thread === "bfd") {
     context.send(config.bfd, { kind: "subscribe", subscriber: context.self })
@@ -197,17 +200,17 @@ function threadStarted(state: PeersState, thread: BgpThread, context: Context<Me
   return state
 }
 
-/** That FRR does not do what it is told is said where people look, once for as long as it is so. */
-function tellProblem({ config, bgp }: PeersState, problem: string | undefined, context: Context<Message>): void {
+/** Reports a change of FRR's error in the log and the ConfigurationState. A new error also causes an Event. */
+function reportFrrError({ config, bgp }: PeersState, problem: string | undefined, context: Context<Message>): void {
   if (problem === bgp?.problem) return
   const { api, nodeName } = config
   const report = { component: "speaker", nodeName, about: "frr" } as const
   if (problem === undefined) {
-    context.log.info("FRR does again what it is told", { op: "reload" })
+    context.log.info("FRR applied the configuration", { op: "reload" })
     api.reportConfiguration({ ...report, condition: { status: "True", reason: "Reconciled", message: "" } })
     return
   }
-  context.log.error("FRR does not do what it is told", { op: "reload", error: problem })
+  context.log.error("FRR did not apply the configuration", { op: "reload", error: problem })
   const message = `configuration error: ${problem}`
   api.reportConfiguration({ ...report, condition: { status: "False", reason: "ConfigurationError", message } })
   api.recordNodeEvent({
@@ -229,23 +232,26 @@ const statusOf = ({ bgp, bfd }: PeersState): PeersStatus =>
     problem: bgp?.problem,
   })
 
-/** That a session came up or was lost is written soon. Its tries to connect come and go: they are written now and then. */
-const soonMs = 1_000
-const laterMs = 10_000
+/** A session that goes up or down is written after the short delay, a connection attempt after the long one. */
+const shortWriteDelayMs = 1_000
+const longWriteDelayMs = 10_000
 
-/** Nothing is written before it is known which sessions there are. */
-function writeSoon(state: PeersState, context: Context<Message>): PeersState {
+/** Schedules a write of the BGPSessionStates if they changed and the peers are known. */
+function scheduleWrite(state: PeersState, context: Context<Message>): PeersState {
   const states = statesOf(state)
   const { written, writeInMs } = state
   if (states === undefined || isDeepStrictEqual(states, written)) return state
-  const inMs = written !== undefined && isDeepStrictEqual(gist(states), gist(written)) ? laterMs : soonMs
+  const inMs =
+    written !== undefined && isDeepStrictEqual(summarizeSessionStates(states), summarizeSessionStates(written))
+      ? longWriteDelayMs
+      : shortWriteDelayMs
   if (writeInMs !== undefined && writeInMs <= inMs) return state
   context.timers.set("write-session-states", inMs, { kind: "write-session-states" })
   return { ...state, writeInMs: inMs }
 }
 
-const statesOf = ({ desired: { header: peers }, bgp, watched, bfd }: PeersState): Sessions | undefined =>
-  peers && sessionStates(peers, bgp?.sessions ?? [], watched, bfd?.sessions ?? [])
+const statesOf = ({ desired: { header: peers }, bgp, watched, bfd }: PeersState): SessionStates | undefined =>
+  peers && buildSessionStates(peers, bgp?.sessions ?? [], watched, bfd?.sessions ?? [])
 
 function writeSessionStates(state: PeersState): PeersState {
   const sessions = statesOf(state)

@@ -2,9 +2,9 @@ import type { DesiredSessionStates, SessionState } from "../../config/cluster-ap
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { bfdKey, type BfdSessionReport } from "../bfd/messages.ts"
 import type { PeerList, SessionReport } from "../session/messages.ts"
-import type { WatchedPaths } from "./bfd-paths.ts"
+import type { BfdSessionsByPeer } from "./bfd-paths.ts"
 
-export type Sessions = DesiredSessionStates["sessions"]
+export type SessionStates = DesiredSessionStates["sessions"]
 
 const bgpStatuses = {
   idle: "Idle",
@@ -22,19 +22,22 @@ const bfdStatuses = {
   "admin-down": "adminDown",
 } as const satisfies Record<BfdSessionReport["state"], SessionState["bfdStatus"]>
 
-/** For BGPSessionState. Each wanted session is listed, reported or not: a thread that starts again takes none away. */
-export function sessionStates(
+/**
+ * Returns the BGPSessionState of each desired session. A session without a report is Idle, so a thread restart deletes
+ * no object.
+ */
+export function buildSessionStates(
   peers: PeerList,
   reports: readonly SessionReport[],
-  watched: WatchedPaths | undefined,
+  watched: BfdSessionsByPeer | undefined,
   bfd: readonly BfdSessionReport[],
-): Sessions {
+): SessionStates {
   const byName = new Map(reports.map((report) => [report.name, report]))
   return new Map(
     peers.map(({ name, session: { address, vrf } }) => {
-      const { state = "idle", sinceMs, lastError, bfd: told } = byName.get(name) ?? {}
+      const { state = "idle", sinceMs, lastError, bfd: reportedBfd } = byName.get(name) ?? {}
       const path = watched?.get(name)
-      const seen = told ?? (path === undefined ? undefined : bfd.find(({ key }) => key === bfdKey(path))?.state)
+      const seen = reportedBfd ?? (path === undefined ? undefined : bfd.find(({ key }) => key === bfdKey(path))?.state)
       const status: SessionState = omitUndefined({
         peer: address,
         vrf,
@@ -48,6 +51,6 @@ export function sessionStates(
   )
 }
 
-/** What somebody may be waiting for: whether sessions are up, not each try to connect. */
-export const gist = (sessions: Sessions): unknown =>
+/** Reduces session states to whether they are up, for comparison. */
+export const summarizeSessionStates = (sessions: SessionStates): unknown =>
   [...sessions].map(([name, { bgpStatus, bfdStatus }]) => [name, bgpStatus === "Established", bfdStatus])

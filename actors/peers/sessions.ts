@@ -6,16 +6,16 @@ import type { BgpSettings } from "./messages.ts"
 import { routerIdOf } from "./router-id.ts"
 
 /**
- * Who reads the Secrets of passwords. `read-there`: whoever speaks BGP for us, by their names. `only-there`: likewise, and
- * they are not in our namespace.
+ * The reader of password Secrets. `read-here`: this speaker. `read-there`: the BGP backend, by name. `only-there`: the
+ * backend, and the Secrets are not in this namespace.
  */
-export type Secrets = "read-here" | "read-there" | "only-there"
+export type SecretAccess = "read-here" | "read-there" | "only-there"
 
-/** Every peer that this node has a session with. */
+/** Returns the peers that select this node, with their session settings. */
 export function desiredPeers(
   { peers, labels, drained }: Pick<BgpSettings, "peers" | "labels" | "drained">,
   nodeName: string,
-  secrets: Secrets = "read-here",
+  secrets: SecretAccess = "read-here",
 ): PeerList {
   return (
     peers
@@ -34,7 +34,7 @@ export function desiredPeers(
   )
 }
 
-/** The settings as the session needs them: with the text of its secrets. */
+/** Returns the session settings with the secrets in plain text. */
 function sessionOf({ password, authentication, ...settings }: PeerSession, nodeName: string): SessionSettings {
   return omitUndefined({
     ...settings,
@@ -44,14 +44,14 @@ function sessionOf({ password, authentication, ...settings }: PeerSession, nodeN
   })
 }
 
-/** The password as a text, and no longer by name. */
+/** Removes the reference to the password Secret, and keeps the password. */
 function withText(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { passwordSecret: _, ...frr } = peer.frr
   return { ...peer, frr }
 }
 
-/** The password by name alone, where there is a Secret. */
+/** Removes the password if the peer refers to a Secret. */
 function withReference(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { passwordUnread: _, session, ...rest } = peer

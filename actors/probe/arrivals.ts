@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AboutService, KnownService } from "../announcer/about-service.ts"
+import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
 import type { HeardAsker } from "../layer2/askers.ts"
 import type { HeardRequests, Layer2Command } from "../layer2/messages.ts"
 import { failed, pause, seen } from "./looking.ts"
@@ -17,7 +17,7 @@ const answerWithinMs = 500
 export async function lookAtArrivals<Message>(
   layer2: ActorRef<Layer2Command>,
   questions: readonly ArrivalQuestion[],
-  { known, members, nodes }: Pick<AboutService, "members" | "nodes"> & { readonly known: KnownService },
+  { known, members, nodes }: Pick<ServiceDetails, "members" | "nodes"> & { readonly known: ProbedService },
   context: Context<Message>,
 ): Promise<Observations["answers"]> {
   if (questions.length === 0) return {}
@@ -36,8 +36,8 @@ export async function lookAtArrivals<Message>(
 /** Leaves out other nodes: their speakers ask all the time, to hear whether this node answers. */
 export function clientsAmong(
   askers: readonly HeardAsker[],
-  members: AboutService["members"],
-  nodes: AboutService["nodes"],
+  members: ServiceDetails["members"],
+  nodes: ServiceDetails["nodes"],
 ): readonly ClientSeen[] {
   const macs = new Set([...members.values()].flatMap(({ mark }) => mark?.macs ?? []))
   const addresses = new Set<string>([

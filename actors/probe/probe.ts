@@ -2,7 +2,7 @@ import type { Observations, ProbeTargets, Question } from "../../diagnosis/obser
 import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
 import { describe } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AboutService, KnownService } from "../announcer/about-service.ts"
+import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
 import type { PeersCommand, PeersStatus } from "../peers/messages.ts"
@@ -28,7 +28,7 @@ interface ProbeState {
   readonly observer: ActorRef<Look> | undefined
 }
 
-type About = Omit<AboutService, "known"> & { readonly known: KnownService; readonly targets: ProbeTargets }
+type About = Omit<ServiceDetails, "known"> & { readonly known: ProbedService; readonly targets: ProbeTargets }
 
 /** A thread costs some 14 MB of memory. */
 const unneededMs = 60_000
@@ -73,8 +73,12 @@ async function answer(
   const { clock } = context.environment
   const { announcer, nodeName } = state.config
   const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
-  const make = (to: ActorRef<AboutService>): AnnouncerCommand => ({ kind: "about-service", key: service, replyTo: to })
-  const asked = await context.ask<AnnouncerCommand, AboutService>(announcer, make, knownWithinMs)
+  const make = (to: ActorRef<ServiceDetails>): AnnouncerCommand => ({
+    kind: "about-service",
+    key: service,
+    replyTo: to,
+  })
+  const asked = await context.ask<AnnouncerCommand, ServiceDetails>(announcer, make, knownWithinMs)
   const known = asked.ok ? asked.value.known : undefined
   if (asked.ok && known === undefined) return context.send(replyTo, { kind: "unknown-service" })
   const answers =

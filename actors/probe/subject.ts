@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ProbeTargets } from "../../diagnosis/observations.ts"
-import type { AboutService, KnownService } from "../announcer/about-service.ts"
+import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
 import type { SessionReport } from "../session/messages.ts"
 import type { AskedEndpoint, Leader, Subject } from "./messages.ts"
 
@@ -11,8 +11,8 @@ const maxPorts = 128
 
 /** All that may be looked at for the sake of one Service. */
 export function subjectOf(
-  known: KnownService,
-  { members, nodes }: Pick<AboutService, "members" | "nodes">,
+  known: ProbedService,
+  { members, nodes }: Pick<ServiceDetails, "members" | "nodes">,
   sessions: readonly SessionReport[],
   nodeName: string,
   targets: ProbeTargets,
@@ -37,10 +37,10 @@ export function subjectOf(
 }
 
 function leaderOf(
-  known: KnownService,
+  known: ProbedService,
   { leader: node = known.leader, interfaces }: ProbeTargets,
-  members: AboutService["members"],
-  nodes: AboutService["nodes"],
+  members: ServiceDetails["members"],
+  nodes: ServiceDetails["nodes"],
   nodeName: string,
 ): Leader | undefined {
   if (node === undefined) return undefined

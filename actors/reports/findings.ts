@@ -2,29 +2,29 @@ import { isDeepStrictEqual } from "node:util"
 import { type ClusterApi, mostFindings, type ServiceFinding } from "../../config/cluster-api.ts"
 import type { Log } from "../../supervision/actor.ts"
 
-/** What the controller was told last of what is wrong with Services. */
-export interface Reported {
+/** The last ServiceReport that was written. */
+export interface LastServiceReport {
   readonly findings: readonly ServiceFinding[]
   readonly atMs: number
-  /** Findings for which the last report had no room. */
+  /** The number of findings that did not fit. */
   readonly left: number
 }
 
-export const nothingReported: Reported = { findings: [], atMs: Number.NEGATIVE_INFINITY, left: 0 }
+export const noServiceReport: LastServiceReport = { findings: [], atMs: Number.NEGATIVE_INFINITY, left: 0 }
 
-/** The controller takes a report that is not renewed for the last word of a node that is gone. */
+/** The renewal interval. The controller ignores a report that is not renewed. */
 const reportAgainMs = 15_000
 
-/** Tells the controller what has changed, and what lasts every 15 seconds. It writes the conditions into the Services. */
+/** Writes the ServiceReport if the findings changed, and every 15 seconds while there are any. */
 export function reportFindings(
-  before: Reported,
+  before: LastServiceReport,
   all: readonly ServiceFinding[],
-  { self, nowMs, api, log }: Reporting,
-): Reported {
+  { self, nowMs, api, log }: ReportContext,
+): LastServiceReport {
   const findings = all.slice(0, mostFindings)
   const left = all.length - findings.length
   if (left > 0 && before.left === 0)
-    log.warn("something is wrong with more Services than are reported", {
+    log.warn("the ServiceReport is full; some affected Services are omitted", {
       event: "serviceReport",
       reported: findings.length,
       left,
@@ -35,7 +35,7 @@ export function reportFindings(
   return { findings, atMs: nowMs, left }
 }
 
-interface Reporting {
+interface ReportContext {
   readonly self: string
   readonly nowMs: number
   readonly api: Pick<ClusterApi, "reportServices">

@@ -4,20 +4,20 @@ import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
 import type { PeersUpdate, SessionReport } from "../session/messages.ts"
 
-/** Messages to the actor that tells people what this node does. It never answers, so no sender waits for it. */
+/** The messages of `/speaker/reports`. None has a reply. */
 export type ReportsCommand =
   | ServicesUpdate
   | PeersUpdate
   /** The state of the sessions with these peers. */
   | { readonly kind: "sessions"; readonly sessions: readonly SessionReport[] }
-  | Neighbours
-  /** As the layer 2 thread has told it. */
+  | NetworkState
+  /** Forwarded from the layer 2 thread. */
   | Layer2Happened
 
 /** Updates the Services that this node may announce. */
 export interface ServicesUpdate {
   readonly kind: "services"
-  readonly update: StateUpdate<ServicesHeader, ServiceKey, KnownService>
+  readonly update: StateUpdate<ServicesHeader, ServiceKey, ReportedService>
 }
 
 export interface ServicesHeader {
@@ -25,7 +25,8 @@ export interface ServicesHeader {
   readonly hasLayer2Table: boolean
 }
 
-export interface KnownService extends Pick<ServiceFacts, "uid" | "conditions"> {
+/** A Service, and how this node announces it. */
+export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"> {
   readonly ips: readonly string[]
   /** Absent: this node does not announce it by layer 2. */
   readonly layer2?: {
@@ -40,24 +41,27 @@ export interface KnownService extends Pick<ServiceFacts, "uid" | "conditions"> {
   }
 }
 
-/** What is known of other nodes that may announce the same addresses. */
-export interface Neighbours {
+/** The state of gossip, layer 2 and the witness from which findings are derived. */
+export interface NetworkState {
   readonly kind: "neighbours"
-  /** Members that gossip does not call dead. */
+  /** The members that are not dead in gossip. */
   readonly living: ReadonlySet<string>
-  /** Addresses that this node has left to another one, against the word of gossip. */
+  /** The addresses that this node leads according to gossip, and has yielded. */
   readonly yielded: readonly string[]
-  /** Addresses for which no answer is heard, each with the node that should answer. */
+  /** The addresses whose probes get no reply, each with its leader. */
   readonly unheard: ReadonlyMap<string, string>
-  /** How many requests for each address this node got, and how many it answered, since its layer 2 thread began. */
-  readonly asked: {
+  /**
+   * The requests and replies per address since the layer 2 thread started. The announcer updates these records in
+   * place.
+   */
+  readonly counters: {
     readonly requests: Readonly<Record<string, number>>
     readonly replies: Readonly<Record<string, number>>
   }
-  /** Of this node's interfaces. */
+  /** The MACs of this node's interfaces. */
   readonly macs: readonly string[]
-  /** What the witness says. */
+  /** The conflicts that the witness reports. */
   readonly conflicts: readonly WitnessConflict[]
-  /** Why this node hands over its addresses, in words. Absent: it does not, or its speaker ends. */
-  readonly handsOverBecause?: string
+  /** The reason why this node hands its addresses over. Absent if it does not, and during a shutdown. */
+  readonly handOverReason?: string
 }

@@ -5,14 +5,14 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { Replica } from "../../supervision/desired-state.ts"
 import type { PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
-import type { KnownService, ServicesHeader, ServicesUpdate } from "./messages.ts"
+import type { ReportedService, ServicesHeader, ServicesUpdate } from "./messages.ts"
 
 type Kind = DesiredServiceStatuses["kind"]
 type Sender = Pick<Context<never>, "send">
 
 /** Replicates the Services and routes of this node, and derives ServiceL2Status and ServiceBGPStatus from them. */
 export class ServiceStatuses {
-  readonly #services = new Replica<ServicesHeader, ServiceKey, KnownService>()
+  readonly #services = new Replica<ServicesHeader, ServiceKey, ReportedService>()
   readonly #routes = new Replica<PeerList, string, PrefixRoutes>()
   readonly #byAddress = new NameIndex<string>()
   readonly #byPrefix = new NameIndex<string>()
@@ -21,7 +21,7 @@ export class ServiceStatuses {
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** Undefined until the announcer has decided all Services. */
-  get services(): ReadonlyMap<ServiceKey, KnownService> | undefined {
+  get services(): ReadonlyMap<ServiceKey, ReportedService> | undefined {
     return this.#services.header && this.#services.entries
   }
 
@@ -62,7 +62,7 @@ export class ServiceStatuses {
    * Returns the peers that get a prefix of the Service, whether their session is up or not. As in MetalLB, Services that share
    * a prefix have the peers of all of them.
    */
-  peersOf(service: KnownService | undefined): PeerList {
+  peersOf(service: ReportedService | undefined): PeerList {
     const routes = prefixesOf(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
     return (this.peers ?? []).filter(({ name }) =>
       routes.some(({ peers }) => peers.length === 0 || peers.includes(name)),
@@ -94,7 +94,7 @@ export class ServiceStatuses {
     })
   }
 
-  #statusOf(kind: Kind, service: KnownService | undefined): readonly string[] | undefined {
+  #statusOf(kind: Kind, service: ReportedService | undefined): readonly string[] | undefined {
     if (kind === "bgp") {
       const names = this.peersOf(service).map(({ name }) => name)
       return names.length === 0 ? undefined : names.sort()
@@ -105,5 +105,5 @@ export class ServiceStatuses {
   }
 }
 
-const prefixesOf = (service: KnownService | undefined): readonly string[] =>
+const prefixesOf = (service: ReportedService | undefined): readonly string[] =>
   service?.bgp?.routes.map(({ prefix }) => prefix) ?? []

@@ -4,25 +4,26 @@ import { firstLine } from "../../diagnosis/first-line.ts"
 import { noSession } from "../../diagnosis/session-error.ts"
 import { reachable } from "../../decisions/service-conditions.ts"
 import type { PeerList, SessionReport } from "../session/messages.ts"
-import type { KnownService } from "./messages.ts"
+import type { ReportedService } from "./messages.ts"
 
 /** The BGP sessions of this node. */
-export interface Sessions {
-  /** Undefined: not told yet. */
+export interface SessionOutages {
+  /** Undefined before the first update. */
   readonly peers: PeerList | undefined
   readonly reports: readonly SessionReport[]
   /** Since when each missing session has been missing, by the name of its BGPPeer. */
   readonly missingSinceMs: ReadonlyMap<string, number>
 }
 
-export const noSessions: Sessions = { peers: undefined, reports: [], missingSinceMs: new Map() }
+export const noSessions: SessionOutages = { peers: undefined, reports: [], missingSinceMs: new Map() }
 
+/** Stores peers or reports, and tracks since when each session is down. */
 export function withSessions(
-  before: Sessions,
-  news: Partial<Pick<Sessions, "peers" | "reports">>,
+  before: SessionOutages,
+  changes: Partial<Pick<SessionOutages, "peers" | "reports">>,
   nowMs: number,
-): Sessions {
-  const { peers, reports } = { ...before, ...news }
+): SessionOutages {
+  const { peers, reports } = { ...before, ...changes }
   const up = new Set(reports.flatMap(({ name, state }) => (state === "established" ? [name] : [])))
   const missing = (peers ?? []).flatMap(({ name }) => (up.has(name) ? [] : [name]))
   return {
@@ -33,17 +34,17 @@ export function withSessions(
 }
 
 /** A speaker or a router that restarts has its sessions back within this time. */
-const leastMs = 60_000
+const minOutageMs = 60_000
 
 /** With graceful restart a router keeps the routes of a lost session for some time. */
-const lastsMs = ({ session: { gracefulRestart } }: PeerList[number]): number =>
-  leastMs + (gracefulRestart?.seconds ?? 0) * 1000
+const reportDelayMs = ({ session: { gracefulRestart } }: PeerList[number]): number =>
+  minOutageMs + (gracefulRestart?.seconds ?? 0) * 1000
 
-/** Services that only BGP announces, and whose routes no router has from this node. */
+/** Returns a finding for each BGP-only Service whose sessions on this node have all been down for long enough. */
 export function sessionFindings(
-  services: ReadonlyMap<ServiceKey, KnownService>,
-  peersOf: (service: KnownService) => PeerList,
-  { reports, missingSinceMs }: Sessions,
+  services: ReadonlyMap<ServiceKey, ReportedService>,
+  peersOf: (service: ReportedService) => PeerList,
+  { reports, missingSinceMs }: SessionOutages,
   nowMs: number,
 ): readonly ServiceFinding[] {
   if (missingSinceMs.size === 0) return []
@@ -52,11 +53,11 @@ export function sessionFindings(
     if (bgp?.aloneOn === undefined) return []
     const carrying = peersOf(known)
     const present = conditions?.[reachable.type]
-    // The Service already says so. A speaker has waited before it reported that, so this one need not wait again.
-    const isSaid = present?.status === reachable.status && present.reason === "NoSession"
+    // If the Service already has the condition, another speaker has waited, so this one does not.
+    const hasCondition = present?.status === reachable.status && present.reason === "NoSession"
     const isLost = (peer: PeerList[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)
-      return sinceMs !== undefined && (isSaid || nowMs - sinceMs >= lastsMs(peer))
+      return sinceMs !== undefined && (hasCondition || nowMs - sinceMs >= reportDelayMs(peer))
     }
     const [first] = carrying
     if (first === undefined || !carrying.every(isLost)) return []

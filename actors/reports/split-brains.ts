@@ -2,57 +2,58 @@ import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
 import { splitBrain } from "../../decisions/service-conditions.ts"
-import type { KnownService, Neighbours } from "./messages.ts"
-import { bothAnnounce, gossipSplit, type Split } from "./split-texts.ts"
+import type { ReportedService, NetworkState } from "./messages.ts"
+import { describeWitnessConflict, describeGossipSplit, type SplitBrainRecord } from "./split-texts.ts"
 
-/** Addresses that another node has as well. */
-export type SplitBrains = ReadonlyMap<string, Split>
+/** The current split brains, by reason, address and node. */
+export type SplitBrains = ReadonlyMap<string, SplitBrainRecord>
 
-const mostSplits = 4096
-/** A split is over when there was no sign of it for so long. A node that contests an address says so every ten seconds. */
-const overAfterMs = 30_000
+const maxSplits = 4096
+/** A split brain ends after this time without evidence. */
+const expiryMs = 30_000
 
-const keyOf = ({ reason, ip, node }: Pick<Split, "reason" | "ip" | "node">): string => `${reason} ${ip} ${node}`
+const keyOf = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "node">): string =>
+  `${reason} ${ip} ${node}`
 
-/** Takes note of a sign of a split on the wire. */
-export function noteSplit(
+/** Records a layer 2 event if it is evidence of a split brain. */
+export function recordSplitBrain(
   known: SplitBrains,
   { happening, interface: name, mac: ownMac }: Layer2Happened,
-  { living }: Neighbours,
+  { living }: NetworkState,
   self: string,
   nowMs: number,
 ): SplitBrains {
   if (happening.what === "split-brain") {
     const { ip, node, mac } = happening
-    const message = gossipSplit(self, { ip, node, mac, interface: name, ownMac })
-    return seen(known, [{ ip, node, reason: "GossipSplit", message, seenMs: nowMs }])
+    const message = describeGossipSplit(self, { ip, node, mac, interface: name, ownMac })
+    return addSplits(known, [{ ip, node, reason: "GossipSplit", message, seenMs: nowMs }])
   }
   if (happening.what !== "contested" && happening.what !== "yielded") return known
   const node = happening.what === "contested" ? happening.by : happening.to
   const before = known.get(keyOf({ reason: "GossipSplit", ip: happening.ip, node }))
-  return before === undefined || living.has(node) ? known : seen(known, [{ ...before, seenMs: nowMs }])
+  return before === undefined || living.has(node) ? known : addSplits(known, [{ ...before, seenMs: nowMs }])
 }
 
-function seen(known: SplitBrains, more: readonly Split[]): SplitBrains {
+function addSplits(known: SplitBrains, more: readonly SplitBrainRecord[]): SplitBrains {
   const splits = new Map(known)
   for (const split of more) {
     const key = keyOf(split)
-    if (splits.has(key) || splits.size < mostSplits) splits.set(key, split)
+    if (splits.has(key) || splits.size < maxSplits) splits.set(key, split)
   }
   return splits
 }
 
-/** What lasts is a new sign at each look. What had no sign for long is forgotten. */
-export function renewed(
+/** Renews the split brains that persist, and drops the expired ones. */
+export function renewSplitBrains(
   before: SplitBrains,
-  { conflicts, macs, yielded, living }: Neighbours,
+  { conflicts, macs, yielded, living }: NetworkState,
   self: string,
   nowMs: number,
 ): SplitBrains {
-  const byWitness = conflicts.flatMap((conflict): readonly Split[] => {
+  const byWitness = conflicts.flatMap((conflict): readonly SplitBrainRecord[] => {
     if (conflict.ownEpoch === undefined) return []
     const { ip, node } = conflict
-    return [{ ip, node, reason: "BothAnnounce", message: bothAnnounce(self, macs, conflict), seenMs: nowMs }]
+    return [{ ip, node, reason: "BothAnnounce", message: describeWitnessConflict(self, macs, conflict), seenMs: nowMs }]
   })
   const left = new Set(yielded)
   const lasting = [...before.values()].flatMap((split) =>
@@ -60,27 +61,29 @@ export function renewed(
       ? [{ ...split, seenMs: nowMs }]
       : [],
   )
-  return new Map([...seen(before, [...byWitness, ...lasting])].filter(([, { seenMs }]) => nowMs - seenMs < overAfterMs))
+  return new Map(
+    [...addSplits(before, [...byWitness, ...lasting])].filter(([, { seenMs }]) => nowMs - seenMs < expiryMs),
+  )
 }
 
-/** The Services concerned. */
+/** Returns a finding for each Service with an address in a split brain. */
 export function splitFindings(
   known: SplitBrains,
-  services: ReadonlyMap<ServiceKey, KnownService>,
-  neighbours: Neighbours,
+  services: ReadonlyMap<ServiceKey, ReportedService>,
+  neighbours: NetworkState,
 ): readonly ServiceFinding[] {
   const yielded = new Set(neighbours.yielded)
   if (known.size === 0 && yielded.size === 0) return []
   const splits = Map.groupBy(known.values(), ({ ip }) => ip)
   return [...services].flatMap(([key, service]) => {
-    const split = service.ips.flatMap((ip) => splits.get(ip) ?? [])[0] ?? saidBefore(service, yielded)
+    const split = service.ips.flatMap((ip) => splits.get(ip) ?? [])[0] ?? findingFromCondition(service, yielded)
     return split === undefined ? [] : [{ service: key, uid: service.uid, reason: split.reason, message: split.message }]
   })
 }
 
-/** An earlier life has seen the split, and this node still leaves the address to the other one: the Service has the words. */
-function saidBefore(
-  { conditions, ips }: KnownService,
+/** Reuses the Service's condition after a restart, while this node still yields the address. */
+function findingFromCondition(
+  { conditions, ips }: ReportedService,
   yielded: ReadonlySet<string>,
 ): Pick<ServiceFinding, "reason" | "message"> | undefined {
   const present = conditions?.[splitBrain.type]

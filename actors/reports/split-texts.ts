@@ -1,30 +1,30 @@
 import type { WitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 
-/** As this node sees it. */
-export interface Split extends Pick<ServiceFinding, "reason" | "message"> {
+/** A split brain between this node and another. */
+export interface SplitBrainRecord extends Pick<ServiceFinding, "reason" | "message"> {
   readonly ip: string
-  /** The other one. */
+  /** The other node. */
   readonly node: string
-  /** Its last sign. */
+  /** The time of the last evidence. */
   readonly seenMs: number
 }
 
-interface OnWire {
+interface ObservedClaim {
   readonly ip: string
   readonly node: string
   readonly mac: string
-  /** Ours, with its MAC. */
+  /** The interface of this node. */
   readonly interface: string
   readonly ownMac: string
 }
 
-/** For the Event and for the condition. */
-export const gossipSplit = (self: string, { ip, node, mac, interface: name, ownMac }: OnWire): string =>
+/** Describes a node that is dead in gossip and still announces, for the Event and the condition. */
+export const describeGossipSplit = (self: string, { ip, node, mac, interface: name, ownMac }: ObservedClaim): string =>
   `split brain: gossip of node "${self}" (${ownMac}) calls "${node}" dead, which has ${ip} on ${name} with MAC ${mac}`
 
-/** Likewise. */
-export const bothAnnounce = (
+/** Describes a conflict that the witness found, for the Event and the condition. */
+export const describeWitnessConflict = (
   self: string,
   ownMacs: readonly string[],
   { ip, node, macs, epoch, ownEpoch }: WitnessConflict,

@@ -2,7 +2,7 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import { selectsAny } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { interfacesOf } from "../../decisions/announcement/interfaces.ts"
+import { unionOfInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { Announced, Known } from "../../diagnosis/known.ts"
 import { addressesOf } from "../../diagnosis/words.ts"
 
@@ -42,5 +42,5 @@ export function withActualLeader(
   const covering = pool?.l2Advertisements.filter(
     ({ nodes, serviceSelectors }) => nodes.has(node) && selectsAny(serviceSelectors, service.labels),
   )
-  return { ...announced, layer2: { node, interfaces: covering?.length ? interfacesOf(covering) : "all" } }
+  return { ...announced, layer2: { node, interfaces: covering?.length ? unionOfInterfaces(covering) : "all" } }
 }

@@ -1,6 +1,6 @@
-import { describeBgp } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
-import { describeService } from "../../decisions/announcement/service.ts"
+import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeServiceReason } from "../../decisions/announcement/service.ts"
 import type { Announced } from "../../diagnosis/known.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { bgpReasons, layer2Reasons } from "./announcements.ts"
@@ -39,7 +39,7 @@ export function compareAnnouncements(before: Announced, after: Announced): Annou
       stops: groupRoutes(stops),
       because: unique(
         [...changed].flatMap(
-          (node) => serviceReasons(after, node) ?? bgpReasons(after.verdicts.get(node)).map(describeBgp),
+          (node) => serviceReasons(after, node) ?? bgpReasons(after.verdicts.get(node)).map(describeBgpReason),
         ),
       ),
     },
@@ -67,8 +67,9 @@ const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
 /** Returns the leader's reasons or, without a leader, each node's reasons for not announcing. */
 function describeLayer2Reasons(after: Announced): readonly string[] {
   const leader = after.layer2?.node
-  if (leader !== undefined) return layer2Reasons(after.verdicts.get(leader)).map(describeLayer2)
-  const describeKnown = (reason: Layer2Reason) => (reason.rule === "members-unknown" ? [] : [describeLayer2(reason)])
+  if (leader !== undefined) return layer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
+  const describeKnown = (reason: Layer2Reason) =>
+    reason.rule === "members-unknown" ? [] : [describeLayer2Reason(reason)]
   return unique(
     [...after.verdicts.keys()].flatMap(
       (node) => serviceReasons(after, node) ?? layer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
@@ -81,7 +82,7 @@ function serviceReasons({ verdicts }: Announced, node: string): readonly string[
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined
-    : verdict.because.map(describeService)
+    : verdict.because.map(describeServiceReason)
 }
 
 const unique = (texts: readonly string[]): readonly string[] => [...new Set(texts)]

@@ -12,9 +12,9 @@ import {
   sharingTermsOf,
   requestedPools,
 } from "../../decisions/allocation/request.ts"
-import { describeBgp } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2 } from "../../decisions/announcement/layer2-reasons.ts"
-import { describeService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ConfigurationFault } from "../../config/fault.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -295,23 +295,23 @@ const consideredIn = ({ decision }: ServiceVerdict): Considered | undefined =>
 
 function layer2Texts(verdict: ServiceVerdict | undefined, rule: "election"): readonly string[] {
   const because = (verdict && consideredIn(verdict))?.layer2.because ?? []
-  return because.filter((reason) => reason.rule === rule || reason.rule === "node-dropped").map(describeLayer2)
+  return because.filter((reason) => reason.rule === rule || reason.rule === "node-dropped").map(describeLayer2Reason)
 }
 
 /** Returns one node's layer 2 reasons, without the election, which is shown once for all nodes. */
 function describeLayer2Reasons(verdict: ServiceVerdict, leads: boolean, leader: string | undefined): readonly string[] {
   const considered = consideredIn(verdict)
-  if (considered === undefined) return verdict.because.map(describeService)
+  if (considered === undefined) return verdict.because.map(describeServiceReason)
   const { because } = considered.layer2
   const own = because.filter(({ rule }) => rule !== "election" && (leader === undefined || rule !== "node-dropped"))
-  if (leads) return own.map(describeLayer2)
-  return own.length > 0 ? own.map(describeLayer2) : [`${leader ?? "no node"} leads`]
+  if (leads) return own.map(describeLayer2Reason)
+  return own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} leads`]
 }
 
 function describeBgpReasons(verdict: ServiceVerdict, peers: number): readonly string[] {
   const considered = consideredIn(verdict)
-  if (considered === undefined) return verdict.because.map(describeService)
+  if (considered === undefined) return verdict.because.map(describeServiceReason)
   const { decision, because } = considered.bgp
-  if (decision.kind === "withhold") return because.map(describeBgp)
+  if (decision.kind === "withhold") return because.map(describeBgpReason)
   return [peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node"]
 }

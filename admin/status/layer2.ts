@@ -1,6 +1,6 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { PoliciesStatus, ServiceStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
-import { describeNodeFault } from "../../decisions/announcement/node-eligibility.ts"
+import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { table } from "./table.ts"
 
@@ -70,7 +70,7 @@ export function describeSpeaker(status: SpeakerStatus): string {
   const up = sessions.filter(({ state }) => state === "established").length
   const items = [
     ["API server", connectionText(synced, connection)],
-    ...(status.fault === undefined ? [] : [["announces", `no: ${describeNodeFault(status.fault)}`]]),
+    ...(status.fault === undefined ? [] : [["announces", `no: ${describeIneligibleReason(status.fault)}`]]),
     ["configuration", [configured, ...configuration.faults].join("; ")],
     ["gossip", gossipText(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],

@@ -1,6 +1,6 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { singleLine } from "../../common/plain-text.ts"
-import { describeNodeFault } from "../../decisions/announcement/node-eligibility.ts"
+import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { Summary } from "../../diagnosis/summary.ts"
 import { plural, sentence } from "../../diagnosis/words.ts"
 import { table } from "./table.ts"
@@ -35,7 +35,7 @@ export function describeSpeakers(statuses: readonly SpeakerStatus[]): string {
     ]
   })
   const notes = statuses.flatMap(({ node, fault }) =>
-    fault === undefined ? [] : `${node} announces nothing: ${describeNodeFault(fault)}`,
+    fault === undefined ? [] : `${node} announces nothing: ${describeIneligibleReason(fault)}`,
   )
   return [table([["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"], ...rows]), ...notes].join(
     "\n",

@@ -1,13 +1,13 @@
-// Hears gratuitous ARP on an interface: `node listener.ts INTERFACE`. At each line of its input it prints when each address
-// was first announced since the line before, and by whom. Times are CLOCK_MONOTONIC, which all processes share.
+// `node listener.ts INTERFACE` records gratuitous ARP. For each input line, it prints when each MAC first announced
+// each address since the previous line. Times are CLOCK_MONOTONIC.
 import { createInterface } from "node:readline"
 import { packetPort } from "../../io/packet-port.ts"
 import { createRawLoop } from "../../io/raw-loop.ts"
 import { decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 
-export interface Heard {
-  /** By MAC, then by address: when first. */
+export interface FirstAnnouncements {
+  /** The time of the first announcement, by MAC and address. */
   readonly announced: Readonly<Record<string, Readonly<Record<string, number>>>>
   readonly frames: number
 }
@@ -39,7 +39,7 @@ const opened = port.open(
 if (!opened.ok) throw new Error(opened.error.message)
 createInterface({ input: process.stdin })
   .on("line", () => {
-    const heard: Heard = { announced, frames }
+    const heard: FirstAnnouncements = { announced, frames }
     announced = {}
     frames = 0
     process.stdout.write(`${JSON.stringify(heard)}\n`)

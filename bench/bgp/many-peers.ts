@@ -1,5 +1,5 @@
-// Many peers in one process: each takes its connection on an address of its own, answers, keeps the session alive, and
-// notes how long it heard nothing. A line on standard input asks for the silences since the line before.
+// Runs many BGP peers in one process, each on its own address. For each input line, it prints the gaps between received
+// messages since the previous line.
 import net from "node:net"
 import { createInterface } from "node:readline"
 import { takeFrames } from "../../protocols/bgp/framing.ts"
@@ -8,7 +8,7 @@ import { openFor } from "../../protocols/bgp/open.ts"
 import { encode } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-export interface Silences {
+export interface MessageGaps {
   /** Milliseconds between one message and the next, of all peers. */
   readonly gapsMs: readonly number[]
 }
@@ -58,7 +58,7 @@ const server = net
 
 createInterface({ input: process.stdin })
   .on("line", () => {
-    process.stdout.write(`${JSON.stringify({ gapsMs } satisfies Silences)}\n`)
+    process.stdout.write(`${JSON.stringify({ gapsMs } satisfies MessageGaps)}\n`)
     gapsMs = []
   })
   .on("close", () => process.exit(0))

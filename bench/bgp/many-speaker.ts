@@ -12,7 +12,7 @@ export interface ManyReport {
   readonly established: number
   /** Sessions lost so far. */
   readonly downs: number
-  /** Peers that have all of so many routes, which were ordered last. */
+  /** The number of peers that have all routes of the last command. */
   readonly complete: number
   readonly routes: number
 }
@@ -43,7 +43,7 @@ createInterface({ input: process.stdin })
 let last = ""
 setInterval(() => {
   const sessions = speaker.reports.at(-1)?.sessions ?? []
-  // Only the last one is looked at; the others would count as memory.
+  // Keep only the last report, so that old ones do not count as memory.
   speaker.reports.splice(0, speaker.reports.length - 1)
   const report: ManyReport = {
     established: sessions.filter(({ state }) => state === "established").length,

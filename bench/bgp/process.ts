@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs"
 
-/** What a process has used so far, all its threads. */
-export interface Used {
+/** The resource usage of a process, over all threads. */
+export interface ProcessUsage {
   readonly cpuMs: number
-  /** Resident now, and at most so far, in MiB. */
+  /** The current and the peak RSS, in MiB. */
   readonly residentMiB: number
   readonly peakMiB: number
 }
 
 /** The kernel counts CPU time in steps of 10 ms. */
-export function used(pid: number): Used {
+export function readProcessUsage(pid: number): ProcessUsage {
   const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? []
   const status = readFileSync(`/proc/${pid}/status`, "utf8")
   const mebibytes = (name: string): number => Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)?.[1] ?? 0) / 1024

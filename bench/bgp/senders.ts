@@ -10,18 +10,18 @@ import { BirdControl } from "../../test/support/session/bird-control.ts"
 import { prefixes } from "./prefixes.ts"
 import type { SenderCommand, SenderReport } from "./troupe-sender.ts"
 
-/** Someone who announces to a BIRD at the other end of its link. All orders are given and forgotten. */
-export interface Sender {
+/** A BGP implementation that advertises routes to BIRD. Its methods do not wait for the result. */
+export interface RouteSender {
   readonly name: string
   readonly pid: number
-  /** Has so many routes ready; the session is not open. */
+  /** Loads the routes without opening the session. */
   prepare(routes: number): Promise<void>
   connect(): void
   withdraw(): void
-  /** All of them again, over the session that is open; undefined: there is no such order. */
+  /** Advertises all routes again over the open session. Undefined if the implementation cannot. */
   announce?: () => void
   disconnect(): void
-  /** Done again and again while it is waited for. */
+  /** Called repeatedly while the benchmark waits. */
   nudge?: () => Promise<unknown>
   stop(): Promise<void>
 }
@@ -34,7 +34,7 @@ async function ended(child: ChildProcess): Promise<void> {
   await once(child, "exit")
 }
 
-export function troupeSender(link: Link): Sender {
+export function troupeSender(link: Link): RouteSender {
   const program = fileURLToPath(new URL("troupe-sender.ts", import.meta.url))
   const child = spawn(process.execPath, [program], { stdio: ["pipe", "pipe", "inherit"] })
   let report: SenderReport = { state: "idle", sent: 0 }
@@ -57,8 +57,8 @@ export function troupeSender(link: Link): Sender {
   }
 }
 
-/** Learns its routes from a Troupe beforehand, and withdraws them when that one says goodbye. */
-export function gobgpSender(link: Link, feedFrom: string, directory: string): Sender {
+/** GoBGP learns its routes from a Troupe process, and withdraws them when that session closes. */
+export function gobgpSender(link: Link, feedFrom: string, directory: string): RouteSender {
   const feedPort = 17_900 + (process.pid % 1_000)
   const apiPort = feedPort + 1_000
   const configuration = path.join(directory, "gobgpd.toml")
@@ -131,7 +131,7 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Se
  * Static routes, enabled and disabled as a whole. Idle, BIRD 2.0.12 now and then leaves the last of its routes unsent for
  * up to three seconds, until something wakes its loop: so it is asked for its status all the while.
  */
-export async function birdSender(link: Link, directory: string): Promise<Sender> {
+export async function birdSender(link: Link, directory: string): Promise<RouteSender> {
   const at = (file: string): string => path.join(directory, file)
   const configure = (routes: number): void =>
     writeFileSync(

@@ -6,7 +6,7 @@ import { openFor } from "../../protocols/bgp/open.ts"
 import { encode } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** A peer that takes everything, and tells of each UPDATE as soon as its last octet is here. */
+/** A BGP peer that accepts all routes, and reports each UPDATE when its last octet arrives. */
 export class Sink {
   readonly #server = net.createServer((socket) => this.#serve(socket))
   readonly #asn: number

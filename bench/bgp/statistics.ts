@@ -8,14 +8,14 @@ export const median = (numbers: readonly number[]): number => sorted(numbers)[nu
 export const percentile = (numbers: readonly number[], share: number): number =>
   sorted(numbers)[Math.min(numbers.length - 1, Math.floor(numbers.length * share))] ?? Number.NaN
 
-/** `3.1 (2.8–4.0)`: median, least and most. */
-export const spread = (numbers: readonly number[], digits = 1): string =>
+/** Formats median, minimum and maximum: `3.1 (2.8–4.0)`. */
+export const formatMedianAndRange = (numbers: readonly number[], digits = 1): string =>
   numbers.length === 0
     ? "–"
     : `${median(numbers).toFixed(digits)} (${Math.min(...numbers).toFixed(digits)}–${Math.max(...numbers).toFixed(digits)})`
 
-/** How busy the machine is with other things; benchmarks are only as good as that. */
-export const machine = (): string =>
+/** Describes the number of cores and the load average. */
+export const describeMachine = (): string =>
   `${readFileSync("/proc/cpuinfo", "utf8").match(/^processor/gm)?.length ?? "?"} cores, load ${loadavg()
     .map((load) => load.toFixed(1))
     .join(" ")}`

@@ -16,7 +16,7 @@ export class SynWatch {
     })
   }
 
-  /** The last before that moment; undefined: tcpdump has not told of it yet. */
+  /** Returns the last SYN before a time, or undefined if tcpdump has not printed it yet. */
   lastBefore(ms: number): number | undefined {
     return this.#seenMs.findLast((seen) => seen < ms)
   }

@@ -46,7 +46,7 @@ function streamsIn(capture: Buffer): Uint8Array[] {
   return [...byPort.values()].map(inOrder)
 }
 
-/** What was sent twice counts once. */
+/** Retransmitted bytes count once. */
 function inOrder(segments: readonly { readonly at: number; readonly bytes: Buffer }[]): Uint8Array {
   const parts: Buffer[] = []
   let next = 0

@@ -10,7 +10,7 @@ import { type RequestResult, hasReusedPort, steadyClient } from "../../dev-clust
 import { speakersReady } from "../../dev-cluster/troupe.ts"
 import { loseInTurn } from "./turn.ts"
 
-export interface Loss {
+export interface NodeLoss {
   readonly node: string
   /** `power` or `link`. */
   readonly loses: string
@@ -19,7 +19,7 @@ export interface Loss {
 }
 
 /** The result of one run for one Service address. Times count from the moment when the node was lost. */
-export interface Outcome {
+export interface NodeLossResult {
   readonly requests: number
   /** When each request that failed was sent, in order. */
   readonly failedMs: readonly number[]
@@ -43,10 +43,10 @@ const setLink = ({ layout }: DevCluster, node: string, is: "up" | "down") =>
  */
 export async function lose(
   cluster: DevCluster,
-  choose: () => Promise<Loss>,
+  choose: () => Promise<NodeLoss>,
   ips: readonly string[],
   seconds: number,
-): Promise<{ readonly loss: Loss; readonly outcomes: readonly Outcome[] }> {
+): Promise<{ readonly loss: NodeLoss; readonly outcomes: readonly NodeLossResult[] }> {
   for (const ip of ips) await forgetConnections(cluster, ip)
   const pods = watchPods(cluster)
   const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
@@ -69,7 +69,7 @@ export async function lose(
 }
 
 /** Brings the node back, and waits until the cluster is as before. The Pods of all nodes must be behind `ip`. */
-export async function restore(cluster: DevCluster, { node, loses }: Loss, ip: string): Promise<void> {
+export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip: string): Promise<void> {
   await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
   await speakersReady(cluster)
   await proxiesFollow(cluster)
@@ -108,7 +108,7 @@ function watchPods({ kubeconfig }: DevCluster) {
   }
 }
 
-function failures(all: readonly RequestResult[], fromMs: number, seconds: number): Omit<Outcome, "notReadyMs"> {
+function failures(all: readonly RequestResult[], fromMs: number, seconds: number): Omit<NodeLossResult, "notReadyMs"> {
   const results = all.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + seconds * 1000)
   const failed = results.filter(({ error }) => error !== undefined).toSorted((a, b) => a.atMs - b.atMs)
   const reused = failed.filter((one) => hasReusedPort(one, failed))

@@ -1,16 +1,16 @@
-import type { Outcome } from "./loss.ts"
+import type { NodeLossResult } from "./loss.ts"
 
 const median = (numbers: readonly number[]): number => numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? 0
 const seconds = (ms: number): number => Number((ms / 1000).toFixed(2))
-const medianAndMost = (numbers: readonly number[]): string => `${median(numbers)} (${Math.max(...numbers)})`
-const lastSeconds = ({ failedMs }: Outcome): number => seconds(failedMs.at(-1) ?? 0)
+const formatMedianAndMax = (numbers: readonly number[]): string => `${median(numbers)} (${Math.max(...numbers)})`
+const lastSeconds = ({ failedMs }: NodeLossResult): number => seconds(failedMs.at(-1) ?? 0)
 
 /** The outcomes of all runs, by the name of the case. */
 export class Results {
-  readonly #byCase = new Map<string, readonly Outcome[]>()
+  readonly #byCase = new Map<string, readonly NodeLossResult[]>()
 
   /** Also prints a line. */
-  add(name: string, outcome: Outcome): void {
+  add(name: string, outcome: NodeLossResult): void {
     this.#byCase.set(name, [...(this.#byCase.get(name) ?? []), outcome])
     const { requests, failedMs, reusedPortMs, notReadyMs } = outcome
     const last = failedMs.slice(-6).map((ms) => `${seconds(ms)} s${reusedPortMs.includes(ms) ? " (reused port)" : ""}`)
@@ -26,10 +26,10 @@ export class Results {
   }
 }
 
-const rowOf = (runs: readonly Outcome[]) => ({
+const rowOf = (runs: readonly NodeLossResult[]) => ({
   runs: runs.length,
-  "Pod not ready, s": medianAndMost(runs.map(({ notReadyMs }) => seconds(notReadyMs))),
-  "requests failed": medianAndMost(runs.map(({ failedMs }) => failedMs.length)),
-  "last failure, s": medianAndMost(runs.map(lastSeconds)),
+  "Pod not ready, s": formatMedianAndMax(runs.map(({ notReadyMs }) => seconds(notReadyMs))),
+  "requests failed": formatMedianAndMax(runs.map(({ failedMs }) => failedMs.length)),
+  "last failure, s": formatMedianAndMax(runs.map(lastSeconds)),
   "runs with a reused port": runs.filter(({ reusedPortMs }) => reusedPortMs.length > 0).length,
 })

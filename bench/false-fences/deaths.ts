@@ -8,8 +8,8 @@ interface NodeEvent {
   readonly count?: number
 }
 
-/** The Events about nodes that were taken for dead: one sentence for each time. */
-export async function deaths(cluster: DevCluster): Promise<ReadonlyMap<string, string>> {
+/** Returns one message for each Event that declares a node dead. */
+export async function listDeadNodeEvents(cluster: DevCluster): Promise<ReadonlyMap<string, string>> {
   const found = await until("the Events of the nodes", 60_000, () =>
     cluster.kubectl(["get", "events", "--field-selector=reason=NodeDead", "--output=json"]).catch(() => undefined),
   )

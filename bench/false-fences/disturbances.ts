@@ -7,13 +7,13 @@ import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { restartSpeakers } from "../../dev-cluster/troupe.ts"
 
 /** Random choices. The same seed gives the same choices. */
-export interface Chance {
+export interface SeededChoices {
   between(low: number, high: number): number
   of<T>(all: readonly T[]): T
 }
 
-/** Disturbs the cluster, waits until the disturbance is over, and says in words what it did. */
-type Disturb = (cluster: DevCluster, chance: Chance) => Promise<string>
+/** Runs a disturbance to its end, and returns its description. */
+type Disturb = (cluster: DevCluster, chance: SeededChoices) => Promise<string>
 
 /** An API server takes a minute to start where the processors are busy. */
 const startMs = 300_000
@@ -70,7 +70,7 @@ async function readyControllers(cluster: DevCluster): Promise<string[]> {
  * Waits until all controllers and nodes are ready. Otherwise the next disturbance would prove nothing: only a controller fences,
  * and only a node that Kubernetes calls ready. After a minute without an API server, Kubernetes can call all nodes not ready.
  */
-export async function recovered(cluster: DevCluster): Promise<void> {
+export async function waitForRecovery(cluster: DevCluster): Promise<void> {
   const isReady = async () =>
     (await succeeds(cluster.kubectl(["wait", "nodes", "--all", "--for=condition=Ready"]))) &&
     (await readyControllers(cluster).catch(() => [])).length === controllerReplicas

@@ -6,7 +6,7 @@ import { setTimeout } from "node:timers/promises"
 import { metallbKey } from "../../protocols/memberlist/encryption.ts"
 import { endAll, type Peer, startOurs, startReal, until } from "../../test/support/gossip/processes.ts"
 
-export interface Measured {
+export interface RingMeasurement {
   readonly bytes: number
   readonly packets: number
   readonly cpuSeconds: number
@@ -26,7 +26,7 @@ async function start(i: number): Promise<Peer> {
   return startReal(binary, name, address, ["-port", `${port}`, "-key", key])
 }
 
-function loopback(): Pick<Measured, "bytes" | "packets"> {
+function loopback(): Pick<RingMeasurement, "bytes" | "packets"> {
   const line = readFileSync("/proc/net/dev", "utf8")
     .split("\n")
     .find((text) => text.trim().startsWith("lo:"))
@@ -64,7 +64,7 @@ try {
   const before = { ...loopback(), cpu: cpuSeconds() }
   await setTimeout(seconds * 1000)
   const after = { ...loopback(), cpu: cpuSeconds() }
-  const measured: Measured = {
+  const measured: RingMeasurement = {
     bytes: after.bytes - before.bytes,
     packets: after.packets - before.packets,
     cpuSeconds: after.cpu - before.cpu,

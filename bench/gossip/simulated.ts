@@ -5,7 +5,7 @@ import type { Log } from "../../supervision/actor.ts"
 import { simulate } from "../../supervision/simulator/environment.ts"
 import { refTo, startSystem } from "../../supervision/system.ts"
 import type { Environment } from "../../supervision/environment.ts"
-import type { Measured } from "./ring.ts"
+import type { RingMeasurement } from "./ring.ts"
 
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 /** What a loopback interface counts besides the payload: Ethernet, IP and UDP headers. */
@@ -15,7 +15,7 @@ const tcpPackets = 8
 const tcpHeaderBytes = 66
 
 /** A ring on the simulated clock; the CPU time is of this process, so the simulator's share is in it. */
-export async function simulatedRing(size: number, seconds: number): Promise<Measured> {
+export async function simulatedRing(size: number, seconds: number): Promise<RingMeasurement> {
   const sim = simulate(1)
   let [bytes, packets] = [0, 0]
   const count = (length: number, more = 1) => {

@@ -3,7 +3,7 @@ import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { clusterMissing } from "../../dev-cluster/needs.ts"
 import { addService, application, configure } from "../../dev-cluster/troupe.ts"
-import { refuse } from "./arguments.ts"
+import { exitWithUsageError } from "./arguments.ts"
 
 interface Wanted {
   /** The names of the clusters to start. */
@@ -14,13 +14,13 @@ interface Wanted {
   readonly needs?: Readonly<Record<string, string>>
 }
 
-/** Works on real clusters, and takes them down in any case. False: the work failed, or somebody interrupted it. */
+/** Starts real clusters, runs the work, and always stops them. Returns false after a failure or an interrupt. */
 export async function onClusters(
   { names, nodes = 3, stacked = false, needs }: Wanted,
   work: (clusters: readonly DevCluster[]) => Promise<unknown>,
 ): Promise<boolean> {
   const missing = await clusterMissing(needs)
-  if (missing !== undefined) refuse(`it ${missing}`)
+  if (missing !== undefined) exitWithUsageError(`it ${missing}`)
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
   const clusters: DevCluster[] = []

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs"
 
-/** Nanoseconds on a processor since each began, by the name of the thread. */
-export function threadsOf(pid: number): Map<string, number> {
+/** Returns the CPU time of each thread in nanoseconds, by thread name. */
+export function readThreadCpuTimes(pid: number): Map<string, number> {
   const times = new Map<string, number>()
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
     const file = (name: string) => readFileSync(`/proc/${pid}/task/${thread}/${name}`, "utf8")

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs"
-import { type OnSplit, onSplitChoices } from "../../actors/announcer/yield-to-witness.ts"
+import { type SplitBrainAction, splitBrainActions } from "../../actors/announcer/yield-to-witness.ts"
 import type { WitnessStore } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -15,12 +15,12 @@ export const passwordVariable = "TROUPE_WITNESS_PASSWORD"
 export function openWitness(
   flags: Pick<FlagValues, "text">,
   env: Readonly<Record<string, string | undefined>>,
-): { readonly store: WitnessStore; readonly onSplit: OnSplit } | undefined {
+): { readonly store: WitnessStore; readonly onSplit: SplitBrainAction } | undefined {
   const text = flags.text("witness")
   const chosen = flags.text("witness-split")
-  const onSplit = onSplitChoices.find((choice) => choice === chosen)
+  const onSplit = splitBrainActions.find((choice) => choice === chosen)
   if (onSplit === undefined) {
-    throw new UserError(`witness-split: ${JSON.stringify(chosen)} is none of ${onSplitChoices.join(", ")}`)
+    throw new UserError(`witness-split: ${JSON.stringify(chosen)} is none of ${splitBrainActions.join(", ")}`)
   }
   if (text === "") return undefined
   const prefix = flags.text("witness-prefix")

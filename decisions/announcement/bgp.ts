@@ -6,14 +6,21 @@ import { prefixAround } from "../../protocols/prefix.ts"
 import type { AdvertisedRoute } from "./route.ts"
 import type { Verdict } from "../verdict.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { isLocal, isReady, nodesOf, servable } from "./endpoints.ts"
-import { describeNodeFault, type NodeFault, nodeFault, withdrawalFor } from "./node-eligibility.ts"
-import type { Withdrawal } from "./withdrawal.ts"
+import { hasLocalTrafficPolicy, isEndpointReady, endpointNodes, servingEndpoints } from "./endpoints.ts"
+import {
+  describeIneligibleReason,
+  type IneligibleReason,
+  findIneligibleReason,
+  withdrawalFor,
+} from "./node-eligibility.ts"
+import type { WithdrawalReason } from "./withdrawal.ts"
 
+/** The routes that this node advertises for a Service, or MetalLB's reason for withholding them. */
 export type BgpDecision =
   | { readonly kind: "announce"; readonly routes: readonly AdvertisedRoute[] }
-  | { readonly kind: "withhold"; readonly reason: Withdrawal }
+  | { readonly kind: "withhold"; readonly reason: WithdrawalReason }
 
+/** A rule that contributed to a BGP decision. */
 export type BgpReason =
   | { readonly rule: "no-advertisement-covers-node" }
   | { readonly rule: "no-advertisement-selects-service"; readonly advertisements: readonly string[] }
@@ -21,9 +28,9 @@ export type BgpReason =
   | {
       readonly rule: "conflicting-attribute"
       readonly attribute: Attribute
-      readonly between: readonly [Stated, Stated]
+      readonly between: readonly [AttributeValue, AttributeValue]
     }
-  | { readonly rule: "node-fault"; readonly fault: NodeFault }
+  | { readonly rule: "node-fault"; readonly fault: IneligibleReason }
   | { readonly rule: "no-local-endpoints" }
   | { readonly rule: "only-terminating-endpoints"; readonly readyOn: string }
   | { readonly rule: "no-endpoints" }
@@ -37,14 +44,14 @@ interface LocalPref {
 /** Attributes that an advertisement need not set. */
 type Attribute = "MED" | "AS path prepend"
 
-interface Stated {
+interface AttributeValue {
   readonly advertisement: string
   readonly value: number
 }
 
 /**
- * Whether this node advertises the Service over BGP, and which routes. There is no election: every node that passes
- * announces, whatever its sessions are doing. The order of the rules decides which reason is given.
+ * Decides whether this node advertises a Service by BGP, and with which routes. There is no election, and the state of
+ * the sessions does not matter. The first rule that fails gives the reason.
  */
 export function decideBgp(
   service: ServiceFacts,
@@ -64,22 +71,22 @@ export function decideBgp(
       advertisements: covering.map(({ name }) => name),
     })
   }
-  const meeting = pairs(advertisements).filter((pair) => canGiveTheSame(...pair, pool))
-  const between = localPrefConflict(meeting)
+  const overlapping = pairs(advertisements).filter((pair) => canOverlap(...pair, pool))
+  const between = localPrefConflict(overlapping)
   if (between !== undefined) return withhold("conflictingAdvertisements", { rule: "conflicting-local-pref", between })
-  const stated = attributeConflict(meeting)
+  const stated = attributeConflict(overlapping)
   if (stated !== undefined) return withhold("conflictingAdvertisements", { rule: "conflicting-attribute", ...stated })
 
-  const fault = nodeFault(view, me)
+  const fault = findIneligibleReason(view, me)
   if (fault !== undefined) return withhold(withdrawalFor[fault], { rule: "node-fault", fault })
 
-  // An endpoint without an address has nothing to send traffic to; layer 2 does not ask.
-  const serving = servable(endpoints).filter(({ addresses }) => addresses.length > 0)
-  if (isLocal(service) && !nodesOf(serving).has(me)) {
+  // As in MetalLB, BGP ignores endpoints without an address, and layer 2 does not.
+  const serving = servingEndpoints(endpoints).filter(({ addresses }) => addresses.length > 0)
+  if (hasLocalTrafficPolicy(service) && !endpointNodes(serving).has(me)) {
     return withhold("noLocalEndpoints", { rule: "no-local-endpoints" })
   }
   if (serving.length === 0) return withhold("noEndpoints", { rule: "no-endpoints" })
-  const readyOn = isLocal(service) ? replacementFor(serving, advertisements, view) : undefined
+  const readyOn = hasLocalTrafficPolicy(service) ? replacementFor(serving, advertisements, view) : undefined
   if (readyOn !== undefined) return withhold("noLocalEndpoints", { rule: "only-terminating-endpoints", readyOn })
 
   const perAdvertisement = advertisements.map((advertisement) => ({
@@ -108,7 +115,7 @@ function replacementFor(
   view: ClusterView,
 ): string | undefined {
   const { nodeName, speakers, nodes, nodesWithoutPeer, mixedRing } = view
-  const ready = nodesOf(serving.filter(isReady))
+  const ready = endpointNodes(serving.filter(isEndpointReady))
   if (ready.has(nodeName) || mixedRing === true || speakers === "unknown") return undefined
   return [...ready]
     .sort()
@@ -116,12 +123,12 @@ function replacementFor(
       (node) =>
         (speakers === "off" ? nodes : speakers).has(node) &&
         nodesWithoutPeer?.has(node) !== true &&
-        nodeFault(view, node) === undefined &&
+        findIneligibleReason(view, node) === undefined &&
         advertisements.every((advertisement) => advertisement.nodes.has(node)),
     )
 }
 
-function withhold(reason: Withdrawal, because: BgpReason): Verdict<BgpDecision, BgpReason> {
+function withhold(reason: WithdrawalReason, because: BgpReason): Verdict<BgpDecision, BgpReason> {
   return { decision: { kind: "withhold", reason }, because: [because] }
 }
 
@@ -143,8 +150,8 @@ type Pair = readonly [BGPAdvertisement, BGPAdvertisement]
 const pairs = (advertisements: readonly BGPAdvertisement[]): Pair[] =>
   advertisements.flatMap((a, i) => advertisements.slice(i + 1).map((b): Pair => [a, b]))
 
-/** True: both advertisements can give one prefix to the same peer. That both cover this node was asked before. */
-function canGiveTheSame(a: BGPAdvertisement, b: BGPAdvertisement, pool: Pool): boolean {
+/** Returns true if two advertisements of this node can send the same prefix to the same peer. */
+function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: Pool): boolean {
   if (a.family !== b.family) return false
   const families = new Set(a.family ? [a.family] : pool.blocks.map(({ family }) => family))
   const differs = {
@@ -156,11 +163,11 @@ function canGiveTheSame(a: BGPAdvertisement, b: BGPAdvertisement, pool: Pool): b
 }
 
 /**
- * The first two that would give one prefix two local preferences at one peer. The configuration refuses those that always
- * collide; this finds the ones that meet only on a Service that both select.
+ * Returns the first pair with conflicting LOCAL_PREF. Validation rejects pairs that always conflict; this finds those
+ * that conflict only on a Service that both select.
  */
-function localPrefConflict(meeting: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
-  const found = meeting.find(([a, b]) => a.localPref !== b.localPref)
+function localPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
+  const found = overlapping.find(([a, b]) => a.localPref !== b.localPref)
   if (found === undefined) return undefined
   const [a, b] = found
   return [
@@ -169,16 +176,16 @@ function localPrefConflict(meeting: readonly Pair[]): readonly [LocalPref, Local
   ]
 }
 
-/** The same for attributes that are set by annotation. An advertisement without the annotation conflicts with none. */
+/** Returns the first pair with a conflicting MED or prepend. An unset attribute conflicts with none. */
 function attributeConflict(
-  meeting: readonly Pair[],
-): { readonly attribute: Attribute; readonly between: readonly [Stated, Stated] } | undefined {
+  overlapping: readonly Pair[],
+): { readonly attribute: Attribute; readonly between: readonly [AttributeValue, AttributeValue] } | undefined {
   const attributes: readonly (readonly [Attribute, (one: BGPAdvertisement) => number | undefined])[] = [
     ["MED", ({ med }) => med],
     ["AS path prepend", ({ prepend }) => prepend],
   ]
   for (const [attribute, valueOf] of attributes)
-    for (const [a, b] of meeting) {
+    for (const [a, b] of overlapping) {
       const [left, right] = [valueOf(a), valueOf(b)]
       if (left === undefined || right === undefined || left === right) continue
       const between = [
@@ -190,7 +197,8 @@ function attributeConflict(
   return undefined
 }
 
-export function describeBgp(reason: BgpReason): string {
+/** Formats the reason for a BGP decision. */
+export function describeBgpReason(reason: BgpReason): string {
   switch (reason.rule) {
     case "no-advertisement-covers-node":
       return "no BGPAdvertisement of the pool covers this node"
@@ -205,7 +213,7 @@ export function describeBgp(reason: BgpReason): string {
       return `advertisements '${a.advertisement}' and '${b.advertisement}' have conflicting ${reason.attribute} (${a.value} vs ${b.value})`
     }
     case "node-fault":
-      return `this node may not announce: ${describeNodeFault(reason.fault)}`
+      return `this node may not announce: ${describeIneligibleReason(reason.fault)}`
     case "no-local-endpoints":
       return "externalTrafficPolicy is Local and no endpoint that can serve runs on this node"
     case "only-terminating-endpoints":

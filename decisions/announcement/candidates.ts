@@ -4,25 +4,36 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { isLinkDownFor } from "./down-links.ts"
-import { interfacesOf } from "./interfaces.ts"
+import { unionOfInterfaces } from "./interfaces.ts"
 import type { Precedence } from "./election.ts"
-import { countLocalEndpoints, isLocal, type LocalEndpoints } from "./endpoints.ts"
-import { describeNodeFault, isOurOwn, type NodeFault, nodeFault } from "./node-eligibility.ts"
-import { describeSubnetFault, type Policies, policiesFor, type SubnetFault, subnetFault } from "./policies.ts"
+import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
+import {
+  describeIneligibleReason,
+  isTroupeOnlyReason,
+  type IneligibleReason,
+  findIneligibleReason,
+} from "./node-eligibility.ts"
+import {
+  describeSubnetMismatch,
+  type ActivePolicies,
+  resolvePolicies,
+  type SubnetMismatch,
+  findSubnetMismatch,
+} from "./policies.ts"
 
-/** Why a node is no candidate. */
-export type Dropped =
-  | NodeFault
+/** The reason why a node is not a candidate in an election. */
+export type ExclusionReason =
+  | IneligibleReason
   | "not-a-member"
   | "not-covered"
   | "no-local-endpoint"
   | "address-of-other-node"
   | "link-down"
   | "unaware-of-drain"
-  | SubnetFault
+  | SubnetMismatch
 
-/** What the candidates of one Service depend on. */
-export interface Question {
+/** The inputs of one election. */
+export interface ElectionContext {
   /** The first address is hashed. The others follow it to the same node. */
   readonly ips: readonly [Ip, ...Ip[]]
   /**
@@ -36,7 +47,7 @@ export interface Question {
   readonly preferred: Pick<Precedence, "local">
   /** The node whose kernel already answers for one of the addresses. Undefined in a mixed ring. */
   readonly owner: string | undefined
-  readonly policies: Policies | undefined
+  readonly policies: ActivePolicies | undefined
   readonly view: ClusterView
 }
 
@@ -58,17 +69,18 @@ export interface ElectionScope {
 }
 
 /** Collects what the election of a Service depends on. `advertisements` are those that select the Service. */
-export function questionFor(
+export function buildElectionContext(
   service: ServiceFacts,
   ips: readonly [Ip, ...Ip[]],
   advertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
   shared?: SharedAddress,
-): Question {
-  const local = shared?.local ?? (isLocal(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
+): ElectionContext {
+  const local =
+    shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
-  const { policies } = policiesFor(advertisements, view.election)
+  const { policies } = resolvePolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
@@ -100,7 +112,7 @@ export const sharingConflictIn = (
     : undefined
 
 /** Returns the nodes that an election considers, sorted by name: all Nodes and members, or those on the shortlist. */
-export function considered(
+export function listConsideredNodes(
   view: ClusterView,
   speakers: ReadonlySet<string> | "off",
   { shortlist }: ElectionScope = {},
@@ -113,71 +125,70 @@ export function considered(
   )
 }
 
-/** Undefined: it is a candidate. */
-export function whyDropped(
+/** Returns the reason why a node is not a candidate, or undefined if it is one. */
+export function findExclusion(
   node: string,
-  question: Question,
+  context: ElectionContext,
   speakers: ReadonlySet<string> | "off",
-): Dropped | undefined {
-  // This node is always a member of its own ring, even before it has heard of itself.
-  if (speakers !== "off" && !speakers.has(node) && node !== question.view.nodeName) return "not-a-member"
-  return whyUnfit(node, question)
+): ExclusionReason | undefined {
+  // This node always counts as a member, even before gossip lists it.
+  if (speakers !== "off" && !speakers.has(node) && node !== context.view.nodeName) return "not-a-member"
+  return findExclusionIfAlive(node, context)
 }
 
-/** Undefined: it is a candidate if it is alive. */
-export function whyUnfit(node: string, question: Question): Dropped | undefined {
-  const reason = whyIneligible(node, question)
-  const { speakers } = question.view
-  if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, question)) return reason
+/** Returns the reason why a node would not be a candidate even if its speaker were alive, or undefined. */
+export function findExclusionIfAlive(node: string, context: ElectionContext): ExclusionReason | undefined {
+  const reason = whyIneligible(node, context)
+  const { speakers } = context.view
+  if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
   // If no candidate has the link, the address may be served through another interface.
   const hasAlternative = speakers
     .values()
-    .some((other) => whyIneligible(other, question) === undefined && !hasLostLink(other, question))
+    .some((other) => whyIneligible(other, context) === undefined && !hasLostLink(other, context))
   return hasAlternative ? "link-down" : undefined
 }
 
-function hasLostLink(node: string, { ips, advertisements, view }: Question): boolean {
+function hasLostLink(node: string, { ips, advertisements, view }: ElectionContext): boolean {
   const down = view.downLinks?.get(node)
   return (
     down !== undefined &&
-    isLinkDownFor(ips[0], interfacesOf(advertisements.filter(({ nodes }) => nodes.has(node))), down)
+    isLinkDownFor(ips[0], unionOfInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))), down)
   )
 }
 
-function whyIneligible(node: string, question: Question): Dropped | undefined {
-  const { ips, advertisements, policies, view } = question
-  const fault = nodeFault(view, node)
-  const rules = ineligibleForEveryone(node, question)
+function whyIneligible(node: string, context: ElectionContext): ExclusionReason | undefined {
+  const { ips, advertisements, policies, view } = context
+  const ineligibleReason = findIneligibleReason(view, node)
+  const rules = findMetallbExclusion(node, context)
   if (rules !== undefined) return rules
-  if (question.owner !== undefined && question.owner !== node) return "address-of-other-node"
-  if (policies === undefined) return fault
+  if (context.owner !== undefined && context.owner !== node) return "address-of-other-node"
+  if (policies === undefined) return ineligibleReason
   const outside = advertisements
     .filter(({ nodes }) => nodes.has(node))
-    .map((advertisement) => subnetFault(advertisement, node, ips, policies))
-  return outside.includes(undefined) ? fault : outside[0]
+    .map((advertisement) => findSubnetMismatch(advertisement, node, ips, policies))
+  return outside.includes(undefined) ? ineligibleReason : outside[0]
 }
 
-/**
- * Why a node cannot announce, for reasons that MetalLB's speakers see, too. Checked before drains, which they do not know.
- */
-export function ineligibleForEveryone(
+/** Returns the reason why MetalLB's rules exclude a node, or undefined. These rules are checked before Troupe's. */
+export function findMetallbExclusion(
   node: string,
-  { advertisements, local, view }: Question,
-): "not-covered" | "no-local-endpoint" | NodeFault | undefined {
-  const fault = nodeFault(view, node)
-  if (fault !== undefined && !isOurOwn(fault)) return fault
+  { advertisements, local, view }: ElectionContext,
+): "not-covered" | "no-local-endpoint" | IneligibleReason | undefined {
+  const ineligibleReason = findIneligibleReason(view, node)
+  if (ineligibleReason !== undefined && !isTroupeOnlyReason(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }
 
-/** An advertisement's preferences count only for the nodes that it covers. */
-export function scoreOf(node: string, advertisements: readonly L2Advertisement[]): number {
+/** Sums a node's preference weights over the advertisements that cover it. */
+export function preferenceScoreOf(node: string, advertisements: readonly L2Advertisement[]): number {
   return advertisements.reduce((sum, { nodes, scores }) => (nodes.has(node) ? sum + (scores.get(node) ?? 0) : sum), 0)
 }
 
-export function describeDropped(why: Dropped): string {
-  if (typeof why === "object") return describeSubnetFault(why)
-  switch (why) {
+/** Formats the reason why a node is not a candidate. */
+export function describeExclusion(reason: ExclusionReason): string {
+  if (typeof reason === "object") return describeSubnetMismatch(reason)
+  switch (reason) {
     case "not-a-member":
       return "its speaker is not a living member of the gossip ring"
     case "not-covered":
@@ -189,13 +200,13 @@ export function describeDropped(why: Dropped): string {
     case "link-down":
       return "its link to the network of the address is down"
     case "unaware-of-drain":
-      return "its speaker knows of no draining and takes the drained node for the leader"
+      return "its speaker does not support drains and still elects the drained node"
     case "network-unavailable":
     case "exclude-label":
     case "out-of-service":
     case "drain-taint":
     case "drain-command":
     case "leaving":
-      return describeNodeFault(why)
+      return describeIneligibleReason(reason)
   }
 }

@@ -3,15 +3,15 @@ import type { NodeFacts } from "../../config/facts.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import type { ElectionFacts } from "./policies.ts"
 
-/** All facts that this node's decisions use, besides the Service itself. A change makes a new view: no view is ever edited. */
+/** The cluster-wide inputs of this node's decisions. Immutable. */
 export interface ClusterView {
   /** This node. */
   readonly nodeName: string
   readonly snapshot: Snapshot
   readonly nodes: ReadonlyMap<string, NodeFacts>
   /**
-   * Nodes whose speaker is alive or suspect. `off`: no gossip here, every node of the cluster counts. `unknown`: gossip
-   * has not said yet, so nobody may be elected.
+   * The nodes whose speaker is alive or suspect. `off`: gossip is off, and every Node counts. `unknown`: gossip has not
+   * reported yet, so no election is held.
    */
   readonly speakers: ReadonlySet<string> | "off" | "unknown"
   /** Nodes that have a speaker, alive or not, by gossip or by their speaker Pod. Absent: any Node may have one. */
@@ -28,20 +28,14 @@ export interface ClusterView {
   readonly masters?: ReadonlyMap<string, string>
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer: boolean
-  /**
-   * Nodes on which `troupe drain` was run: they hand over their addresses and take none. Gossip tells of the others.
-   * Absent: none.
-   */
+  /** The nodes drained by `troupe drain`. Absent if there are none. */
   readonly drained?: ReadonlySet<string>
   /** Living speakers that ignore drains, as MetalLB's do. Absent: there is none, or no node is drained. */
   readonly unaware?: ReadonlySet<string>
-  /** This node's speaker is about to end. */
+  /** True while this speaker shuts down. */
   readonly leaving?: boolean
-  /**
-   * Speakers take addresses over by what they hear on the wire. So each decision also says which nodes are ahead of
-   * this one.
-   */
+  /** True if fast fail-over is on, so that decisions include the nodes that rank before this one. */
   readonly standings?: boolean
-  /** Absent: no advertisement asks for an election policy, or nothing is known of what they need. */
+  /** Absent if no advertisement sets an election policy, or if gossip's facts are not available. */
   readonly election?: ElectionFacts
 }

@@ -2,16 +2,16 @@ import { hash } from "node:crypto"
 import type { Ip } from "../../protocols/ip.ts"
 import type { LocalEndpoints } from "./endpoints.ts"
 
-/** A candidate, with everything that decides its place. */
-export interface Ranked {
+/** A candidate with its sort key. */
+export interface RankedCandidate {
   readonly node: string
   /** How many Services on a shared address need an endpoint on this node and have none. Absent: 0. */
   readonly unserved?: number
   /** How many Services need an endpoint on this node and have only terminating ones. Absent: 0. */
   readonly terminating?: number
-  /** By the policy `sticky`: the epoch in which it has claimed the address. */
+  /** The epoch of the node's `sticky` claim. */
   readonly claim?: number
-  /** By the policy `spread`: 0 is the first. */
+  /** The node's position in the `spread` order, from 0. */
   readonly place?: number
   /** Sum of the preference weights of the matching advertisements. */
   readonly score: number
@@ -31,18 +31,27 @@ export interface Precedence {
  * Ranks the candidates for an address. The first one is the leader. Without `precedence` this is MetalLB's order, so speakers
  * of both kinds in one ring agree. When a node that does not lead goes away, the address stays where it is.
  */
-export function rank(
+export function rankCandidates(
   nodes: Iterable<string>,
   ip: Ip,
   scoreOf: (node: string) => number,
   precedence: Precedence = {},
-): readonly Ranked[] {
+): readonly RankedCandidate[] {
   return [...new Set(nodes)].map((node) => rankedNode(node, ip, scoreOf(node), precedence)).sort(compareRanked)
 }
 
 /** Computes the sort key of one node. */
-export function rankedNode(node: string, ip: Ip, score: number, { local, claims, spread }: Precedence): Ranked {
-  const ranked: { -readonly [Field in keyof Ranked]: Ranked[Field] } = { node, score, digest: digestOf(node, ip) }
+export function rankedNode(
+  node: string,
+  ip: Ip,
+  score: number,
+  { local, claims, spread }: Precedence,
+): RankedCandidate {
+  const ranked: { -readonly [Field in keyof RankedCandidate]: RankedCandidate[Field] } = {
+    node,
+    score,
+    digest: electionDigest(node, ip),
+  }
   if (local !== undefined) {
     const { serving = 0, ready = 0 } = local.byNode.get(node) ?? {}
     if (serving < local.services) ranked.unserved = local.services - serving
@@ -55,7 +64,7 @@ export function rankedNode(node: string, ip: Ip, score: number, { local, claims,
 }
 
 /** Orders by local endpoints, then by the newest claim, the place in the spread, the highest score and the lowest digest. */
-export const compareRanked = (a: Ranked, b: Ranked): number =>
+export const compareRanked = (a: RankedCandidate, b: RankedCandidate): number =>
   (a.unserved ?? 0) - (b.unserved ?? 0) ||
   (a.terminating ?? 0) - (b.terminating ?? 0) ||
   (b.claim ?? 0) - (a.claim ?? 0) ||
@@ -63,4 +72,5 @@ export const compareRanked = (a: Ranked, b: Ranked): number =>
   b.score - a.score ||
   (a.digest < b.digest ? -1 : 1)
 
-export const digestOf = (node: string, ip: Ip): string => hash("sha256", `${node}#${ip}`, "hex")
+/** Returns MetalLB's election hash: the SHA-256 of `<node>#<ip>` in hexadecimal. */
+export const electionDigest = (node: string, ip: Ip): string => hash("sha256", `${node}#${ip}`, "hex")

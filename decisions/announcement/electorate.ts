@@ -1,39 +1,42 @@
-import type { Dropped } from "./candidates.ts"
+import type { ExclusionReason } from "./candidates.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
-import { isHandedOver, type NodeFault } from "./node-eligibility.ts"
+import { allowsHandOver, type IneligibleReason } from "./node-eligibility.ts"
 
-export interface Judged {
+/** A node, with the reason if it is not a candidate. */
+export interface CheckedNode {
   readonly node: string
-  readonly why: Dropped | undefined
+  readonly why: ExclusionReason | undefined
 }
 
 /**
- * The nodes among which the election is held. MetalLB's speakers ignore drains: if a drained node would win, they wait for
- * it and announce nothing. So elect the best candidate that understands drains; if there is none, the drained node keeps
- * the address.
+ * Selects the candidates of an election. MetalLB's speakers ignore drains: if a drained node ranks first, they announce
+ * nothing. Then only speakers that support drains are candidates. If there is none, the drained node keeps the address.
  */
-export function electorate(
-  judged: readonly Judged[],
+export function selectCandidates(
+  checked: readonly CheckedNode[],
   unaware: ReadonlySet<string>,
   firstOf: (nodes: readonly string[]) => string | undefined,
 ): { readonly candidates: readonly string[]; readonly because: Layer2Reason[] } {
-  const fit = judged.flatMap(({ node, why }) => (why === undefined ? [node] : []))
+  const eligible = checked.flatMap(({ node, why }) => (why === undefined ? [node] : []))
   const dropped = (without?: string): Layer2Reason[] =>
-    judged.flatMap(({ node, why }) =>
+    checked.flatMap(({ node, why }) =>
       why === undefined || node === without ? [] : [{ rule: "node-dropped", node, why } as const],
     )
-  const drained = new Map(judged.flatMap(({ node, why }) => (isUnknownToSome(why) ? [[node, why]] : [])))
-  const lost = fit.filter((node) => unaware.has(node))
-  const first = lost.length === 0 || drained.size === 0 ? undefined : firstOf([...fit, ...drained.keys()])
-  const fault = first === undefined ? undefined : drained.get(first)
-  if (first === undefined || fault === undefined) return { candidates: fit, because: dropped() }
-  if (lost.length === fit.length && isHandedOver(fault)) {
-    return { candidates: [first], because: [...dropped(first), { rule: "drain-waits", node: first, for: lost }] }
+  const drained = new Map(checked.flatMap(({ node, why }) => (isIgnoredByMetallb(why) ? [[node, why]] : [])))
+  const unawareNodes = eligible.filter((node) => unaware.has(node))
+  const first = unawareNodes.length === 0 || drained.size === 0 ? undefined : firstOf([...eligible, ...drained.keys()])
+  const drainReason = first === undefined ? undefined : drained.get(first)
+  if (first === undefined || drainReason === undefined) return { candidates: eligible, because: dropped() }
+  if (unawareNodes.length === eligible.length && allowsHandOver(drainReason)) {
+    return {
+      candidates: [first],
+      because: [...dropped(first), { rule: "drain-waits", node: first, for: unawareNodes }],
+    }
   }
-  const passed = lost.map((node): Layer2Reason => ({ rule: "node-dropped", node, why: "unaware-of-drain" }))
-  return { candidates: fit.filter((node) => !unaware.has(node)), because: [...dropped(), ...passed] }
+  const passed = unawareNodes.map((node): Layer2Reason => ({ rule: "node-dropped", node, why: "unaware-of-drain" }))
+  return { candidates: eligible.filter((node) => !unaware.has(node)), because: [...dropped(), ...passed] }
 }
 
-/** Faults that MetalLB's speakers do not see. A node that leaves is not among them: it leaves the ring for everybody. */
-const isUnknownToSome = (why: Dropped | undefined): why is NodeFault =>
+/** Returns true for exclusions that MetalLB's speakers ignore. A shutdown is not one, because the node leaves the ring. */
+const isIgnoredByMetallb = (why: ExclusionReason | undefined): why is IneligibleReason =>
   why === "drain-taint" || why === "drain-command" || why === "out-of-service"

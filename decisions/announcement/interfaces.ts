@@ -1,16 +1,13 @@
 import type { L2Advertisement } from "../../config/snapshot.ts"
-import type { Question } from "./candidates.ts"
-import { subnetFault } from "./policies.ts"
+import type { ElectionContext } from "./candidates.ts"
+import { findSubnetMismatch } from "./policies.ts"
 
-/** The advertisements without those whose interfaces on this node are in other subnets. */
-export const usable = (covering: readonly L2Advertisement[], { ips, policies, view }: Question) =>
-  covering.filter((advertisement) => subnetFault(advertisement, view.nodeName, ips, policies) === undefined)
+/** Returns the advertisements that the policy `subnet-aware` allows on this node. */
+export const filterBySubnet = (covering: readonly L2Advertisement[], { ips, policies, view }: ElectionContext) =>
+  covering.filter((advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined)
 
-/**
- * The interfaces that announce a Service. An advertisement that names no interfaces means all; otherwise every interface counts
- * that an advertisement names. The election does not ask for interfaces.
- */
-export function interfacesOf(covering: readonly Pick<L2Advertisement, "interfaces">[]): "all" | readonly string[] {
+/** Returns the sorted union of the advertisements' interfaces, or "all" if one of them names none. */
+export function unionOfInterfaces(covering: readonly Pick<L2Advertisement, "interfaces">[]): "all" | readonly string[] {
   const names = new Set<string>()
   for (const { interfaces } of covering) {
     if (interfaces === "all") return "all"
@@ -19,6 +16,6 @@ export function interfacesOf(covering: readonly Pick<L2Advertisement, "interface
   return [...names].sort()
 }
 
-/** While the interfaces are not known, the thread decides: it answers on none that is not there. */
-export const noneExists = (wanted: readonly string[], existing: ReadonlySet<string> | undefined): boolean =>
+/** Returns true if none of the `wanted` interfaces exists. Returns false while the interfaces are unknown. */
+export const areInterfacesMissing = (wanted: readonly string[], existing: ReadonlySet<string> | undefined): boolean =>
   existing !== undefined && !wanted.some((name) => existing.has(name))

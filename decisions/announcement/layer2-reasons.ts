@@ -1,29 +1,30 @@
 import type { Ip } from "../../protocols/ip.ts"
-import { describeDropped, type Dropped } from "./candidates.ts"
-import type { Ranked } from "./election.ts"
+import { describeExclusion, type ExclusionReason } from "./candidates.ts"
+import type { RankedCandidate } from "./election.ts"
 import { describePolicy, type PolicyReason } from "./policies.ts"
 
-/** Why a node answers for the addresses of a Service or not: one case for each rule that played a part. */
+/** A rule that contributed to a layer 2 decision. */
 export type Layer2Reason =
   | { readonly rule: "no-endpoints" }
   | { readonly rule: "no-advertisement-selects-service" }
   | { readonly rule: "shared-ip-with-service-selector"; readonly advertisement: string }
   | { readonly rule: "no-advertisement-covers-node"; readonly advertisements: readonly string[] }
   | { readonly rule: "members-unknown" }
-  | { readonly rule: "node-dropped"; readonly node: string; readonly why: Dropped }
-  /** The node is drained and goes on: the speakers that would be next ignore drains. */
+  | { readonly rule: "node-dropped"; readonly node: string; readonly why: ExclusionReason }
+  /** The drained node keeps the address, because the other candidates do not support drains. */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
   /** `services` share an address with this Service and take part in its election. At most five are named. */
   | { readonly rule: "shared-address"; readonly services: readonly string[] }
   /** No candidate can serve all Services on the address, and the leader cannot serve this one. */
   | { readonly rule: "leader-lacks-endpoint"; readonly leader: string; readonly services: readonly string[] }
-  | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly Ranked[] }
+  | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
   | PolicyReason
 
-export function describeLayer2(reason: Layer2Reason): string {
+/** Formats the reason for a layer 2 decision. */
+export function describeLayer2Reason(reason: Layer2Reason): string {
   switch (reason.rule) {
     case "no-endpoints":
       return "no endpoint of the Service can serve"
@@ -36,9 +37,9 @@ export function describeLayer2(reason: Layer2Reason): string {
     case "members-unknown":
       return "which speakers are alive is not known yet"
     case "node-dropped":
-      return `${reason.node} is no candidate: ${describeDropped(reason.why)}`
+      return `${reason.node} is not a candidate: ${describeExclusion(reason.why)}`
     case "drain-waits":
-      return `${reason.node} is drained and goes on: ${reason.for.join(", ")} would be next and knows of no draining`
+      return `${reason.node} is drained but still announces, because the other speakers (${reason.for.join(", ")}) do not support drains`
     case "no-candidates":
       return "no node is a candidate"
     case "shared-address":
@@ -60,7 +61,7 @@ export function describeLayer2(reason: Layer2Reason): string {
   }
 }
 
-function describeRanked({ node, unserved, terminating, claim, place, score, digest }: Ranked): string {
+function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedCandidate): string {
   const missing = unserved === undefined ? "" : `no endpoint for ${unserved} of the Services, `
   const ending = terminating === undefined ? "" : "only terminating endpoints, "
   const claimed = claim === undefined ? "" : `claim ${claim}, `

@@ -4,24 +4,31 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import {
   advertisementsFor,
-  considered,
-  type Dropped,
+  listConsideredNodes,
+  type ExclusionReason,
   type ElectionScope,
-  questionFor,
-  scoreOf,
+  buildElectionContext,
+  preferenceScoreOf,
   sharingConflictIn,
-  whyDropped,
+  findExclusion,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { rank } from "./election.ts"
-import { electorate, type Judged } from "./electorate.ts"
-import { isLocal, nodesOf, servable } from "./endpoints.ts"
-import { interfacesOf, noneExists, usable } from "./interfaces.ts"
+import { rankCandidates } from "./election.ts"
+import { selectCandidates, type CheckedNode } from "./electorate.ts"
+import { hasLocalTrafficPolicy, endpointNodes, servingEndpoints } from "./endpoints.ts"
+import { unionOfInterfaces, areInterfacesMissing, filterBySubnet } from "./interfaces.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
-import { isHandedOver, isOurOwn, type NodeFault, nodeFault, withdrawalFor } from "./node-eligibility.ts"
-import { policiesFor, policyReasons, precedenceFor } from "./policies.ts"
-import type { Withdrawal } from "./withdrawal.ts"
+import {
+  allowsHandOver,
+  isTroupeOnlyReason,
+  type IneligibleReason,
+  findIneligibleReason,
+  withdrawalFor,
+} from "./node-eligibility.ts"
+import { resolvePolicies, policyReasons, precedenceFor } from "./policies.ts"
+import type { WithdrawalReason } from "./withdrawal.ts"
 
+/** The interfaces on which this node answers for a Service, or MetalLB's reason for withholding it. */
 export type Layer2Decision =
   | {
       readonly kind: "announce"
@@ -29,14 +36,13 @@ export type Layer2Decision =
       /** None of the selected interfaces is on this node: it leads, and cannot answer. */
       readonly interfacesMissing: boolean
     }
-  | { readonly kind: "withhold"; readonly reason: Withdrawal }
-  /** Gossip has not told yet which nodes are alive. Until then the decision before this one stays in force. */
+  | { readonly kind: "withhold"; readonly reason: WithdrawalReason }
+  /** Gossip has not listed the live speakers yet. The previous decision stays active. */
   | { readonly kind: "undecided" }
 
 /**
- * Whether this node answers for the Service's addresses. The order of the rules decides which reason is given. Every
- * advertisement that selects the Service enters the election, whether it covers this node or not: so that all speakers
- * compute the same candidates.
+ * Decides whether this node answers ARP and NDP for a Service. The first rule that fails gives the reason. The election
+ * uses all advertisements that select the Service, so that all speakers compute the same candidates.
  */
 export function decideLayer2(
   service: ServiceFacts,
@@ -47,7 +53,7 @@ export function decideLayer2(
   scope: ElectionScope = {},
 ): Verdict<Layer2Decision, Layer2Reason> {
   const me = view.nodeName
-  const serving = servable(endpoints)
+  const serving = servingEndpoints(endpoints)
   if (serving.length === 0) return withhold("notOwner", { rule: "no-endpoints" })
 
   const advertisements = advertisementsFor(service, poolAdvertisements)
@@ -72,62 +78,78 @@ export function decideLayer2(
     return { decision: { kind: "undecided" }, because: [{ rule: "members-unknown" }] }
   }
 
-  const { policies, because: chosen } = policiesFor(advertisements, view.election)
+  const { policies, because: chosen } = resolvePolicies(advertisements, view.election)
   const { shared } = scope
-  const question = questionFor(service, ips, advertisements, endpoints, view, shared)
-  const [ip] = question.ips
-  const precedence = { ...question.preferred, ...precedenceFor(ip, policies) }
-  const inOrder = (nodes: readonly string[]) => rank(nodes, ip, (node) => scoreOf(node, advertisements), precedence)
+  const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
+  const [ip] = context.ips
+  const precedence = { ...context.preferred, ...precedenceFor(ip, policies) }
+  const inOrder = (nodes: readonly string[]) =>
+    rankCandidates(nodes, ip, (node) => preferenceScoreOf(node, advertisements), precedence)
   const { speakers } = view
-  const judged = considered(view, speakers, scope).map(
-    (node): Judged => ({ node, why: whyDropped(node, question, speakers) }),
+  const checked = listConsideredNodes(view, speakers, scope).map(
+    (node): CheckedNode => ({ node, why: findExclusion(node, context, speakers) }),
   )
-  const { candidates, because } = electorate(judged, view.unaware ?? new Set(), (nodes) => inOrder(nodes)[0]?.node)
+  const { candidates, because } = selectCandidates(
+    checked,
+    view.unaware ?? new Set(),
+    (nodes) => inOrder(nodes)[0]?.node,
+  )
   because.unshift(...chosen)
   const services = shared?.services.filter((key) => key !== service.key)
   if (services !== undefined) because.push({ rule: "shared-address", services })
-  const own = nodeFault(view, me)
-  const withdrawal = own !== undefined && isOurOwn(own) ? withdrawalFor[own] : "notOwner"
+  const own = findIneligibleReason(view, me)
+  const withdrawal = own !== undefined && isTroupeOnlyReason(own) ? withdrawalFor[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...because, { rule: "no-candidates" })
 
   const ranked = inOrder(candidates)
   because.push(...policyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
   const leader = ranked[0]?.node
-  if (services !== undefined && leader !== undefined && isLocal(service) && !nodesOf(serving).has(leader)) {
+  if (
+    services !== undefined &&
+    leader !== undefined &&
+    hasLocalTrafficPolicy(service) &&
+    !endpointNodes(serving).has(leader)
+  ) {
     const reason = leader === me ? "noLocalEndpoints" : withdrawal
     return withhold(reason, ...because, { rule: "leader-lacks-endpoint", leader, services })
   }
   if (leader !== me) return withhold(withdrawal, ...because)
 
-  const interfaces = interfacesOf(usable(covering, question))
+  const interfaces = unionOfInterfaces(filterBySubnet(covering, context))
   because.push({ rule: "interfaces", interfaces })
-  const interfacesMissing = interfaces !== "all" && noneExists(interfaces, view.interfaces)
+  const interfacesMissing = interfaces !== "all" && areInterfacesMissing(interfaces, view.interfaces)
   if (interfacesMissing) because.push({ rule: "interfaces-missing", interfaces })
   return { decision: { kind: "announce", interfaces, interfacesMissing }, because }
 }
 
 /**
- * The node that leads instead of this one, if this one can go on answering until the other has taken over. Undefined:
- * no other node leads, or this one cannot serve any more.
+ * Returns the leader to which this node can hand over. Returns undefined if no other node leads, or if this node cannot
+ * serve in the meantime.
  */
-export function successorIn({ because }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): string | undefined {
+export function findSuccessor(
+  { because }: Verdict<Layer2Decision, Layer2Reason>,
+  nodeName: string,
+): string | undefined {
   const election = because.find((reason) => reason.rule === "election")
   const leader = election?.candidates[0]?.node
   if (leader === undefined || leader === nodeName) return undefined
   const own = because.find((reason) => reason.rule === "node-dropped" && reason.node === nodeName)
   if (own?.rule !== "node-dropped") return leader
-  return isNodeFault(own.why) && isHandedOver(own.why) ? leader : undefined
+  return isIneligibleReason(own.why) && allowsHandOver(own.why) ? leader : undefined
 }
 
-/** True: this node would be a candidate if it were not drained. */
+/** Returns true if this node would be a candidate if it were not drained. */
 export function isOnlyDrained({ because }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
   return because.some(
     (reason) =>
-      reason.rule === "node-dropped" && reason.node === nodeName && isNodeFault(reason.why) && isOurOwn(reason.why),
+      reason.rule === "node-dropped" &&
+      reason.node === nodeName &&
+      isIneligibleReason(reason.why) &&
+      isTroupeOnlyReason(reason.why),
   )
 }
 
-const isNodeFault = (why: Dropped): why is NodeFault =>
+const isIneligibleReason = (why: ExclusionReason): why is IneligibleReason =>
   typeof why === "string" &&
   why !== "not-a-member" &&
   why !== "not-covered" &&
@@ -136,6 +158,9 @@ const isNodeFault = (why: Dropped): why is NodeFault =>
   why !== "link-down" &&
   why !== "unaware-of-drain"
 
-function withhold(reason: Withdrawal, ...because: readonly Layer2Reason[]): Verdict<Layer2Decision, Layer2Reason> {
+function withhold(
+  reason: WithdrawalReason,
+  ...because: readonly Layer2Reason[]
+): Verdict<Layer2Decision, Layer2Reason> {
   return { decision: { kind: "withhold", reason }, because }
 }

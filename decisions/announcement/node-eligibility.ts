@@ -1,17 +1,18 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import type { Withdrawal } from "./withdrawal.ts"
+import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** Kubernetes' well-known label: its presence counts, whatever its value, `false` and empty included. */
 export const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 
-/** Of Kubernetes: the node is known to be down, whatever the taint's value and effect. */
+/** Kubernetes' taint for a node that is known to be down. Value and effect are ignored. */
 const outOfServiceTaint = "node.kubernetes.io/out-of-service"
-/** Ours: the node is to be emptied of service addresses, whatever the taint's value and effect. */
+/** The taint that drains a node's addresses. Value and effect are ignored. */
 export const drainTaint = `${apiGroup}/drain`
 
-export type NodeFault =
+/** The reason why a node may not announce any Service. */
+export type IneligibleReason =
   | "network-unavailable"
   | "exclude-label"
   | "out-of-service"
@@ -21,8 +22,8 @@ export type NodeFault =
 
 type NodesView = Pick<ClusterView, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving">
 
-/** Why a node may not announce at all. A node that the API server has not told of has no fault. */
-export function nodeFault(view: NodesView, node: string): NodeFault | undefined {
+/** Returns the reason why a node may not announce any Service, or undefined. An unknown Node is eligible. */
+export function findIneligibleReason(view: NodesView, node: string): IneligibleReason | undefined {
   const facts = view.nodes.get(node)
   if (facts?.networkUnavailable === true) return "network-unavailable"
   if (!view.ignoreExcludeLoadBalancer && facts !== undefined && Object.hasOwn(facts.labels, excludeLabel))
@@ -37,17 +38,20 @@ export function nodeFault(view: NodesView, node: string): NodeFault | undefined 
 const isTainted = (facts: NodeFacts | undefined, taint: string): boolean =>
   facts?.taints?.some(({ key }) => key === taint) === true
 
-/** True: the node is emptied by a taint that MetalLB ignores. */
-export const isEmptied = (facts: NodeFacts): boolean =>
+/** Returns true if the node has the drain or out-of-service taint. MetalLB ignores both. */
+export const hasDrainingTaint = (facts: NodeFacts): boolean =>
   isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
 
-/** True: MetalLB's speakers do not see this fault, and count the node as a candidate while it is a member. */
-export const isOurOwn = (fault: NodeFault): boolean => fault !== "network-unavailable" && fault !== "exclude-label"
+/** Returns true if MetalLB's speakers ignore this reason, and still count the node as a candidate. */
+export const isTroupeOnlyReason = (reason: IneligibleReason): boolean =>
+  reason !== "network-unavailable" && reason !== "exclude-label"
 
-/** True: a node with this fault still works, and answers until another node has taken over. */
-export const isHandedOver = (fault: NodeFault): boolean => fault !== "network-unavailable" && fault !== "out-of-service"
+/** Returns true if a node that is ineligible for this reason still works, and can answer until another takes over. */
+export const allowsHandOver = (reason: IneligibleReason): boolean =>
+  reason !== "network-unavailable" && reason !== "out-of-service"
 
-export const withdrawalFor: Readonly<Record<NodeFault, Withdrawal>> = {
+/** The withdrawal reason that is logged for an ineligible node. */
+export const withdrawalFor: Readonly<Record<IneligibleReason, WithdrawalReason>> = {
   "network-unavailable": "nodeNetworkUnavailable",
   "exclude-label": "nodeLabeledExcludeBalancers",
   "out-of-service": "nodeOutOfService",
@@ -56,8 +60,9 @@ export const withdrawalFor: Readonly<Record<NodeFault, Withdrawal>> = {
   leaving: "speakerStopping",
 }
 
-export function describeNodeFault(fault: NodeFault): string {
-  switch (fault) {
+/** Formats the reason as a clause about the node, such as "its speaker is stopping". */
+export function describeIneligibleReason(reason: IneligibleReason): string {
+  switch (reason) {
     case "network-unavailable":
       return "its condition NetworkUnavailable is True"
     case "exclude-label":

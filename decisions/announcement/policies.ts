@@ -6,7 +6,7 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { Precedence } from "./election.ts"
 import type { Spread } from "./spread.ts"
 
-/** The facts for election policies. They travel by gossip, so all speakers that it reaches elect by the same facts. */
+/** The inputs of election policies. They come from gossip, so all speakers in a ring have the same. */
 export type ElectionFacts =
   | {
       readonly kind: "on"
@@ -15,18 +15,18 @@ export type ElectionFacts =
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: Spread
     }
-  /** Some speaker does not know election policies, or the speakers do not hear each other: MetalLB's order holds. */
+  /** A speaker does not support policies, or fast fail-over is off. MetalLB's order applies. */
   | { readonly kind: "off"; readonly why: string }
 
 export interface NodeSubnets {
-  /** The node has more subnets than gossip has room for. */
+  /** True if the node has more subnets than fit into its metadata. */
   readonly more: boolean
   readonly list: readonly { readonly interface: number; readonly prefix: Prefix }[]
 }
 
 export type PolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly why: string }
-  /** `troupe explain` and `troupe plan` do not hear what the speakers say in gossip. */
+  /** `troupe explain` and `troupe plan` have no access to gossip. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly ElectionPolicy[] }
   /** Several advertisements select the Service, and these do not ask for the policy. */
   | {
@@ -37,26 +37,26 @@ export type PolicyReason =
   | { readonly rule: "kept"; readonly ip: Ip; readonly node: string; readonly epoch: number }
   | { readonly rule: "spread"; readonly ip: Ip; readonly node: string; readonly has: number; readonly of: number }
 
-/** Why a node is no candidate by `subnet-aware`. */
-export type SubnetFault =
+/** The reason why `subnet-aware` excludes a node. */
+export type SubnetMismatch =
   | { readonly kind: "not-in-subnet"; readonly ip: Ip; readonly interfaces: "all" | readonly string[] }
   | { readonly kind: "subnets-unknown" }
 
-/** What holds for one Service. */
-export interface Policies {
+/** The policies that apply to one Service. */
+export interface ActivePolicies {
   readonly sticky: boolean
   readonly spread: boolean
   readonly facts: ElectionFacts & { readonly kind: "on" }
 }
 
 /**
- * sticky and spread are about the order of all candidates, so all advertisements that select the Service have to ask for
- * them. Undefined: MetalLB's election.
+ * Resolves the policies of a Service. `sticky` and `spread` apply only if all its advertisements set them. `policies`
+ * is undefined for MetalLB's election.
  */
-export function policiesFor(
+export function resolvePolicies(
   advertisements: readonly L2Advertisement[],
   facts: ElectionFacts | undefined,
-): { readonly policies: Policies | undefined; readonly because: readonly PolicyReason[] } {
+): { readonly policies: ActivePolicies | undefined; readonly because: readonly PolicyReason[] } {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
   if (named.length === 0) return { policies: undefined, because: [] }
   if (facts === undefined) return { policies: undefined, because: [{ rule: "policies-unknown", policies: named }] }
@@ -74,7 +74,8 @@ export function policiesFor(
   return { policies: { sticky: shared("sticky"), spread: shared("spread"), facts }, because }
 }
 
-export function precedenceFor(ip: Ip, policies: Policies | undefined): Precedence {
+/** Returns the claims and the `spread` order that apply to an address. */
+export function precedenceFor(ip: Ip, policies: ActivePolicies | undefined): Precedence {
   if (policies === undefined) return {}
   const { facts } = policies
   const claims = policies.sticky ? facts.claims.get(addressTag(ip)) : undefined
@@ -82,11 +83,11 @@ export function precedenceFor(ip: Ip, policies: Policies | undefined): Precedenc
   return { ...(claims && { claims }), ...(spread && { spread }) }
 }
 
-/** Which policy made this node the leader. */
+/** Returns the policy that determined the leader, if any. */
 export function policyReasons(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
-  policies: Policies | undefined,
+  policies: ActivePolicies | undefined,
 ): readonly PolicyReason[] {
   if (leader === undefined || policies === undefined) return []
   const { node, claim, place } = leader
@@ -96,16 +97,13 @@ export function policyReasons(
   return [{ rule: "spread", ip, node, has: shares.get(node) ?? 0, of: orders.size }]
 }
 
-/**
- * Why the policy `subnet-aware` keeps the node from announcing the addresses by this advertisement. Undefined: it does
- * not.
- */
-export function subnetFault(
+/** Returns the reason why `subnet-aware` excludes a node for an advertisement, or undefined. */
+export function findSubnetMismatch(
   { election, interfaces }: L2Advertisement,
   node: string,
   ips: readonly Ip[],
-  policies: Policies | undefined,
-): SubnetFault | undefined {
+  policies: ActivePolicies | undefined,
+): SubnetMismatch | undefined {
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.facts.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
@@ -118,22 +116,22 @@ export function subnetFault(
   return outside === undefined ? undefined : { kind: "not-in-subnet", ip: outside, interfaces }
 }
 
-/** Puts together what all members say of themselves. */
-export function factsFrom(marks: ReadonlyMap<string, SpeakerMark>, spread: Spread): ElectionFacts {
+/** Builds the election facts from the metadata of all members. */
+export function buildElectionFacts(metas: ReadonlyMap<string, SpeakerMark>, spread: Spread): ElectionFacts {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
-  for (const [node, mark] of marks) {
-    for (const { address, epoch } of mark.claims ?? []) {
+  for (const [node, meta] of metas) {
+    for (const { address, epoch } of meta.claims ?? []) {
       const known = claims.get(address)
       if (known === undefined) claims.set(address, new Map([[node, epoch]]))
       else known.set(node, Math.max(epoch, known.get(node) ?? 0))
     }
-    if (mark.subnets === undefined) continue
-    const list = mark.subnets.list.flatMap(({ interface: tag, prefix: text }) => {
+    if (meta.subnets === undefined) continue
+    const list = meta.subnets.list.flatMap(({ interface: tag, prefix: text }) => {
       const prefix = parsePrefix(text)
       return prefix === undefined ? [] : [{ interface: tag, prefix }]
     })
-    subnets.set(node, { more: !mark.subnets.complete, list })
+    subnets.set(node, { more: !meta.subnets.complete, list })
   }
   return { kind: "on", subnets, claims, spread }
 }
@@ -147,12 +145,13 @@ const rules: readonly string[] = [
 ] satisfies readonly PolicyReason["rule"][]
 export const isPolicyReason = (reason: { readonly rule: string }): reason is PolicyReason => rules.includes(reason.rule)
 
+/** Formats the effect of a policy on an election. */
 export function describePolicy(reason: PolicyReason): string {
   switch (reason.rule) {
     case "policies-off":
       return `election policy ${reason.policies.join(", ")} is off: ${reason.why}`
     case "policies-unknown":
-      return `election policy ${reason.policies.join(", ")} is left out here, since only the speakers know what it goes by: \`troupe status layer2\` has the leader`
+      return `election policy ${reason.policies.join(", ")} is not evaluated here, because it depends on gossip; \`troupe status layer2\` has the leader`
     case "policy-not-shared":
       return `election policy ${reason.policy} does not count: ${reason.advertisements.join(", ")} also selects the Service and does not ask for it`
     case "kept":
@@ -162,9 +161,9 @@ export function describePolicy(reason: PolicyReason): string {
   }
 }
 
-export function describeSubnetFault(fault: SubnetFault): string {
-  if (fault.kind === "subnets-unknown") return "its speaker has not said yet which subnets its interfaces are in"
-  const { ip, interfaces } = fault
+export function describeSubnetMismatch(mismatch: SubnetMismatch): string {
+  if (mismatch.kind === "subnets-unknown") return "its speaker has not published its subnets yet"
+  const { ip, interfaces } = mismatch
   const which = interfaces === "all" ? "no interface" : `none of the interfaces ${interfaces.join(", ")}`
   return `${which} has an address in the subnet of ${ip}`
 }

@@ -1,4 +1,4 @@
-/** One address through one advertisement. */
+/** The route that one BGPAdvertisement creates for one address. */
 export interface AdvertisedRoute {
   /** Canonical CIDR text. */
   readonly prefix: string

@@ -7,9 +7,10 @@ import type { ElectionScope } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import { decideLayer2, type Layer2Decision } from "./layer2.ts"
-import type { Withdrawal } from "./withdrawal.ts"
+import type { WithdrawalReason } from "./withdrawal.ts"
 import { findServicePool } from "./service-pool.ts"
 
+/** The decision for one Service on one node, for both protocols. */
 export type ServiceDecision =
   | {
       readonly kind: "considered"
@@ -22,8 +23,8 @@ export type ServiceDecision =
       readonly layer2: Verdict<Layer2Decision, Layer2Reason>
     }
   /** Announced by no protocol. */
-  | { readonly kind: "stopped"; readonly reason: Withdrawal }
-  /** Another load balancer's. */
+  | { readonly kind: "stopped"; readonly reason: WithdrawalReason }
+  /** The Service belongs to another load balancer. */
   | { readonly kind: "ignored" }
 
 export type ServiceReason =
@@ -35,6 +36,7 @@ export type ServiceReason =
   | { readonly rule: "address-not-allowed"; readonly ips: readonly Ip[] }
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
+/** A Service's decision with its reasons. */
 export type ServiceVerdict = Verdict<ServiceDecision, ServiceReason>
 
 /** Decides everything about one Service on this node. A deleted Service is withdrawn, whatever its class was. */
@@ -45,7 +47,7 @@ export function decideService(
   scope: ElectionScope = {},
 ): ServiceVerdict {
   if (service === undefined) return stopped("serviceDeleted", { rule: "deleted" })
-  if (!isOurs(service, view.loadBalancerClass)) {
+  if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {
     return { decision: { kind: "ignored" }, because: [otherClass(service, view.loadBalancerClass)] }
   }
   if (service.type !== "LoadBalancer") {
@@ -86,17 +88,18 @@ export function serviceAddresses(
   service: ServiceFacts,
   { snapshot, loadBalancerClass }: ClusterView,
 ): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: Pool } | undefined {
-  if (service.type !== "LoadBalancer" || !isOurs(service, loadBalancerClass)) return undefined
+  if (service.type !== "LoadBalancer" || !hasLoadBalancerClass(service, loadBalancerClass)) return undefined
   const [first, ...others] = service.ingress.map(({ ip }) => parseIp(ip))
   if (first === undefined || !others.every((ip) => ip !== undefined)) return undefined
   const pool = findServicePool([first, ...others], snapshot, service.labels)
   return pool && { ips: pool.layer2Ips ?? [first, ...others], pool }
 }
 
-/** Without a class on either side, or with the same one on both. */
-export const isOurs = (service: ServiceFacts, ours: string | undefined): boolean => service.loadBalancerClass === ours
+/** Returns true if the Service has this load-balancer class. Undefined matches a Service without a class. */
+export const hasLoadBalancerClass = (service: ServiceFacts, ours: string | undefined): boolean =>
+  service.loadBalancerClass === ours
 
-function stopped(reason: Withdrawal, because: ServiceReason): ServiceVerdict {
+function stopped(reason: WithdrawalReason, because: ServiceReason): ServiceVerdict {
   return { decision: { kind: "stopped", reason }, because: [because] }
 }
 
@@ -108,7 +111,8 @@ function otherClass({ loadBalancerClass: theirs }: ServiceFacts, ours: string | 
   }
 }
 
-export function describeService(reason: ServiceReason): string {
+/** Formats a reason that applies to both protocols. */
+export function describeServiceReason(reason: ServiceReason): string {
   switch (reason.rule) {
     case "deleted":
       return "the Service does not exist"

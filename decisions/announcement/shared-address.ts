@@ -2,7 +2,7 @@ import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts
 import type { Ip } from "../../protocols/ip.ts"
 import { advertisementsFor, type SharedAddress, sharingConflictIn } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { countLocalEndpoints, isLocal, servable } from "./endpoints.ts"
+import { countLocalEndpoints, hasLocalTrafficPolicy, servingEndpoints } from "./endpoints.ts"
 import { serviceAddresses } from "./service.ts"
 
 export interface ServiceWithEndpoints {
@@ -22,7 +22,7 @@ export function sharedAddressOf(group: readonly ServiceWithEndpoints[], view: Cl
   if (group.length < 2 || view.mixedRing === true) return undefined
   const electing = group.flatMap(({ service, endpoints }) => {
     const found = serviceAddresses(service, view)
-    if (found === undefined || servable(endpoints).length === 0) return []
+    if (found === undefined || servingEndpoints(endpoints).length === 0) return []
     const advertisements = advertisementsFor(service, found.pool.l2Advertisements)
     if (advertisements.length === 0 || sharingConflictIn(advertisements, service) !== undefined) return []
     return [{ service, endpoints, ips: found.ips }]
@@ -30,7 +30,7 @@ export function sharedAddressOf(group: readonly ServiceWithEndpoints[], view: Cl
   const [first] = electing.map(({ ips }) => ips[0]).sort()
   if (first === undefined || electing.length < 2) return undefined
   const hasSameAddresses = new Set(electing.map(({ ips }) => ips.join())).size === 1
-  if (hasSameAddresses && !electing.some(({ service }) => isLocal(service))) return undefined
+  if (hasSameAddresses && !electing.some(({ service }) => hasLocalTrafficPolicy(service))) return undefined
   const others = new Set(electing.flatMap(({ ips }) => ips).filter((ip) => ip !== first))
   const services = electing.map(({ service }) => service.key).sort()
   return {

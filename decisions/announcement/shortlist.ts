@@ -1,10 +1,17 @@
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import { advertisementsFor, type Question, questionFor, scoreOf, type SharedAddress, whyUnfit } from "./candidates.ts"
+import {
+  advertisementsFor,
+  type ElectionContext,
+  buildElectionContext,
+  preferenceScoreOf,
+  type SharedAddress,
+  findExclusionIfAlive,
+} from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { compareRanked, type Ranked, rankedNode } from "./election.ts"
+import { compareRanked, type RankedCandidate, rankedNode } from "./election.ts"
 import { precedenceFor } from "./policies.ts"
 import { serviceAddresses } from "./service.ts"
-import { maxDeadAhead, maxLivingAhead } from "./standing.ts"
+import { maxDeadAhead, maxLivingAhead } from "./failover-rank.ts"
 
 /**
  * The few nodes of a large cluster that decide an election. An election among them has the same leader and the same
@@ -14,7 +21,7 @@ export interface Shortlist {
   /** Sorted by name. Includes this node. */
   readonly nodes: readonly string[]
   /** The last candidate that was taken. Absent if all candidates are listed. */
-  readonly cutoff?: Ranked
+  readonly cutoff?: RankedCandidate
 }
 
 /** The facts that an election is held from. */
@@ -35,16 +42,16 @@ const maxUnabridgedNodes = 8
 export function shortlistFor(input: ElectionInput): Shortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, unaware } = input.view
   if (nodes.size <= maxUnabridgedNodes || unaware !== undefined || speakers === "unknown") return undefined
-  const question = questionIn(input)
-  if (question === undefined) return { nodes: [] }
-  const candidates: Ranked[] = []
-  const dead: Ranked[] = []
-  const drained: Ranked[] = []
+  const context = contextOf(input)
+  if (context === undefined) return { nodes: [] }
+  const candidates: RankedCandidate[] = []
+  const dead: RankedCandidate[] = []
+  const drained: RankedCandidate[] = []
   const pool = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
-  for (const node of question.local?.isRequired === true ? question.local.byNode.keys() : pool) {
-    const ranked = rankedIn(question, node)
+  for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : pool) {
+    const ranked = rankedIn(context, node)
     if (!isBefore(ranked, candidates[maxLivingAhead]) || !hasSpeaker(node, input.view)) continue
-    const reason = whyUnfit(node, question)
+    const reason = findExclusionIfAlive(node, context)
     if (reason === "drain-command") insert(drained, ranked, maxDeadAhead)
     else if (reason !== undefined) continue
     else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLivingAhead + 1)
@@ -52,16 +59,16 @@ export function shortlistFor(input: ElectionInput): Shortlist | undefined {
   }
   const cutoff = candidates[maxLivingAhead]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  const { claims, spread = [] } = precedenceFor(question.ips[0], question.policies)
+  const { claims, spread = [] } = precedenceFor(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return { nodes: [...names].sort(), ...(cutoff && { cutoff }) }
 }
 
 /** Returns true if `node`, which has changed and is not on the shortlist, belongs on it now. `input` has the new view. */
 export function entersShortlist(node: string, { cutoff }: Shortlist, input: ElectionInput): boolean {
-  const question = questionIn(input)
-  if (question === undefined || !isBefore(rankedIn(question, node), cutoff)) return false
-  const reason = whyUnfit(node, question)
+  const context = contextOf(input)
+  if (context === undefined || !isBefore(rankedIn(context, node), cutoff)) return false
+  const reason = findExclusionIfAlive(node, context)
   return reason === undefined || reason === "drain-command"
 }
 
@@ -70,23 +77,23 @@ export function hasSpeaker(node: string, { speakers, speakerNodes, nodes }: Clus
   return (speakerNodes ?? nodes).has(node) || (typeof speakers !== "string" && speakers.has(node))
 }
 
-function questionIn({ service, endpoints, view, shared }: ElectionInput): Question | undefined {
+function contextOf({ service, endpoints, view, shared }: ElectionInput): ElectionContext | undefined {
   const found = service && serviceAddresses(service, view)
   if (service === undefined || found === undefined) return undefined
   const advertisements = advertisementsFor(service, found.pool.l2Advertisements)
   return advertisements.length === 0
     ? undefined
-    : questionFor(service, found.ips, advertisements, endpoints, view, shared)
+    : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
 }
 
 /** Ranks a node without `sticky` and `spread`. The nodes that those policies prefer are listed in any case. */
-const rankedIn = ({ ips, advertisements, preferred }: Question, node: string): Ranked =>
-  rankedNode(node, ips[0], scoreOf(node, advertisements), preferred)
+const rankedIn = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
+  rankedNode(node, ips[0], preferenceScoreOf(node, advertisements), preferred)
 
-const isBefore = (ranked: Ranked, cutoff: Ranked | undefined): boolean =>
+const isBefore = (ranked: RankedCandidate, cutoff: RankedCandidate | undefined): boolean =>
   cutoff === undefined || compareRanked(ranked, cutoff) < 0
 
-function insert(best: Ranked[], ranked: Ranked, maxLength: number): void {
+function insert(best: RankedCandidate[], ranked: RankedCandidate, maxLength: number): void {
   const index = best.findIndex((other) => isBefore(ranked, other))
   best.splice(index < 0 ? best.length : index, 0, ranked)
   if (best.length > maxLength) best.pop()

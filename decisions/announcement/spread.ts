@@ -1,20 +1,18 @@
 import type { Ip } from "../../protocols/ip.ts"
-import { digestOf } from "./election.ts"
+import { electionDigest } from "./election.ts"
 
 /** One address with the policy `spread`. */
 export interface SpreadEntry {
   readonly ip: Ip
-  /** Nodes that could have it, alive or not, in name order. */
+  /** The nodes that the configuration allows, alive or not, sorted by name. */
   readonly fit: readonly string[]
-  /** Those of them that can have it now. */
+  /** The nodes that are candidates now. */
   readonly able: readonly string[]
 }
 
+/** The distribution of the addresses with the policy `spread`. */
 export interface Spread {
-  /**
-   * By address, the nodes that come first: the one that has it while all nodes are there, the one that has it now, and
-   * the next one.
-   */
+  /** The preferred nodes of each address: its leader when all nodes are up, its current leader, and the successor. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** How many of the addresses each node has now. */
   readonly shares: ReadonlyMap<string, number>
@@ -35,7 +33,7 @@ type Loads = Map<string, number>
  * Among the addresses with the same nodes, two nodes differ by at most one. Addresses with more possible nodes come
  * first; those with fewer go to the nodes that have the least.
  */
-export function spreadOver(entries: readonly SpreadEntry[]): Spread {
+export function distributeAddresses(entries: readonly SpreadEntry[]): Spread {
   const places = new Map<Ip, string>()
   layOut(entries, ({ fit }) => fit, new Map(), places)
 
@@ -125,15 +123,15 @@ function add(loads: Loads, node: string, count: number): void {
 
 /** Hashing takes most of the time, and the same pairs come again each time. */
 const distances = new Map<string, number>()
-const mostDistances = 200_000
+const maxDistances = 200_000
 
 /** 48 bits of the election's digest, which a number holds exactly. */
 function distanceOf(node: string, ip: Ip): number {
   const pair = `${node}#${ip}`
   const known = distances.get(pair)
   if (known !== undefined) return known
-  if (distances.size >= mostDistances) distances.clear()
-  const distance = Number.parseInt(digestOf(node, ip).slice(0, 12), 16)
+  if (distances.size >= maxDistances) distances.clear()
+  const distance = Number.parseInt(electionDigest(node, ip).slice(0, 12), 16)
   distances.set(pair, distance)
   return distance
 }

@@ -1,9 +1,9 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { AdvertisedRoute } from "./route.ts"
 import type { ServiceDecision } from "./service.ts"
-import type { Withdrawal } from "./withdrawal.ts"
+import type { WithdrawalReason } from "./withdrawal.ts"
 
-/** What this node announces for one Service: at least one of the two protocols. */
+/** How this node announces one Service. At least one protocol is present. */
 export interface Announcement {
   readonly pool: string
   readonly ips: readonly Ip[]
@@ -15,49 +15,49 @@ interface Layer2Announcement {
   /** Absent: all addresses of the Service. */
   readonly ips?: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
-  /** This node leads, but none of the selected interfaces is here: announced in name, and nothing is answered. */
+  /** True if this node leads but has none of the selected interfaces, so that it answers nothing. */
   readonly interfacesMissing: boolean
 }
 
-export type Protocol = "bgp" | "layer2"
+export type AnnouncementProtocol = "bgp" | "layer2"
 
 /** Returns the addresses announced by a protocol, or undefined if there are none. With two pools it can be one of two. */
 export function announcedAddresses(
   announcement: Announcement | undefined,
-  protocol: Protocol,
+  protocol: AnnouncementProtocol,
 ): readonly Ip[] | undefined {
   const { ips, bgp, layer2 } = announcement ?? {}
   if (protocol === "layer2") return layer2 && (layer2.ips ?? ips)
   return bgp && ips?.filter((ip) => bgp.routes.some(({ prefix }) => prefix.includes(":") === ip.includes(":")))
 }
 
-/** What people are told of a change. */
-export type Step =
+/** A change of an announcement that is logged or recorded as an Event. */
+export type AnnouncementStep =
   | {
       readonly kind: "announced"
-      readonly protocol: Protocol
+      readonly protocol: AnnouncementProtocol
       readonly announcement: Announcement
     }
   | { readonly kind: "interfaces-missing"; readonly ips: readonly Ip[]; readonly interfaces: readonly string[] }
-  /** The last protocol has ended. While the other one still announces, people are told nothing. */
+  /** The last protocol was withdrawn. There is no step while the other one still announces. */
   | {
       readonly kind: "withdrawn"
-      readonly protocol: Protocol
+      readonly protocol: AnnouncementProtocol
       readonly announcement: Announcement
-      readonly reason: Withdrawal
+      readonly reason: WithdrawalReason
     }
 
-interface Moved {
-  /** The same object when it is the same announcement. */
+interface Transition {
+  /** Keeps its identity if it is unchanged. */
   readonly after: Announcement | undefined
-  readonly steps: readonly Step[]
+  readonly steps: readonly AnnouncementStep[]
 }
 
 /**
- * From what was announced to what the decision wants, BGP before layer 2. What did not change makes no step: MetalLB tells of
- * an announcement on each pass, this tells of its beginning and of its changes.
+ * Applies a decision to the previous announcement, BGP first. Unlike in MetalLB, an unchanged announcement produces no
+ * step.
  */
-export function move(before: Announcement | undefined, decision: ServiceDecision): Moved {
+export function applyDecision(before: Announcement | undefined, decision: ServiceDecision): Transition {
   switch (decision.kind) {
     case "ignored":
       return { after: undefined, steps: [] }
@@ -68,16 +68,16 @@ export function move(before: Announcement | undefined, decision: ServiceDecision
   }
 }
 
-const withdrawn = (announcement: Announcement, reason: Withdrawal): Step => ({
+const withdrawn = (announcement: Announcement, reason: WithdrawalReason): AnnouncementStep => ({
   kind: "withdrawn",
   protocol: announcement.layer2 === undefined ? "bgp" : "layer2",
   announcement,
   reason,
 })
 
-function consider(before: Announcement | undefined, decision: ServiceDecision & { kind: "considered" }): Moved {
+function consider(before: Announcement | undefined, decision: ServiceDecision & { kind: "considered" }): Transition {
   const { pool, ips, bgp, layer2 } = decision
-  const steps: Step[] = []
+  const steps: AnnouncementStep[] = []
   let held = before
   if (held !== undefined && !sameAddresses(held.ips, ips)) {
     steps.push(withdrawn(held, "loadBalancerIPChanged"))
@@ -108,16 +108,19 @@ function consider(before: Announcement | undefined, decision: ServiceDecision & 
   return { after: same(before, held) ? before : held, steps }
 }
 
-function only(protocol: Protocol, held: Announcement | undefined): Pick<Announcement, Protocol> {
+function only(
+  protocol: AnnouncementProtocol,
+  held: Announcement | undefined,
+): Pick<Announcement, AnnouncementProtocol> {
   const kept = held?.[protocol]
   return kept === undefined ? {} : { [protocol]: kept }
 }
 
 function drop(
-  protocol: Protocol,
+  protocol: AnnouncementProtocol,
   held: Announcement | undefined,
-  reason: Withdrawal,
-  steps: Step[],
+  reason: WithdrawalReason,
+  steps: AnnouncementStep[],
 ): Announcement | undefined {
   if (held?.[protocol] === undefined) return held
   const other = only(protocol === "bgp" ? "layer2" : "bgp", held)
@@ -126,7 +129,7 @@ function drop(
   return undefined
 }
 
-/** Their order does not matter, their number does. */
+/** Compares two lists of addresses, ignoring their order. */
 const sameAddresses = (a: readonly Ip[], b: readonly Ip[]): boolean => same([...a].sort(), [...b].sort())
 
 /** Both are made by the same code, so that equal values have equal text. */

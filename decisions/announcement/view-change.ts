@@ -3,8 +3,8 @@ import { addressTag } from "../../cluster/speaker-mark.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { isLocal } from "./endpoints.ts"
-import { nodeFault } from "./node-eligibility.ts"
+import { hasLocalTrafficPolicy } from "./endpoints.ts"
+import { findIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import { type ElectionInput, entersShortlist, hasSpeaker, type Shortlist } from "./shortlist.ts"
 
@@ -35,10 +35,10 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
     if (!isOwn && !hasSpeaker(node, before) && !hasSpeaker(node, after)) continue
     const [old, now] = [was(node), is(node)]
     const hasSameFacts = old.facts === now.facts
-    if (hasSameFacts && old.isAlive === now.isAlive && old.fault === now.fault) continue
+    if (hasSameFacts && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
     // Whether a node without a link is a candidate depends on all other nodes.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
-    if (!hasSameFacts || !old.isAlive || old.fault !== undefined) promoted.push(node)
+    if (!hasSameFacts || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
   const addressTags = changedAddresses(before, after)
   return nodes.length === 0 && addressTags.size === 0 ? undefined : { nodes, promoted, addressTags }
@@ -57,7 +57,7 @@ export function isAffected(
   // BGP holds no election, but it reads the nodes that have endpoints.
   if (
     service !== undefined &&
-    isLocal(service) &&
+    hasLocalTrafficPolicy(service) &&
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true
@@ -93,7 +93,7 @@ function nodeReader(view: ClusterView) {
   const { layer2, bgp } = advertisementsIn(snapshot)
   return (node: string) => ({
     isAlive: typeof speakers === "string" || speakers.has(node),
-    fault: nodeFault(view, node),
+    ineligibleReason: findIneligibleReason(view, node),
     facts: [
       nodes.has(node),
       hasSpeaker(node, view),

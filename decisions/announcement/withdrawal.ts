@@ -1,9 +1,8 @@
 /**
- * Why a Service is not announced, in MetalLB's words: the value of `reason` in the log line `withdrawing service
- * announcement`. (MetalLB's `internalError` has no case here: a pool is found as an object, never as a bare name.) The
- * last three are ours.
+ * The `reason` in MetalLB's log line `withdrawing service announcement`. The last three values are Troupe's. MetalLB's
+ * `internalError` cannot occur.
  */
-export type Withdrawal =
+export type WithdrawalReason =
   | "serviceDeleted"
   | "notLoadBalancer"
   | "noIPAllocated"

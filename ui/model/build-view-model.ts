@@ -1,6 +1,6 @@
 import { addressAssigned } from "../../decisions/allocation/condition.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
-import { describeNodeFault, nodeFault } from "../../decisions/announcement/node-eligibility.ts"
+import { describeIneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { ourPods } from "../../admin/connect/pods.ts"
 import { type ClusterFacts, clusterFacts } from "../../admin/manifests/facts.ts"
 import { objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
@@ -137,12 +137,12 @@ function nodeModels(
   const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
   return [...nodes.values()]
     .map(({ name, internalIPs }): NodeModel => {
-      const fault = nodeFault(view, name)
+      const fault = findIneligibleReason(view, name)
       return omitUndefined({
         name,
         addresses: internalIPs,
         speaker: stateOf(name),
-        fault: fault && describeNodeFault(fault),
+        fault: fault && describeIneligibleReason(fault),
         segment: segmentOf(internalIPs, subnets.get(name) ?? []),
       })
     })

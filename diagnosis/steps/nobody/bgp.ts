@@ -1,5 +1,5 @@
-import { type BgpReason, describeBgp } from "../../../decisions/announcement/bgp.ts"
-import type { Dropped } from "../../../decisions/announcement/candidates.ts"
+import { type BgpReason, describeBgpReason } from "../../../decisions/announcement/bgp.ts"
+import type { ExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
 import type { Known } from "../../known.ts"
@@ -15,7 +15,7 @@ export function bgpNobody(known: Known, verdicts: readonly ServiceVerdict[]): Om
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${home} edit bgpadvertisement ${advertisements[0] ?? ""}`
   const find = (...rules: readonly BgpReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
-  const said = (reason: BgpReason) => describeBgp(reason)
+  const said = (reason: BgpReason) => describeBgpReason(reason)
   if (find("advertised") !== undefined) return { ...noPeer(known), measured: "no node has a BGP peer for the route" }
   const conflict = find("conflicting-local-pref", "conflicting-attribute")
   if (conflict !== undefined)
@@ -27,7 +27,7 @@ export function bgpNobody(known: Known, verdicts: readonly ServiceVerdict[]): Om
     }
   const faults = new Map(
     [...announced.verdicts].flatMap(([node, verdict]) =>
-      bgpBecause(verdict).flatMap((reason): [string, Dropped][] =>
+      bgpBecause(verdict).flatMap((reason): [string, ExclusionReason][] =>
         reason.rule === "node-fault"
           ? [[node, reason.fault]]
           : reason.rule === "no-local-endpoints"

@@ -1,4 +1,4 @@
-import { describeLayer2, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
 import type { Known } from "../../known.ts"
@@ -26,7 +26,7 @@ export function layer2Nobody(known: Known, verdicts: readonly ServiceVerdict[]):
   const has = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${home} edit l2advertisement ${advertisements[0] ?? ""}`
-  const said = (reason: Layer2Reason) => describeLayer2(reason)
+  const said = (reason: Layer2Reason) => describeLayer2Reason(reason)
   const shared = has("shared-ip-with-service-selector")
   if (shared !== undefined)
     return {

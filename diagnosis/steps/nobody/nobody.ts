@@ -1,5 +1,5 @@
-import { servable } from "../../../decisions/announcement/endpoints.ts"
-import { describeService, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
+import { servingEndpoints } from "../../../decisions/announcement/endpoints.ts"
+import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
 import type { Known } from "../../known.ts"
 import { misplacedResource } from "../../misplaced.ts"
@@ -23,7 +23,7 @@ export function nobody(known: Known): Omit<Finding, "effect"> {
   }
   const stopped = verdicts.find(({ decision }) => decision.kind === "stopped")
   if (stopped !== undefined && pool === undefined) return foreignAddress(known, stopped)
-  const ready = servable({ key: service.key, endpoints })
+  const ready = servingEndpoints({ key: service.key, endpoints })
   if (ready.length === 0) return noEndpoint(known)
   const configured = (pool?.l2Advertisements.length ?? 0) + (pool?.bgpAdvertisements.length ?? 0)
   if (configured === 0 && configurationFaults.length > 0) return { ...notInForce(known), certainty: "probable" }
@@ -50,7 +50,7 @@ export function nobody(known: Known): Omit<Finding, "effect"> {
         cause: "no-speaker",
         certainty: "probable",
         because: "no speaker announces it yet",
-        measured: unique(verdicts.flatMap(({ because }) => because.map(describeService))).join("; "),
+        measured: unique(verdicts.flatMap(({ because }) => because.map(describeServiceReason))).join("; "),
         fix: [{ run: `kubectl -n ${home} get pods -o wide` }],
       }
 }
@@ -68,7 +68,7 @@ function foreignAddress(known: Known, stopped: ServiceVerdict): Omit<Finding, "e
   return {
     cause: "address-in-no-pool",
     because: "the address is in no pool",
-    measured: stopped.because.map(describeService).join("; "),
+    measured: stopped.because.map(describeServiceReason).join("; "),
     fix: [{ text: "Add the address to a pool", run: `kubectl -n ${known.home} edit ipaddresspools` }],
   }
 }

@@ -1,10 +1,10 @@
-import { describeDropped, type Dropped } from "../../../decisions/announcement/candidates.ts"
-import { canServe, isLocal, nodesOf } from "../../../decisions/announcement/endpoints.ts"
+import { describeExclusion, type ExclusionReason } from "../../../decisions/announcement/candidates.ts"
+import { canServe, hasLocalTrafficPolicy, endpointNodes } from "../../../decisions/announcement/endpoints.ts"
 import type { Cause, Finding } from "../../diagnosis.ts"
 import type { Known } from "../../known.ts"
 import { list, unique, verb } from "../../words.ts"
 
-const key = (why: Dropped): string => (typeof why === "string" ? why : why.kind)
+const key = (why: ExclusionReason): string => (typeof why === "string" ? why : why.kind)
 
 type NodeCause = Extract<
   Cause,
@@ -39,7 +39,7 @@ const droppedCauses: Readonly<Record<string, NodeCause>> = {
  */
 export function nodesDropped(
   known: Known,
-  all: ReadonlyMap<string, Dropped>,
+  all: ReadonlyMap<string, ExclusionReason>,
   advertisements: "l2advertisements" | "bgpadvertisements",
 ): Omit<Finding, "effect"> {
   const dropped = relevantNodes(known, all)
@@ -50,14 +50,17 @@ export function nodesDropped(
     ...wordsFor(known, cause, nodes, advertisements),
     cause,
     measured: "no node is eligible to announce the address",
-    why: [...dropped].slice(0, 8).map(([node, why]) => `${node}: ${describeDropped(why)}`),
+    why: [...dropped].slice(0, 8).map(([node, why]) => `${node}: ${describeExclusion(why)}`),
   }
 }
 
 /** With `externalTrafficPolicy: Local`, the cause is whatever excludes the nodes that have an endpoint. */
-function relevantNodes({ service, endpoints }: Known, all: ReadonlyMap<string, Dropped>): ReadonlyMap<string, Dropped> {
-  if (!isLocal(service)) return all
-  const hosts = [...nodesOf(endpoints.filter(canServe))]
+function relevantNodes(
+  { service, endpoints }: Known,
+  all: ReadonlyMap<string, ExclusionReason>,
+): ReadonlyMap<string, ExclusionReason> {
+  if (!hasLocalTrafficPolicy(service)) return all
+  const hosts = [...endpointNodes(endpoints.filter(canServe))]
     .map((node) => [node, all.get(node) ?? "not-a-member"] as const)
     .filter(([, reason]) => reason !== "not-covered")
   return hosts.length > 0 ? new Map(hosts) : all

@@ -172,7 +172,7 @@ const stories: readonly Told[] = [
   },
   {
     about:
-      "sticky: gossip is cut, the leader is no candidate for a moment, and does not hear who has claimed its address",
+      "sticky: gossip is cut, the leader is not a candidate for a moment, and does not hear who has claimed its address",
     policy: "sticky",
     hosts: 4,
     seeds: [3531],

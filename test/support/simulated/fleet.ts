@@ -1,5 +1,5 @@
-import { rank } from "../../../decisions/announcement/election.ts"
-import { spreadOver } from "../../../decisions/announcement/spread.ts"
+import { rankCandidates } from "../../../decisions/announcement/election.ts"
+import { distributeAddresses } from "../../../decisions/announcement/spread.ts"
 import type { HistoryFiles } from "../../../actors/history/history.ts"
 import type { NodeFacts } from "../../../config/facts.ts"
 import { arpRequestFrame } from "../../../protocols/arp/claim.ts"
@@ -88,12 +88,12 @@ export class Fleet {
       this.it.start(host)
     }
     const able = [...this.hosts].sort()
-    const { orders } = spreadOver(
+    const { orders } = distributeAddresses(
       policy === "spread" ? addresses.map((address) => ({ ip: address, fit: able, able })) : [],
     )
     for (const address of addresses) {
       this.#questions.set(address, questionFor(address))
-      const ranked = rank(this.hosts, address, () => 0).map(({ node: name }) => name)
+      const ranked = rankCandidates(this.hosts, address, () => 0).map(({ node: name }) => name)
       this.#orders.set(address, [...new Set([...(orders.get(address) ?? []), ...ranked])])
     }
   }

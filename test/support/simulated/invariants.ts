@@ -19,7 +19,7 @@ export const bounds = {
   nobodyByGossipMs: 60_000,
   /** After so long a fault is over for all. */
   calmMs: 20_000,
-  /** One answers that is no candidate any more, or for an address that is nobody's. */
+  /** One answers that is not a candidate any more, or for an address that is nobody's. */
   wrongMs: 2000,
   /** A node that is drained goes on until the next is heard, but no longer than this. */
   handOverMs: 4000,
@@ -217,7 +217,7 @@ export class Invariants {
       else {
         const fromMs = this.#wrong.get(key) ?? nowMs
         this.#wrong.set(key, fromMs)
-        const why = fleet.exists(address) ? "though it is no candidate" : "which no Service has"
+        const why = fleet.exists(address) ? "though it is not a candidate" : "which no Service has"
         if (nowMs - fromMs > boundMs)
           return { invariant: "no-stranger", atMs: nowMs, text: `${host} answers for ${address} ${why}` }
       }

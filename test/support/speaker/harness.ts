@@ -17,8 +17,8 @@ import { bgpNamed, l2Named, peerNamed, poolNamed } from "../configuration.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 import { isVersionCheck, peersAfter, tablesAfter } from "./tables.ts"
 
-/** What a thread heard: one list for each of its lives, without the periodic version checks. */
-type Heard<M> = M[][]
+/** The messages that a thread received, one list per incarnation, without version checks. */
+type Received<M> = M[][]
 
 interface LogLine {
   readonly level: "debug" | "info" | "warn" | "error"
@@ -34,10 +34,7 @@ interface Harness {
   readonly before?: (cluster: MemoryClusterApi) => void
 }
 
-/**
- * A speaker on virtual time, with threads that write down what they are told. Time passes only in `pass`; between two
- * calls everything that can happen without time has happened.
- */
+/** Starts a speaker on virtual time, with threads that record their messages. Time advances only in `pass`. */
 export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
   const cluster = new MemoryClusterApi()
   const time = virtualTime(over.seed)
@@ -218,10 +215,10 @@ export const sessionReport = (name: string, over: Partial<SessionReport>): Sessi
 })
 
 interface Recorder<M, R> {
-  readonly heard: Heard<M>
+  readonly heard: Received<M>
   readonly entry: ThreadEntry<M>
   loseNext(onLost: () => void): void
-  /** Whom this life was told to report to. */
+  /** The subscriber of the current incarnation. */
   readonly subscriber: ActorRef<R> | undefined
 }
 
@@ -231,7 +228,7 @@ interface Subscribe<R> {
 }
 
 function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
-  const heard: Heard<M> = []
+  const heard: Received<M> = []
   const state: { subscriber: ActorRef<R> | undefined } = { subscriber: undefined }
   let replica = new Replica()
   let lose: (() => void) | undefined
@@ -271,8 +268,8 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
   }
 }
 
-/** In the present life. */
-function lastOf<M extends { readonly kind: string }, K extends M["kind"]>(heard: Heard<M>, kind: K) {
+/** Returns the last message of a kind in the current incarnation. */
+function lastOf<M extends { readonly kind: string }, K extends M["kind"]>(heard: Received<M>, kind: K) {
   return heard.at(-1)?.findLast((message): message is Extract<M, { readonly kind: K }> => message.kind === kind)
 }
 
@@ -328,7 +325,7 @@ function virtualTime(seed?: number) {
   }
 }
 
-/** Whatever waits for its turn, in an order that the seed decides. */
+/** Runs pending callbacks in an order that the seed determines. */
 function shuffled(seed: number): Environment["immediate"] {
   const waiting: (() => void)[] = []
   let state = seed >>> 0

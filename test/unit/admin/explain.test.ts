@@ -1,5 +1,5 @@
 import test from "ava"
-import { rank } from "../../../decisions/announcement/election.ts"
+import { rankCandidates } from "../../../decisions/announcement/election.ts"
 import { createExplainer, explainService } from "../../../admin/planning/explain.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -106,7 +106,7 @@ test("Services that share the address are listed", (t) => {
 })
 
 const web = service("web", { ip: "10.0.0.1", pool: "a" })
-const order = rank(nodes, "10.0.0.1" as Ip, () => 0).map((ranked) => ranked.node)
+const order = rankCandidates(nodes, "10.0.0.1" as Ip, () => 0).map((ranked) => ranked.node)
 
 test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
   const [first = "", second = ""] = order
@@ -120,7 +120,7 @@ test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
     web,
   )
   t.is(announcements.layer2, second)
-  t.regex(announcements.election.join("\n"), new RegExp(`${first} is no candidate: it carries the label`))
+  t.regex(announcements.election.join("\n"), new RegExp(`${first} is not a candidate: it carries the label`))
   t.regex(announcements.election.join("\n"), new RegExp(`candidates for 10\\.0\\.0\\.1, the leader first: ${second} `))
   const of = new Map(announcements.nodes.map(({ node, layer2 }) => [node, layer2]))
   t.deepEqual(of.get(second), { announces: true, because: ["on all interfaces"] })

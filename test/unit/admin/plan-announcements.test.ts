@@ -1,5 +1,5 @@
 import test from "ava"
-import { rank } from "../../../decisions/announcement/election.ts"
+import { rankCandidates } from "../../../decisions/announcement/election.ts"
 import { plan, type ServiceChange } from "../../../admin/planning/plan.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { parseIp } from "../../../protocols/ip.ts"
@@ -26,7 +26,7 @@ const change = (present: JsonObject[], ...manifests: JsonObject[]) =>
 const only = (t: { fail: (text: string) => never }, services: readonly ServiceChange[]): ServiceChange =>
   services.length === 1 && services[0] !== undefined ? services[0] : t.fail(JSON.stringify(services))
 const leader = (ip: string, among = nodes) =>
-  rank(
+  rankCandidates(
     among,
     parseIp(ip) ??
       (() => {
@@ -80,7 +80,10 @@ test("a label on the leader's node hands over to the next", (t) => {
   const label = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
   const found = only(t, change([...everything, resource("L2Advertisement", "l2")], node(first, label)).services)
   t.like(found.announcements.layer2, { before: first, after: leader("10.0.0.1", rest) })
-  t.regex(found.announcements.layer2.because.join("\n"), new RegExp(`${first} is no candidate: it carries the label`))
+  t.regex(
+    found.announcements.layer2.because.join("\n"),
+    new RegExp(`${first} is not a candidate: it carries the label`),
+  )
 })
 
 test("BGP changes list nodes, peers and reasons", (t) => {
@@ -192,10 +195,10 @@ test("a drain taint on the leader moves the address, with a reason", (t) => {
     nodes.filter((name) => name !== led),
   )
   for (const [key, text] of [
-    ["troupe.dev/drain", `${led} is no candidate: it is drained: it carries the taint troupe.dev/drain`],
+    ["troupe.dev/drain", `${led} is not a candidate: it is drained: it carries the taint troupe.dev/drain`],
     [
       "node.kubernetes.io/out-of-service",
-      `${led} is no candidate: it carries the taint node.kubernetes.io/out-of-service`,
+      `${led} is not a candidate: it carries the taint node.kubernetes.io/out-of-service`,
     ],
   ] as const) {
     const tainted = { ...node(led ?? ""), spec: { taints: [{ key, effect: "NoSchedule" }] } }

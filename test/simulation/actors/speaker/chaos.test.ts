@@ -137,7 +137,7 @@ async function perform(it: Speaker, model: Model, action: Action): Promise<void>
   }
 }
 
-test("whatever dies whenever, the threads know what should be, and what is steady never flaps", async (t) => {
+test("the threads converge after any crashes, and an unchanged Service never flaps", async (t) => {
   let told = 0
   await fc.assert(
     fc.asyncProperty(

@@ -80,7 +80,7 @@ test("a living member that says nothing of itself switches it off, and its mark 
   await it.members(member("alpha"), marked("bravo"), marked("charlie"))
   t.false(told(it)?.liveness)
   t.deepEqual(told(it)?.standby, [])
-  t.deepEqual((await it.status()).liveness, { state: "off", reason: "alpha takes no part in it" })
+  t.deepEqual((await it.status()).liveness, { state: "off", reason: "alpha does not send heartbeats" })
   await it.members(...all())
   t.true(told(it)?.liveness)
   t.is(told(it)?.standby.length, 2)

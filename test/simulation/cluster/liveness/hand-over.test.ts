@@ -37,7 +37,7 @@ function scene(liveness = true) {
 }
 
 for (const [name, after] of [
-  ["a node that is no candidate any more", handingOver],
+  ["a node that is not a candidate any more", handingOver],
   ["a node that comes second now", standby],
 ] as const)
   for (const liveness of [true, false])

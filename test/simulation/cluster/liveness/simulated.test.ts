@@ -138,7 +138,7 @@ test("while one member does not take part, gossip alone decides", async (t) => {
   await it.answeredBy("charlie", 1000)
   t.deepEqual((await it.status("bravo"))?.liveness, {
     state: "off",
-    reason: "alpha takes no part in it",
+    reason: "alpha does not send heartbeats",
     ...((await it.status("bravo"))?.liveness?.wire === undefined
       ? {}
       : { wire: (await it.status("bravo"))?.liveness?.wire }),

@@ -177,11 +177,7 @@ test("a speaker that is not ours in the ring: policies are off and the hash deci
   it.sim.network.killProcess("charlie")
   await it.answeredBy("bravo", 15_000)
   await it.sim.runFor(claimedMs)
-  t.true(
-    (await reasons(it, "bravo")).includes(
-      "election policy sticky is off: alpha is no speaker of ours, or does not listen on the wire",
-    ),
-  )
+  t.true((await reasons(it, "bravo")).includes("election policy sticky is off: alpha is not a Troupe speaker"))
   it.start("charlie")
   await it.answeredBy("charlie", 15_000)
   it.sim.network.killProcess("alpha")
@@ -250,7 +246,7 @@ test("subnet-aware: only who is in the subnet, and what interfaces do is known a
     await it.answeredBy("bravo", 1000)
     t.true(
       (await reasons(it, "bravo")).includes(
-        `charlie is no candidate: no interface has an address in the subnet of ${web}`,
+        `charlie is not a candidate: no interface has an address in the subnet of ${web}`,
       ),
     )
     it.sim.network.setLink("bravo", "eth0", false)

@@ -1,6 +1,6 @@
 import test from "ava"
 import { desiredPeers } from "../../../../actors/peers/sessions.ts"
-import { peerChanges } from "../../../../actors/peers/changes.ts"
+import { diffPeers } from "../../../../actors/peers/changes.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import type { Peer, PeerSession } from "../../../../config/snapshot.ts"
 import type { DesiredPeer, SessionSettings } from "../../../../actors/session/messages.ts"
@@ -44,14 +44,14 @@ const address = session.address
 const all = new Set(["a", "b"])
 
 test("which sessions begin and end, and why", (t) => {
-  t.deepEqual(peerChanges([], [desired("a")], all), [{ kind: "added", name: "a", address }])
-  t.deepEqual(peerChanges([desired("a")], [], new Set()), [
+  t.deepEqual(diffPeers([], [desired("a")], all), [{ kind: "added", name: "a", address }])
+  t.deepEqual(diffPeers([desired("a")], [], new Set()), [
     { kind: "removed", name: "a", address, reason: "removedFromConfig" },
   ])
-  t.deepEqual(peerChanges([desired("a")], [], all), [
+  t.deepEqual(diffPeers([desired("a")], [], all), [
     { kind: "removed", name: "a", address, reason: "filteredByNodeSelector" },
   ])
-  t.deepEqual(peerChanges([desired("a"), desired("b")], [desired("a"), desired("b", { password: "x" })], all), [
+  t.deepEqual(diffPeers([desired("a"), desired("b")], [desired("a"), desired("b", { password: "x" })], all), [
     { kind: "removed", name: "b", address, reason: "removedFromConfig" },
     { kind: "added", name: "b", address },
   ])
@@ -60,5 +60,5 @@ test("which sessions begin and end, and why", (t) => {
 test("routes make no difference to it", (t) => {
   const routes = [{ localPref: 0, communities: [], prefixes: ["192.0.2.0/24"] }]
   const withRoutes: DesiredPeer = { ...desired("a"), routes }
-  t.deepEqual(peerChanges([desired("a")], [withRoutes], all), [])
+  t.deepEqual(diffPeers([desired("a")], [withRoutes], all), [])
 })

@@ -1,15 +1,15 @@
 import test from "ava"
-import { bothAnnounce, gossipSplit } from "../../../../actors/reports/split-texts.ts"
+import { describeWitnessConflict, describeGossipSplit } from "../../../../actors/reports/split-texts.ts"
 
 const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
-    gossipSplit("alpha", { ip: "192.0.2.10", node: "bravo", mac: macB, interface: "eth0", ownMac: macA }),
+    describeGossipSplit("alpha", { ip: "192.0.2.10", node: "bravo", mac: macB, interface: "eth0", ownMac: macA }),
     `split brain: gossip of node "alpha" (${macA}) calls "bravo" dead, which has 192.0.2.10 on eth0 with MAC ${macB}`,
   )
   t.is(
-    bothAnnounce("alpha", [macA], { ip: "192.0.2.10", node: "bravo", macs: [macB], epoch: 2, ownEpoch: 1 }),
+    describeWitnessConflict("alpha", [macA], { ip: "192.0.2.10", node: "bravo", macs: [macB], epoch: 2, ownEpoch: 1 }),
     `split brain: node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10, by the witness; epochs 1 and 2`,
   )
 })

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import type { SpeakerConfig } from "../../../../actors/speaker.ts"
-import type { Secrets } from "../../../../actors/peers/sessions.ts"
+import type { SecretAccess } from "../../../../actors/peers/sessions.ts"
 import type { BGPPeerSpec } from "../../../../config/facts.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import { frrConfigurationSpec } from "../../../../protocols/frr/object.ts"
@@ -62,7 +62,9 @@ test("what FRR refuses is told in log, Event and condition, once, and without a 
   it.frrHost.say({ problem: "multiple passwords: hunter2", announced: new Set(["192.0.2.9/32"]) })
   await it.pass(1_000)
   const problem = "multiple passwords: <redacted>"
-  t.deepEqual(it.logged("FRR does not do what it is told"), [{ actor: "/speaker/peers", op: "reload", error: problem }])
+  t.deepEqual(it.logged("FRR did not apply the configuration"), [
+    { actor: "/speaker/peers", op: "reload", error: problem },
+  ])
   t.deepEqual(
     it.cluster.nodeEvents.map(({ node, reason, message }) => [node, reason, message]),
     [["charlie", "frrConfigurationRefused", problem]],
@@ -97,7 +99,7 @@ test("what frr-k8s cannot be told is named on the ConfigurationState", async (t)
 test("passwords: as text, from a Secret, or by the name of the Secret", async (t) => {
   const passwordSecret = { name: "of-router", namespace: "elsewhere" }
   const secret = { name: "of-router", type: "kubernetes.io/basic-auth", password: new SecretText("hunter2") }
-  const written = async (secrets: Secrets, spec: Partial<BGPPeerSpec>, known = true) => {
+  const written = async (secrets: SecretAccess, spec: Partial<BGPPeerSpec>, known = true) => {
     const it = await started(t, { mode: "frr-k8s", secrets })
     const peers = [peerNamed("router", { ...router, ...spec })]
     await it.change((cluster) => cluster.configure({ peers, ...(known && { passwordSecrets: [secret] }) }))

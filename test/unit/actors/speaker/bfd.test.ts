@@ -76,7 +76,7 @@ async function watching() {
   return it
 }
 
-test("the BFD thread is told the peers of this node that have a profile; again after a restart", async (t) => {
+test("the BFD thread gets the peers with a profile, also after a restart", async (t) => {
   const it = await watching()
   const profile = fast.spec
   const wanted = [
@@ -135,7 +135,7 @@ test("another profile changes the BFD session and leaves the BGP session alone; 
   t.deepEqual(it.watched(), [])
 })
 
-test("a profile that is not there: the configuration before stays, and is said to be stale", async (t) => {
+test("a missing profile keeps the previous configuration and marks it stale", async (t) => {
   const it = await watching()
   await it.change((cluster) => cluster.configure({ ...configured, bfdProfiles: [] }))
   const { configuration } = await it.status()
@@ -147,7 +147,7 @@ test("a profile that is not there: the configuration before stays, and is said t
   t.is(it.watched()?.length, 2)
 })
 
-test("BGP is told what BFD says of each peer, when it changes, and again in a new life", async (t) => {
+test("the BGP thread gets BFD states on each change and after a restart", async (t) => {
   const it = await watching()
   t.is(it.paths(), undefined)
   await it.bfdReport([report(nearId, "up", 0), report(farId, "down", 0)])
@@ -193,7 +193,7 @@ test("status and metrics have the sessions under MetalLB's names", async (t) => 
     t.true(lines.includes(line), line)
 })
 
-test("an orderly end: BFD is told after BGP", async (t) => {
+test("BFD shuts down after BGP", async (t) => {
   const it = await watching()
   const asked = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
     it.root,

@@ -1,4 +1,4 @@
-// What a Service says when no router has its routes. The test runs a speaker, and the part of the controller that hears it.
+// The condition of a Service without a BGP session. Runs a speaker and the controller's condition writer.
 import test from "ava"
 import { reachable } from "../../../../decisions/service-conditions.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
@@ -46,7 +46,7 @@ async function cluster(peer: Partial<BGPPeerSpec> = {}) {
   }
 }
 
-test("no node has a session: the Service says so once all of them say it, and that it is over", async (t) => {
+test("the condition is set when all nodes report no session, and cleared afterwards", async (t) => {
   const it = await cluster()
   t.teardown(() => it.system.stop())
   await it.session("active")

@@ -11,7 +11,7 @@ const ask = ({ system, root }: Speaker, key: string): Promise<unknown> =>
     10_000,
   )
 
-test("the thread that looks runs while somebody asks, and is told of one Service alone", async (t) => {
+test("the probe thread runs on demand and gets only one Service", async (t) => {
   const it = await speaker()
   await it.members("alpha", "bravo", "charlie")
   await it.change((cluster) => {

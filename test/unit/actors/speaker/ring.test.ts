@@ -144,7 +144,7 @@ test("a gossip thread that dies on one node moves no address", async (t) => {
   }
 })
 
-test("who leaves in an orderly way is followed before it has gone", async (t) => {
+test("a speaker that shuts down hands over before it exits", async (t) => {
   for (const seed of seeds) {
     const it = ring(seed)
     for (const host of hosts) it.start(host)

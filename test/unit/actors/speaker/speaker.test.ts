@@ -60,7 +60,7 @@ test("a speaker answers for what it leads, and advertises everything", async (t)
   )
 })
 
-test("nobody is elected before gossip has said who is alive; BGP does not wait for it", async (t) => {
+test("elections wait for the member list, and BGP does not", async (t) => {
   const it = await speaker()
   await it.change((cluster) => put(cluster, "web", "192.0.2.10"))
   t.is(it.table(), undefined)
@@ -69,7 +69,7 @@ test("nobody is elected before gossip has said who is alive; BGP does not wait f
   t.deepEqual(it.addresses(), ["192.0.2.10"])
 })
 
-test("gossip that knows itself alone is not believed until it has had time", async (t) => {
+test("a member list with only this node is accepted after the start-up wait", async (t) => {
   const it = await speaker()
   await it.change((cluster) => put(cluster, "mail", "192.0.2.12"))
   await it.members("charlie")
@@ -80,7 +80,7 @@ test("gossip that knows itself alone is not believed until it has had time", asy
   t.deepEqual(it.addresses(), ["192.0.2.12"], "after the while, alone is alone")
 })
 
-test("gossip is told the addresses of the speaker Pods", async (t) => {
+test("gossip gets the addresses of the speaker Pods", async (t) => {
   const it = await speaker()
   await it.change((cluster) => cluster.putSpeakerPods(pods("10.0.0.2", "", "10.0.0.1", "10.0.0.1")))
   t.deepEqual(
@@ -119,7 +119,7 @@ test("a suspect stays the leader", async (t) => {
   t.is(it.layer2.flat().length, before)
 })
 
-test("what changes nothing sends nothing", async (t) => {
+test("an update without a change sends nothing", async (t) => {
   const it = await announcing()
   const [layer2, bgp, events] = [it.layer2.flat().length, it.bgp.flat().length, it.cluster.events.length]
   await it.members("alpha", "bravo", "charlie")
@@ -173,7 +173,7 @@ test("externalTrafficPolicy Local follows the endpoints", async (t) => {
   t.deepEqual(prefixes(it), [all])
 })
 
-test("while one protocol still announces, nobody is told of a withdrawal", async (t) => {
+test("no withdrawal is logged while one protocol still announces", async (t) => {
   const it = await announcing()
   await it.change((cluster) => cluster.configure({ ...plain, l2Advertisements: [] }))
   t.deepEqual(it.table(), [])
@@ -303,7 +303,7 @@ test("a peer for other nodes is not ours until our labels say so", async (t) => 
   t.false(JSON.stringify([it.lines, await it.status(), await it.metrics()]).includes("hush"))
 })
 
-test("an invalid configuration changes nothing and is said to be stale", async (t) => {
+test("an invalid configuration changes nothing and is reported as stale", async (t) => {
   const it = await announcing()
   const [layer2, bgp] = [it.layer2.flat().length, it.bgp.flat().length]
   await it.change((cluster) =>
@@ -341,7 +341,7 @@ test("a configuration without the pool of an announced Service is held back unti
   t.deepEqual(prefixes(it), [["router", "198.51.100.1/32"]])
 })
 
-test("what somebody has to mend is logged once, in MetalLB's words", async (t) => {
+test("a problem is logged once, with MetalLB's message", async (t) => {
   const it = await announcing()
   const web = { labels: { app: "web" }, annotations: { "metallb.io/allow-shared-ip": "key" } }
   const selective = l2Named("l2", { serviceSelectors: [{ matchLabels: { app: "web" } }] })
@@ -532,7 +532,7 @@ test("the BGP thread runs only while there is a BGPPeer for this node", async (t
   t.is(it.peers()?.length, 1, "a new thread is told everything")
 })
 
-test("a Service's actor that died tells nothing twice", async (t) => {
+test("a restarted Service actor repeats no Event", async (t) => {
   const it = await announcing()
   const events = it.cluster.events.length
   await it.kill("/speaker/announcer/default~web")
@@ -548,7 +548,7 @@ test("a Service changed while its actor was dead", async (t) => {
   t.deepEqual(it.addresses(), ["192.0.2.11"])
 })
 
-test("gossip that began anew is not believed before it has heard of those it knew", async (t) => {
+test("the member list of restarted gossip is accepted once it has the previous speakers", async (t) => {
   const it = await announcing()
   const before = tables(it).length
   await it.kill("/speaker/cluster")
@@ -603,7 +603,7 @@ test("the announcer and then the threads die while the API server is gone: they 
   t.is(tables(it).length, layer2 + 2)
 })
 
-test("what vanished while nobody watched is gone after the next sync", async (t) => {
+test("objects deleted during a watch outage are removed at the next sync", async (t) => {
   const it = await announcing()
   await it.system.kill("/speaker/api")
   it.cluster.endpoints.delete("default/web")
@@ -637,7 +637,7 @@ test("status gives the reasons, metrics the numbers", async (t) => {
   t.true(configurationLoaded)
 })
 
-test("an orderly end: gossip leaves, BGP shuts down, the table stays to the last, and nothing new is told", async (t) => {
+test("at shutdown, gossip leaves, BGP closes, and the table stays unchanged", async (t) => {
   const it = await announcing()
   const layer2 = it.layer2.flat().length
   const asked = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
@@ -667,7 +667,7 @@ test("an orderly end does not wait for the dead", async (t) => {
   t.true((await asked).ok)
 })
 
-test("more Services than a default mailbox holds are told at once, and none is lost", async (t) => {
+test("no Service is lost if the initial list exceeds a default mailbox", async (t) => {
   const it = await speaker({ gossip: "off" })
   const count = 6_000
   await it.change((cluster) => {

@@ -24,7 +24,7 @@ async function announcing(): Promise<Speaker> {
   return it
 }
 
-test("the API is told who leads a Service, with the interfaces, and only when that changes", async (t) => {
+test("ServiceL2Status has the leader and interfaces, and is written only on changes", async (t) => {
   const it = await announcing()
   t.deepEqual(await told(it, "layer2"), [{ "default/web": [] }], "all interfaces, and nothing said before gossip had")
   await it.members(member("alpha", "dead"), "bravo", "charlie")
@@ -47,7 +47,7 @@ test("the API is told who leads a Service, with the interfaces, and only when th
   t.deepEqual((await told(it, "layer2")).at(-1), {}, "none of the interfaces is here: nothing is answered")
 })
 
-test("the API is told the peers that were given a prefix of a Service", async (t) => {
+test("ServiceBGPStatus lists the peers that get a prefix of the Service", async (t) => {
   const it = await announcing()
   t.deepEqual((await told(it, "bgp")).at(-1), { "default/web": ["router"], "default/dns": ["router"] })
   const peers = ["tor-b", "tor-a", "away"].map((name, i) =>
@@ -75,7 +75,7 @@ test("the API is told the peers that were given a prefix of a Service", async (t
   t.deepEqual((await told(it, "bgp")).at(-1), {}, "nobody to give it to")
 })
 
-test("an announcer that begins anew takes no status object away", async (t) => {
+test("a restarted announcer deletes no status object", async (t) => {
   const it = await announcing()
   await it.pass(1000)
   const before = it.cluster.serviceStatusSets.length
@@ -85,7 +85,7 @@ test("an announcer that begins anew takes no status object away", async (t) => {
   t.is(it.cluster.serviceStatusSets.length, before)
 })
 
-test("an actor for status objects that begins anew tells the whole set at once, never less", async (t) => {
+test("a restarted reports actor first writes the full set", async (t) => {
   const it = await announcing()
   await it.pass(1000)
   const before = it.cluster.serviceStatusSets.length
@@ -168,7 +168,7 @@ test("a password comes from its Secret to the one session that it is for, and no
   t.false(said.includes("hush") || said.includes("correct horse"))
 })
 
-test("the API is told in time while Services come one after the other", async (t) => {
+test("statuses are written in time during a stream of new Services", async (t) => {
   const it = await announcing()
   await told(it, "layer2")
   for (let i = 0; i < 60; i++) {

@@ -1,6 +1,6 @@
 // Whole speakers with a witness: parted on layer 2, both announce, and it is seen; nothing else waits for it.
 import test from "ava"
-import { toYield, type OnSplit } from "../../../../actors/announcer/yield-to-witness.ts"
+import { selectAddressesToYield, type SplitBrainAction } from "../../../../actors/announcer/yield-to-witness.ts"
 import type { WitnessConflict } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type Cluster, cluster, web } from "../../../support/liveness/cluster.ts"
@@ -9,7 +9,10 @@ import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 
 const seeds = [1, 2, 3]
 
-async function bySeed(onSplit: OnSplit, story: (it: Cluster, memory: MemoryWitness, seed: number) => Promise<void>) {
+async function bySeed(
+  onSplit: SplitBrainAction,
+  story: (it: Cluster, memory: MemoryWitness, seed: number) => Promise<void>,
+) {
   for (const seed of seeds) {
     const made: MemoryWitness[] = []
     const it = cluster(seed, {
@@ -178,7 +181,7 @@ const conflict = (over: Partial<WitnessConflict> = {}): WitnessConflict => ({
   ownEpoch: 1,
   ...over,
 })
-const rows: readonly (readonly [string, WitnessConflict, OnSplit, number | undefined, boolean])[] = [
+const rows: readonly (readonly [string, WitnessConflict, SplitBrainAction, number | undefined, boolean])[] = [
   ["report: never", conflict(), "report", 99_000, false],
   ["settle: the newer one has been reached by gossip all the while", conflict(), "settle", 20_000, true],
   ["settle: gossip might only not know yet", conflict(), "settle", 19_999, false],
@@ -191,16 +194,16 @@ const rows: readonly (readonly [string, WitnessConflict, OnSplit, number | undef
 for (const [name, given, onSplit, reachedMs, left] of rows) {
   test(`what is left to others: ${name}`, (t) => {
     const about = { self: "charlie", onSplit, reachedMs: () => reachedMs }
-    t.deepEqual([...toYield(new Set(), [given], about)], left ? [web] : [])
+    t.deepEqual([...selectAddressesToYield(new Set(), [given], about)], left ? [web] : [])
   })
 }
 
 test("what is left stays so while the other one's claim lives", (t) => {
   const about = { self: "charlie", onSplit: "settle", reachedMs: () => 0 } as const
   const { ownEpoch: _, ...watched } = conflict()
-  t.deepEqual([...toYield(new Set([web]), [watched], about)], [web])
-  t.deepEqual([...toYield(new Set(), [watched], about)], [])
-  t.deepEqual([...toYield(new Set([web]), [], about)], [])
+  t.deepEqual([...selectAddressesToYield(new Set([web]), [watched], about)], [web])
+  t.deepEqual([...selectAddressesToYield(new Set(), [watched], about)], [])
+  t.deepEqual([...selectAddressesToYield(new Set([web]), [], about)], [])
   const cut = { ...about, reachedMs: () => undefined }
-  t.deepEqual([...toYield(new Set([web]), [watched], cut)], [], "nor when it is cut off since")
+  t.deepEqual([...selectAddressesToYield(new Set([web]), [watched], cut)], [], "nor when it is cut off since")
 })

@@ -1,5 +1,5 @@
 import test from "ava"
-import { type BgpReason, decideBgp, describeBgp } from "../../../../decisions/announcement/bgp.ts"
+import { type BgpReason, decideBgp, describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { routesOfSession } from "../../../../actors/session/route-groups.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
@@ -200,13 +200,13 @@ for (const [name, given, decision, rule] of table) {
     const verdict = decide(given)
     t.deepEqual(verdict.decision as object, decision)
     t.is(verdict.because[0]?.rule, rule)
-    for (const reason of verdict.because) t.regex(describeBgp(reason), /^\S.*\S$/)
+    for (const reason of verdict.because) t.regex(describeBgpReason(reason), /^\S.*\S$/)
   })
 }
 
 test("a conflict names both advertisements and both values", (t) => {
   const [reason] = decide({ advertisements: [bgp({ name: "a", localPref: 100 }), bgp({ name: "b" })] }).because
-  t.is(reason && describeBgp(reason), "advertisements 'a' and 'b' have conflicting LOCAL_PREF (100 vs 0)")
+  t.is(reason && describeBgpReason(reason), "advertisements 'a' and 'b' have conflicting LOCAL_PREF (100 vs 0)")
 })
 
 const route = (prefix: string, over: Partial<BGPAdvertisement> = {}) => {
@@ -269,7 +269,7 @@ for (const [attribute, a, b, text] of [
   test(`two values of ${attribute} for one prefix: nothing goes out, and both are named`, (t) => {
     const { decision, because } = decide({ advertisements: both })
     t.deepEqual(decision as unknown, withheld("conflictingAdvertisements"))
-    t.deepEqual(because.map(describeBgp), [text])
+    t.deepEqual(because.map(describeBgpReason), [text])
   })
   test(`two values of ${attribute} for other peers, or other prefixes, do not meet`, (t) => {
     const [first, second] = both

@@ -1,19 +1,19 @@
 // What a node claims by the policy `sticky`, step by step in time.
 import test from "ava"
-import { type Claiming, type Held, nextClaims } from "../../../../actors/announcer/sticky-claims.ts"
+import { type ClaimState, type HeldAddress, nextClaims } from "../../../../actors/announcer/sticky-claims.ts"
 import { addressTag } from "../../../../cluster/speaker-mark.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 
 const web = ip("192.0.2.10")
 const db = ip("192.0.2.11")
-const nothing: Claiming = { claims: [], sinceMs: new Map(), dueMs: Number.POSITIVE_INFINITY }
-const held = (...of: readonly (readonly [Ip, Partial<Held>])[]): ReadonlyMap<Ip, Held> =>
+const nothing: ClaimState = { claims: [], sinceMs: new Map(), dueMs: Number.POSITIVE_INFINITY }
+const held = (...of: readonly (readonly [Ip, Partial<HeldAddress>])[]): ReadonlyMap<Ip, HeldAddress> =>
   new Map(of.map(([address, over]) => [address, { usual: true, taken: false, ...over }]))
 const none = () => undefined
 const claim = (address: Ip, epoch: number) => ({ address: addressTag(address), epoch })
 
-test("what is answered for is claimed after two seconds without a break", (t) => {
+test("an address is claimed after two seconds of answering", (t) => {
   let now = nextClaims(nothing, held([web, {}]), none, 1000)
   t.deepEqual([now.claims, now.dueMs], [[], 3000])
   now = nextClaims(now, held([web, {}]), none, 2999)
@@ -24,7 +24,7 @@ test("what is answered for is claimed after two seconds without a break", (t) =>
   t.is(nextClaims(broken, held([web, {}]), none, 3000).dueMs, 5000)
 })
 
-test("what was taken on the wire is claimed at once, beyond what others have", (t) => {
+test("an address that was taken over is claimed at once, with a higher epoch", (t) => {
   const epochs = new Map([[addressTag(web), 7]])
   const now = nextClaims(nothing, held([web, { taken: true }], [db, {}]), (address) => epochs.get(address), 0)
   t.deepEqual([now.claims, now.dueMs], [[claim(web, 8)], 2000])
@@ -36,7 +36,7 @@ test("a claim keeps its epoch, and ends when the address is not answered for", (
   t.deepEqual(now.claims, [claim(web, 3)])
 })
 
-test("those that the hash would give to others come first: the last ones may find no room", (t) => {
+test("claims that differ from the hash order come first", (t) => {
   const addresses = Array.from({ length: 20 }, (_, i) => ip(`192.0.2.${i}`))
   const now = nextClaims(
     nothing,
@@ -49,7 +49,7 @@ test("those that the hash would give to others come first: the last ones may fin
   t.is(now.claims.length, 20)
 })
 
-test("a claim that has room is not pushed out by later ones", (t) => {
+test("later claims do not displace an existing one", (t) => {
   const addresses = Array.from({ length: 20 }, (_, i) => ip(`192.0.2.${i}`))
   const taken = (from: readonly Ip[]) =>
     held(...from.map((address) => [address, { usual: false, taken: true }] as const))

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { describeLayer2, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideLayer2, type Layer2Decision } from "../../../../decisions/announcement/layer2.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
@@ -336,7 +336,7 @@ for (const [name, given, decision, rule] of table) {
       verdict.because.some((reason) => reason.rule === rule),
       JSON.stringify(verdict.because),
     )
-    for (const reason of verdict.because) t.regex(describeLayer2(reason), /^\S.*\S$/)
+    for (const reason of verdict.because) t.regex(describeLayer2Reason(reason), /^\S.*\S$/)
   })
 }
 

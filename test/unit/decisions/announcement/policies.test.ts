@@ -1,10 +1,10 @@
 // Who leads by election policies, and why: the decision as a table.
 import test from "ava"
 import { decideLayer2 } from "../../../../decisions/announcement/layer2.ts"
-import { standingOf } from "../../../../decisions/announcement/standing.ts"
-import { describeLayer2, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
+import { computeFailoverRank } from "../../../../decisions/announcement/failover-rank.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideService } from "../../../../decisions/announcement/service.ts"
-import { type ElectionFacts, factsFrom } from "../../../../decisions/announcement/policies.ts"
+import { type ElectionFacts, buildElectionFacts } from "../../../../decisions/announcement/policies.ts"
 import { noSpread, type Spread } from "../../../../decisions/announcement/spread.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { addressTag, interfaceTag, type SpeakerMark } from "../../../../cluster/speaker-mark.ts"
@@ -20,7 +20,7 @@ const web6 = ip("2001:db8::5")
 
 type Said = Partial<Pick<SpeakerMark, "subnets" | "claims">>
 const on = (said: Readonly<Record<string, Said>>, spread: Spread = noSpread): ElectionFacts =>
-  factsFrom(
+  buildElectionFacts(
     new Map(
       ["alpha", "bravo", "charlie"].map((name) => [name, { version: 2, macs: [], claims: [], ...said[name] }] as const),
     ),
@@ -47,7 +47,11 @@ function leader({ advertisements = [l2()], facts, around = {}, ips = [web] }: Ca
   const surround = view(omitUndefined({ election: facts, ...around }))
   const { because } = decideLayer2(service(), ips, advertisements, endpoints("alpha"), surround)
   const election = because.find((reason) => reason.rule === "election")
-  return { order: election?.candidates.map(({ node }) => node) ?? [], texts: because.map(describeLayer2), because }
+  return {
+    order: election?.candidates.map(({ node }) => node) ?? [],
+    texts: because.map(describeLayer2Reason),
+    because,
+  }
 }
 
 const lan = subnets(["eth0", "192.0.2.0/24"])
@@ -93,14 +97,14 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "kept: sticky, alpha has claimed 192.0.2.10 in epoch 1",
   ],
   [
-    "sticky: the claim of a node that is no candidate",
+    "sticky: the claim of a node that is not a candidate",
     {
       advertisements: [asking("sticky")],
       facts: on({ alpha: claims(1) }),
       around: { speakers: new Set(["bravo", "charlie"]) },
     },
     ["charlie", "bravo"],
-    "alpha is no candidate: its speaker is not a living member of the gossip ring",
+    "alpha is not a candidate: its speaker is not a living member of the gossip ring",
   ],
   [
     "spread: its place",
@@ -118,7 +122,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "subnet-aware: who is in the subnet",
     { advertisements: [asking("subnet-aware")], facts: on({ alpha: lan, bravo: elsewhere, charlie: elsewhere }) },
     ["alpha"],
-    "charlie is no candidate: no interface has an address in the subnet of 192.0.2.10",
+    "charlie is not a candidate: no interface has an address in the subnet of 192.0.2.10",
   ],
   [
     "subnet-aware: nobody is",
@@ -130,7 +134,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "subnet-aware: a node that has not said its subnets yet",
     { advertisements: [asking("subnet-aware")], facts: on({ alpha: lan, bravo: lan }) },
     ["bravo", "alpha"],
-    "charlie is no candidate: its speaker has not said yet which subnets its interfaces are in",
+    "charlie is not a candidate: its speaker has not published its subnets yet",
   ],
   [
     "subnet-aware: a node with more subnets than it can say is never left out",
@@ -148,7 +152,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: lan, bravo: subnets(["eth1", "192.0.2.0/24"]), charlie: elsewhere }),
     },
     ["alpha"],
-    "bravo is no candidate: none of the interfaces eth0, eth7 has an address in the subnet of 192.0.2.10",
+    "bravo is not a candidate: none of the interfaces eth0, eth7 has an address in the subnet of 192.0.2.10",
   ],
   [
     "subnet-aware: a pair needs both",
@@ -158,7 +162,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: subnets(["eth0", "192.0.2.0/24"], ["eth1", "2001:db8::/64"]), bravo: lan, charlie: lan }),
     },
     ["alpha"],
-    "bravo is no candidate: no interface has an address in the subnet of 2001:db8::5",
+    "bravo is not a candidate: no interface has an address in the subnet of 2001:db8::5",
   ],
   [
     "subnet-aware narrows its own advertisement alone",
@@ -167,7 +171,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: elsewhere, bravo: elsewhere, charlie: lan }),
     },
     ["charlie", "bravo"],
-    "alpha is no candidate: no interface has an address in the subnet of 192.0.2.10",
+    "alpha is not a candidate: no interface has an address in the subnet of 192.0.2.10",
   ],
   [
     "two advertisements, one without sticky: it does not count",
@@ -194,7 +198,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "off where nothing is known of the others",
     { advertisements: [asking("sticky")] },
     ["charlie", "bravo", "alpha"],
-    "election policy sticky is left out here, since only the speakers know what it goes by: `troupe status layer2` has the leader",
+    "election policy sticky is not evaluated here, because it depends on gossip; `troupe status layer2` has the leader",
   ],
 ]
 for (const [name, given, order, text] of table) {
@@ -236,10 +240,10 @@ function standing(
   })
   const { decision } = decideService(facts, endpoints("alpha"), surround)
   if (decision.kind !== "considered") throw new Error(decision.kind)
-  return standingOf(facts, decision, advertisements, endpoints("alpha"), surround)
+  return computeFailoverRank(facts, decision, advertisements, endpoints("alpha"), surround)
 }
 
-test("on the wire the order is that of the election", (t) => {
+test("the fail-over order is the election order", (t) => {
   const all = ["alpha", "bravo", "charlie"]
   const claimed = on({ alpha: claims(2), bravo: claims(1) })
   t.deepEqual(standing(claimed, all, "charlie")?.ahead, ["alpha", "bravo"])
@@ -248,13 +252,13 @@ test("on the wire the order is that of the election", (t) => {
   t.like(standing(on({}), all, "charlie"), { ahead: [], sticky: { usual: true } })
 })
 
-test("who is called dead does not know of a claim made since: heard on the wire, it comes first", (t) => {
+test("a member that is dead in gossip outranks a claim that it cannot have seen", (t) => {
   const claimed = on({ charlie: claims(1), alpha: claims(2) })
   t.deepEqual(standing(claimed, ["alpha", "bravo"], "alpha")?.ahead, ["charlie"])
   t.deepEqual(standing(claimed, ["alpha", "bravo", "charlie"], "alpha")?.ahead, [])
 })
 
-test("rivals: who would come first if nothing had been said in gossip", (t) => {
+test("the rank lists members that come first without gossip's metadata", (t) => {
   const all = ["alpha", "bravo", "charlie"]
   const claimed = on({ charlie: claims(1), alpha: claims(2) })
   t.deepEqual(standing(claimed, all, "alpha")?.aheadIfGossipIsLate, ["charlie", "bravo"])
@@ -269,7 +273,7 @@ test("rivals: who would come first if nothing had been said in gossip", (t) => {
   t.is(standing(on({}), all, "bravo")?.aheadIfGossipIsLate, undefined)
 })
 
-test("who is called dead has laid out addresses over others: heard on the wire, the place of all counts, then the hash", (t) => {
+test("a member that is dead in gossip is ranked by the full spread, then by the hash", (t) => {
   const seenBy = (me: string, speakers: readonly string[], ...order: readonly string[]) =>
     standing(on({}, spread(...order)), speakers, me, {}, "spread")
   t.deepEqual(seenBy("alpha", ["alpha"], "charlie", "alpha")?.ahead, ["charlie", "bravo"])

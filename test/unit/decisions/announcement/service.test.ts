@@ -1,6 +1,6 @@
 import test from "ava"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { decideService, describeService, type ServiceReason } from "../../../../decisions/announcement/service.ts"
+import { decideService, describeServiceReason, type ServiceReason } from "../../../../decisions/announcement/service.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { bgp, endpoints, l2, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
 
@@ -52,7 +52,7 @@ for (const [name, facts, around, decision, rule] of table) {
       verdict.because.map(({ rule }) => rule),
       [rule],
     )
-    for (const reason of verdict.because) t.regex(describeService(reason), /^\S.*\S$/)
+    for (const reason of verdict.because) t.regex(describeServiceReason(reason), /^\S.*\S$/)
   })
 }
 

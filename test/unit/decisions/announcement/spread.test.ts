@@ -1,7 +1,7 @@
 // The policy `spread` as a function: even, the same for all, and little moves.
 import test from "ava"
 import fc from "fast-check"
-import { type SpreadEntry, spreadOver } from "../../../../decisions/announcement/spread.ts"
+import { type SpreadEntry, distributeAddresses } from "../../../../decisions/announcement/spread.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 
@@ -12,7 +12,7 @@ const entry = (address: Ip, fit: readonly string[], able = fit): SpreadEntry => 
 
 /** Who has it, by the order and those that are able. */
 const holders = (entries: readonly SpreadEntry[]): ReadonlyMap<Ip, string | undefined> => {
-  const { orders } = spreadOver(entries)
+  const { orders } = distributeAddresses(entries)
   return new Map(entries.map(({ ip, able }) => [ip, orders.get(ip)?.find((node) => able.includes(node))]))
 }
 const loads = (held: ReadonlyMap<Ip, string | undefined>, nodes: readonly string[]): readonly number[] =>
@@ -49,7 +49,7 @@ test("a node that goes moves its own addresses and no others, each to the one na
       const nodes = nodesUpTo(n)
       const gone = nodes[pick % n] ?? ""
       const all = addresses(count)
-      const before = spreadOver(all.map((address) => entry(address, nodes)))
+      const before = distributeAddresses(all.map((address) => entry(address, nodes)))
       const able = nodes.filter((node) => node !== gone)
       for (const [address, holder] of holders(all.map((each) => entry(each, nodes, able)))) {
         const [first, second] = before.orders.get(address) ?? []
@@ -89,7 +89,7 @@ test("addresses that few nodes can have go where there is least, and do not dist
 test("nobody fit, nobody able, no other to follow", (t) => {
   const [a = "", b = ""] = nodesUpTo(2)
   const [one = ip("198.18.0.1"), two = ip("198.18.0.2"), three = ip("198.18.0.3")] = addresses(3)
-  const { orders, shares } = spreadOver([entry(one, []), entry(two, [a, b], []), entry(three, [a])])
+  const { orders, shares } = distributeAddresses([entry(one, []), entry(two, [a, b], []), entry(three, [a])])
   t.deepEqual(orders.get(one), [])
   t.is(orders.get(two)?.length, 1)
   t.deepEqual(orders.get(three), [a])

@@ -1,7 +1,11 @@
 import test from "ava"
 import type { ServiceDecision } from "../../../../decisions/announcement/service.ts"
-import { type Announcement, move, type Step } from "../../../../decisions/announcement/transition.ts"
-import type { Withdrawal } from "../../../../decisions/announcement/withdrawal.ts"
+import {
+  type Announcement,
+  applyDecision,
+  type AnnouncementStep,
+} from "../../../../decisions/announcement/transition.ts"
+import type { WithdrawalReason } from "../../../../decisions/announcement/withdrawal.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 
 const route = (prefix: string) => ({ prefix, localPref: 0, communities: [], peers: [] })
@@ -15,8 +19,8 @@ const held = (protocols: Pick<Announcement, "bgp" | "layer2">, ...ips: readonly 
 })
 
 interface Wanted {
-  readonly bgp: Withdrawal | { readonly routes: typeof routes }
-  readonly layer2: Withdrawal | "undecided" | (Announcement["layer2"] & {})
+  readonly bgp: WithdrawalReason | { readonly routes: typeof routes }
+  readonly layer2: WithdrawalReason | "undecided" | (Announcement["layer2"] & {})
   readonly ips?: readonly string[]
 }
 
@@ -41,7 +45,7 @@ function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): ServiceDecis
   }
 }
 
-const words = (steps: readonly Step[]) =>
+const words = (steps: readonly AnnouncementStep[]) =>
   steps.map((step) => {
     switch (step.kind) {
       case "announced":
@@ -135,12 +139,15 @@ const table: readonly (readonly [
 
 for (const [name, before, decision, steps, after] of table) {
   test(name, (t) => {
-    const moved = move(before, decision)
+    const moved = applyDecision(before, decision)
     t.deepEqual(words(moved.steps), [...steps])
     t.deepEqual(moved.after, after)
   })
 }
 
 test("the same announcement is the same object", (t) => {
-  t.is(move(both, considered({ bgp: { routes: [route("192.0.2.10/32")] }, layer2: { ...everywhere } })).after, both)
+  t.is(
+    applyDecision(both, considered({ bgp: { routes: [route("192.0.2.10/32")] }, layer2: { ...everywhere } })).after,
+    both,
+  )
 })

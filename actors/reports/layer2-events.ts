@@ -1,23 +1,21 @@
 import { describeCause } from "../../cluster/liveness/judge.ts"
 import type { Layer2Happened } from "../layer2/messages.ts"
-import { gossipSplit } from "./split-texts.ts"
+import { describeGossipSplit } from "./split-texts.ts"
 
-export interface Told {
+/** A Kubernetes Event for the Services that have `ip`. */
+export interface AddressEvent {
   readonly ip: string
   readonly type: "Normal" | "Warning"
   readonly reason: string
   readonly message: string
 }
 
-/**
- * What happened on the wire as an Event of the Service. Undefined: the log says it. `handsOverBecause`: why this node hands
- * over its addresses.
- */
-export function describeHappening(
+/** Converts a layer 2 event into a Kubernetes Event. Returns undefined for events that are only logged. */
+export function toAddressEvent(
   { interface: name, mac: own, happening }: Layer2Happened,
   node: string,
-  handsOverBecause?: string,
-): Told | undefined {
+  handOverReason?: string,
+): AddressEvent | undefined {
   switch (happening.what) {
     case "taken-over": {
       const { ip, from, cause } = happening
@@ -26,7 +24,7 @@ export function describeHappening(
     }
     case "split-brain": {
       const { ip, node: other, mac } = happening
-      const message = gossipSplit(node, { ip, node: other, mac, interface: name, ownMac: own })
+      const message = describeGossipSplit(node, { ip, node: other, mac, interface: name, ownMac: own })
       return { ip, type: "Warning", reason: "splitBrain", message }
     }
     case "conflict": {
@@ -35,13 +33,13 @@ export function describeHappening(
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {
-      // The node that takes over tells of moves that nobody asked for. A rolling update is not worth an Event each time.
-      if (handsOverBecause === undefined) return undefined
+      // Only drains cause this Event. The new leader reports failures, and a rolling update needs no Event.
+      if (handOverReason === undefined) return undefined
       const { ip, to, mac } = happening
-      const drained = `node "${node}" has handed over ${ip} on ${name} (${handsOverBecause})`
+      const drained = `node "${node}" has handed over ${ip} on ${name} (${handOverReason})`
       if (mac !== undefined)
         return { ip, type: "Normal", reason: "handedOver", message: `${drained} to ${to ? `"${to}"` : mac}` }
-      return { ip, type: "Warning", reason: "handedOver", message: `${drained}, and nobody was heard to take it` }
+      return { ip, type: "Warning", reason: "handedOver", message: `${drained}, but no other node announced it` }
     }
     case "yielded":
     case "contested":

@@ -1,20 +1,21 @@
 import type { Member } from "../../cluster/messages.ts"
 import type { Endpoint, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Facts } from "./facts.ts"
-import type { Outcome } from "./service.ts"
+import type { AnnouncerFacts } from "./facts.ts"
+import type { ServiceOutcome } from "./service.ts"
 
-/** The facts that this speaker has about one Service. `troupe diagnose` asks for them. */
-export interface AboutService {
+/** This speaker's facts about one Service, for `troupe diagnose`. */
+export interface ServiceDetails {
   readonly kind: "about-service"
-  /** Absent: there is no such Service, or it is not for this speaker to announce. */
-  readonly known?: KnownService
-  /** By name. Empty: there is no gossip, or it has told nothing yet. */
+  /** Absent if the Service does not exist or belongs to another load balancer. */
+  readonly known?: ProbedService
+  /** Gossip members by name. Empty if gossip is off or has not reported yet. */
   readonly members: ReadonlyMap<string, Member>
   readonly nodes: ReadonlyMap<string, NodeFacts>
 }
 
-export interface KnownService {
+/** The addresses, ports and endpoints that a probe checks. */
+export interface ProbedService {
   readonly addresses: readonly string[]
   readonly ports: ServiceFacts["ports"]
   readonly endpoints: readonly Endpoint[]
@@ -22,22 +23,23 @@ export interface KnownService {
   readonly leader?: string
 }
 
-export function aboutService(
-  { records, endpoints, nodes }: Facts,
-  members: AboutService["members"],
+/** Collects the facts about the Service `key`. */
+export function collectServiceDetails(
+  { records, endpoints, nodes }: AnnouncerFacts,
+  members: ServiceDetails["members"],
   key: ServiceKey,
-): AboutService {
+): ServiceDetails {
   const { service, decided } = records.get(key) ?? {}
-  const known = service && knownService(service, endpoints.get(key)?.endpoints ?? [], decided)
+  const known = service && toProbedService(service, endpoints.get(key)?.endpoints ?? [], decided)
   return omitUndefined({ kind: "about-service", known, members, nodes })
 }
 
 /** `decided` is absent until the first decision. */
-function knownService(
+function toProbedService(
   { ingress, ports }: ServiceFacts,
   endpoints: readonly Endpoint[],
-  decided: Outcome | undefined,
-): KnownService {
+  decided: ServiceOutcome | undefined,
+): ProbedService {
   const { leader, ips = [] } = decided ?? {}
   return omitUndefined({
     addresses: ips.length > 0 ? ips : ingress.map(({ ip }) => ip).filter((ip) => ip !== ""),

@@ -1,5 +1,5 @@
-// A host that means harm: `node stranger.ts KIND ADDRESS PORT SECONDS NODE… SERVICE_ADDRESS`, for bench/hostile.ts. Every attack has an end and
-// a highest rate. It refuses any address but loopback and those of the lab.
+// The attacker of bench/hostile.ts: `node attacker.ts KIND ADDRESS PORT SECONDS NODE… SERVICE_ADDRESS`. Each attack is
+// limited in time and rate. It accepts only loopback and lab addresses.
 import dgram from "node:dgram"
 import net from "node:net"
 import tls from "node:tls"
@@ -70,7 +70,7 @@ function unfinishedFrame(bytes: number): Buffer {
   return frame
 }
 const frames = [unfinishedFrame(20 << 20), unfinishedFrame(128 << 10)]
-/** Made up, and told as alive: 250 in a packet of 2 KiB. */
+/** Forged alive messages, 250 in a packet of 2 KiB. */
 const crowd = (from: number): Uint8Array =>
   encodeCompressed(
     encodeCompound(

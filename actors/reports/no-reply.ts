@@ -1,12 +1,12 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { firstLine, repliesLost } from "../../diagnosis/first-line.ts"
-import type { KnownService, Neighbours } from "./messages.ts"
+import type { ReportedService, NetworkState } from "./messages.ts"
 
-/** Services with an address for which the node that leads is not heard. */
-export const unheardFindings = (
-  services: ReadonlyMap<ServiceKey, KnownService>,
-  { unheard }: Pick<Neighbours, "unheard">,
+/** Returns a finding for each Service whose leader does not reply to probes. */
+export const noReplyFindings = (
+  services: ReadonlyMap<ServiceKey, ReportedService>,
+  { unheard }: Pick<NetworkState, "unheard">,
 ): readonly ServiceFinding[] =>
   unheard.size === 0
     ? []

@@ -1,15 +1,22 @@
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { advertisementsFor, considered, type ElectionScope, questionFor, scoreOf, whyUnfit } from "./candidates.ts"
+import {
+  advertisementsFor,
+  listConsideredNodes,
+  type ElectionScope,
+  buildElectionContext,
+  preferenceScoreOf,
+  findExclusionIfAlive,
+} from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { type Precedence, rank } from "./election.ts"
-import { interfacesOf, usable } from "./interfaces.ts"
+import { type Precedence, rankCandidates } from "./election.ts"
+import { unionOfInterfaces, filterBySubnet } from "./interfaces.ts"
 import { precedenceFor } from "./policies.ts"
 import type { ServiceDecision } from "./service.ts"
 
 /** This node's place in the election for a Service, counted as if all nodes were alive. */
-export interface Standing {
+export interface FailoverRank {
   /** The first address is the one that the election hashes. */
   readonly ips: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
@@ -22,7 +29,7 @@ export interface Standing {
    * theirs.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
-  /** Members that outrank this node if its claim, or their drain, has not reached them yet. Absent: nobody. */
+  /** The members that outrank this node until its claim, or their drain, has spread by gossip. Absent if there are none. */
   readonly aheadIfGossipIsLate?: readonly string[]
   /** Absent: the policy `sticky` is not in force. */
   readonly sticky?: { readonly usual: boolean }
@@ -34,17 +41,17 @@ export const maxLivingAhead = 4
 export const maxDeadAhead = 16
 
 /**
- * Ranks the nodes as `decideLayer2` does, but as if all speakers were alive. Speakers that hear each other on the wire
- * settle by this order who answers, before gossip knows who is dead. Undefined: this node is no candidate.
+ * Ranks this node as if all speakers were alive. Fast fail-over uses this order before gossip detects a failure.
+ * Returns undefined if this node is not a candidate.
  */
-export function standingOf(
+export function computeFailoverRank(
   service: ServiceFacts,
   { ips: all, layer2Ips: ips = all, layer2 }: Extract<ServiceDecision, { kind: "considered" }>,
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
   scope: ElectionScope = {},
-): Standing | undefined {
+): FailoverRank | undefined {
   const me = view.nodeName
   const [first, ...others] = ips
   const election = layer2.because.find((reason) => reason.rule === "election")
@@ -52,20 +59,21 @@ export function standingOf(
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
   if (election?.candidates.some(({ node }) => node === me) !== true) return undefined
   const advertisements = advertisementsFor(service, poolAdvertisements)
-  const question = questionFor(service, [first, ...others], advertisements, endpoints, view, scope.shared)
-  const { policies, preferred } = question
-  const nodes = considered(view, speakers, scope).filter(
+  const context = buildElectionContext(service, [first, ...others], advertisements, endpoints, view, scope.shared)
+  const { policies, preferred } = context
+  const nodes = listConsideredNodes(view, speakers, scope).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
   const fitBy = (on: ClusterView): readonly string[] =>
-    nodes.filter((node) => whyUnfit(node, { ...question, view: on }) === undefined)
+    nodes.filter((node) => findExclusionIfAlive(node, { ...context, view: on }) === undefined)
   const fit = fitBy(view)
   const { claims, spread } = precedenceFor(election.ip, policies)
   const laidOut: Precedence = { ...(spread && { spread }) }
   const inOrder = (precedence: Precedence, among = fit): readonly string[] =>
-    rank(among, election.ip, (node) => scoreOf(node, advertisements), { ...preferred, ...precedence }).map(
-      ({ node }) => node,
-    )
+    rankCandidates(among, election.ip, (node) => preferenceScoreOf(node, advertisements), {
+      ...preferred,
+      ...precedence,
+    }).map(({ node }) => node)
   // If no speaker is dead, the election has ranked the same nodes already.
   const elected = election.candidates.map(({ node }) => node)
   const isElected = view.unaware === undefined && fit.length === elected.length
@@ -73,26 +81,26 @@ export function standingOf(
   const inElection = aheadIn(order, me, speakers)
   // A member behind a partition has not seen our sticky claim. Rank it as both sides can: without the claim, and by the
   // first place of `spread`.
-  const unheard: Precedence = {
+  const withoutOwnClaim: Precedence = {
     ...(spread && { spread: spread.slice(0, 1) }),
     ...(claims && { claims: new Map([...claims].filter(([node]) => node !== me)) }),
   }
-  const untold = claims?.has(me) || spread ? inOrder(unheard) : order
+  const orderWithoutClaim = claims?.has(me) || spread ? inOrder(withoutOwnClaim) : order
   const ahead = [
     ...inElection,
-    ...aheadIn(untold, me, speakers).filter((node) => !inElection.includes(node) && !speakers.has(node)),
+    ...aheadIn(orderWithoutClaim, me, speakers).filter((node) => !inElection.includes(node) && !speakers.has(node)),
   ]
   const { drained, ...undrained } = view
-  const unsaid = drained === undefined ? untold : inOrder(unheard, fitBy(undrained))
-  const aheadIfGossipIsLate = aheadIn(unsaid, me, speakers).filter((node) => !ahead.includes(node))
+  const orderWithoutDrains = drained === undefined ? orderWithoutClaim : inOrder(withoutOwnClaim, fitBy(undrained))
+  const aheadIfGossipIsLate = aheadIn(orderWithoutDrains, me, speakers).filter((node) => !ahead.includes(node))
   const coveringOf = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {
-    const interfaces = interfacesOf(coveringOf(name))
+    const interfaces = unionOfInterfaces(coveringOf(name))
     return interfaces === "all" ? [] : [[name, interfaces] as const]
   })
   return {
     ips: scope.shared?.ips ?? ips,
-    interfaces: interfacesOf(usable(coveringOf(me), question)),
+    interfaces: unionOfInterfaces(filterBySubnet(coveringOf(me), context)),
     ahead,
     ...(elected.indexOf(me) > maxLivingAhead && { isDistant: true }),
     ...(limited.length > 0 && { interfacesOf: Object.fromEntries(limited) }),

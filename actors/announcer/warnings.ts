@@ -1,0 +1,55 @@
+import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import {
+  describeIneligibleReason,
+  isTroupeOnlyReason,
+  type IneligibleReason,
+} from "../../decisions/announcement/node-eligibility.ts"
+
+/** A log entry for a verdict that needs an operator's attention. The messages are MetalLB's where it has one. */
+export interface VerdictWarning {
+  readonly level: "warn" | "error"
+  readonly message: string
+  readonly fields: Readonly<Record<string, string>>
+}
+
+/** Returns the warnings and errors to log for a verdict. */
+export function findVerdictWarnings({ decision, because }: ServiceVerdict): readonly VerdictWarning[] {
+  const warnings: VerdictWarning[] = []
+  const addWarning = (level: VerdictWarning["level"], message: string, fields: VerdictWarning["fields"]) =>
+    void warnings.push({ level, message, fields })
+  for (const reason of because) {
+    if (reason.rule === "invalid-address") {
+      addWarning("error", "invalid IP allocated by controller", { error: describeServiceReason(reason) })
+    } else if (reason.rule === "address-not-allowed") {
+      addWarning("error", "IP allocated by controller not allowed by config", { error: describeServiceReason(reason) })
+    }
+  }
+  if (decision.kind !== "considered") return warnings
+  for (const reason of decision.bgp.because) {
+    if (reason.rule === "conflicting-local-pref") {
+      addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
+      // A drain is intended, so it causes no warning. The withdrawal is logged anyway.
+    } else if (reason.rule === "node-fault" && !isTroupeOnlyReason(reason.fault)) {
+      const message = `speaker's node may not announce: ${describeIneligibleReason(reason.fault)}`
+      addWarning("warn", message, { event: "skipping should announce bgp", reason: metallbReasons[reason.fault] ?? "" })
+    }
+  }
+  for (const reason of decision.layer2.because) {
+    if (reason.rule === "leader-lacks-endpoint") {
+      addWarning("warn", describeLayer2Reason(reason), { event: "skipping should announce l2" })
+    } else if (reason.rule === "shared-ip-with-service-selector") {
+      addWarning("warn", describeLayer2Reason(reason), {
+        event: "skipping should announce l2",
+        reason: "allow-shared-ip is incompatible with serviceSelectors on L2 advertisements",
+      })
+    }
+  }
+  return warnings
+}
+
+const metallbReasons: Readonly<Partial<Record<IneligibleReason, string>>> = {
+  "network-unavailable": "speaker's node has NodeNetworkUnavailable condition",
+  "exclude-label": "speaker's node has labeled 'node.kubernetes.io/exclude-from-external-load-balancers'",
+}

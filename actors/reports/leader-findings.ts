@@ -1,0 +1,70 @@
+import type { FindingReason, ServiceFinding } from "../../config/cluster-api.ts"
+import type { ServiceKey } from "../../config/facts.ts"
+import { firstLine, notAnswering, repliesLost, requestsLost, type Said } from "../../diagnosis/first-line.ts"
+import { reachable } from "../../decisions/service-conditions.ts"
+import type { ReportedService, NetworkState } from "./messages.ts"
+
+/** This node's counters at the time when each Service was reported unreachable. */
+export type CounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
+
+interface CounterSample {
+  readonly atMs: number
+  readonly requests: number
+  readonly replies: number
+}
+
+/** The minimum observation time before a finding. */
+const minObservationMs = 20_000
+/** Additional observation time per affected Service, because the monitor probes addresses one by one. */
+const perServiceMs = 2_000
+
+/** Returns true if this node announces the Service and other nodes report that they get no reply. */
+export const isReportedUnreachable = (service: ReportedService | undefined): boolean =>
+  service?.conditions?.[reachable.type]?.status === reachable.status && service.layer2?.interfacesMissing === false
+
+/**
+ * Finds the cause for Services that this node announces and that other nodes get no reply for. The counters show
+ * whether requests or replies are lost.
+ */
+export function leaderFindings(
+  before: CounterBaselines,
+  /** The Services for which `isReportedUnreachable` holds. */
+  concerned: ReadonlyMap<ServiceKey, ReportedService>,
+  { counters }: Pick<NetworkState, "counters">,
+  self: string,
+  nowMs: number,
+): { readonly baselines: CounterBaselines; readonly findings: readonly ServiceFinding[] } {
+  const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
+    ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
+  const baselines = new Map<ServiceKey, CounterSample>()
+  const findings: ServiceFinding[] = []
+  for (const [service, { uid, ips, conditions }] of concerned) {
+    const now = { atMs: nowMs, requests: sum(counters.requests, ips), replies: sum(counters.replies, ips) }
+    const known = before.get(service)
+    // A lower count means that the layer 2 thread has restarted.
+    const baseline = known !== undefined && known.requests <= now.requests ? known : now
+    baselines.set(service, baseline)
+    if (nowMs - baseline.atMs < minObservationMs + perServiceMs * concerned.size) continue
+    const message = conditions?.[reachable.type]?.message ?? ""
+    const address = ips.find((ip) => message.includes(` ${ip}:`)) ?? ips[0] ?? ""
+    const [reason, description] = classifyLoss(
+      address,
+      self,
+      now.requests - baseline.requests,
+      now.replies - baseline.replies,
+    )
+    findings.push({ service, uid, reason, message: firstLine(service, description) })
+  }
+  return { baselines, findings }
+}
+
+function classifyLoss(
+  address: string,
+  self: string,
+  requests: number,
+  replies: number,
+): readonly [FindingReason, Said] {
+  if (requests === 0) return ["RequestsLost", requestsLost(address, self)]
+  if (replies === 0) return ["NotAnswering", notAnswering(address, self)]
+  return ["RepliesLost", repliesLost(address, self, true)]
+}
