@@ -1,7 +1,7 @@
 import type { FetchedHistory, SourcedEntry } from "../actors/history/merge.ts"
 import type { History } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
-import { history, type HistoryQuestion } from "./connect/debug-client.ts"
+import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
 import type { Daemon } from "./connect/daemons.ts"
 import { isAbout } from "../actors/history/entry.ts"
 
@@ -11,34 +11,35 @@ export interface HeardHistory extends FetchedHistory {
 }
 
 export interface Histories {
-  readonly heard: readonly HeardHistory[]
-  /** Who did not answer, each a sentence. */
+  readonly responses: readonly HeardHistory[]
+  /** One error for each daemon that did not respond. */
   readonly silent: readonly string[]
 }
 
-// Each is a connection of its own through the API server.
-const askedAtOnce = 16
+// Each request needs its own connection through the API server.
+const batchSize = 16
 /** With more names, the entries are filtered here: request headers have a size limit. */
 const maxNamesInUrl = 40
 
-/** What all of them have written down. */
-export async function askAll(daemons: readonly Daemon[], question: HistoryQuestion): Promise<Histories> {
-  const heard: HeardHistory[] = []
+/** Reads the histories of the daemons. */
+export async function fetchHistories(daemons: readonly Daemon[], query: HistoryFetchOptions): Promise<Histories> {
+  const responses: HeardHistory[] = []
   const silent: string[] = []
-  for (let from = 0; from < daemons.length; from += askedAtOnce) {
-    const some = daemons.slice(from, from + askedAtOnce)
-    for (const answer of await Promise.all(some.map((daemon) => askOne(daemon, question))))
+  for (let from = 0; from < daemons.length; from += batchSize) {
+    const some = daemons.slice(from, from + batchSize)
+    for (const answer of await Promise.all(some.map((daemon) => tryFetchHistory(daemon, query))))
       if (typeof answer === "string") silent.push(answer)
-      else heard.push(answer)
+      else responses.push(answer)
   }
-  return { heard, silent }
+  return { responses, silent }
 }
 
-export async function askOne(daemon: Daemon, question: HistoryQuestion): Promise<HeardHistory | string> {
+/** Reads one daemon's history. Returns an error message if that fails. */
+export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions): Promise<HeardHistory | string> {
   try {
-    if (question.about.length <= maxNamesInUrl) return { daemon, ...(await history(daemon.at, question)) }
-    const all = await history(daemon.at, { ...question, about: [] })
-    const entries = all.history.entries.filter((entry) => isAbout(entry, question.about))
+    if (query.about.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
+    const all = await fetchHistory(daemon.at, { ...query, about: [] })
+    const entries = all.history.entries.filter((entry) => isAbout(entry, query.about))
     return { daemon, ...all, history: { ...all.history, entries } }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
@@ -46,18 +47,16 @@ export async function askOne(daemon: Daemon, question: HistoryQuestion): Promise
   }
 }
 
-/**
- * What happened on the wire names addresses, not Services. So who asks about a Service also has to ask about its addresses.
- */
-export function addressesToo(name: string, told: readonly SourcedEntry[]): readonly string[] {
-  const ips = told.flatMap((entry) =>
+/** Returns the name and, for a Service, its addresses. Layer 2 entries name only addresses. */
+export function withAddresses(name: string, entries: readonly SourcedEntry[]): readonly string[] {
+  const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
   )
   return [...new Set([name, ...ips])]
 }
 
-/** Without what other Services do with the same address. */
-export const ofService = (name: string, told: readonly SourcedEntry[]): readonly SourcedEntry[] =>
-  told.filter((entry) => !("service" in entry) || isService(entry.service, name))
+/** Removes the entries of other Services that had the same address. */
+export const filterByService = (name: string, entries: readonly SourcedEntry[]): readonly SourcedEntry[] =>
+  entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
 
 const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)

@@ -35,7 +35,7 @@ const speakersCpuSeconds = (lab: Lab): number =>
     .reduce((sum, ns) => sum + ns / 1e9, 0)
 
 await preflight()
-const lab = await startLab(layout(values.name, 3), { said: () => undefined })
+const lab = await startLab(layout(values.name, 3), { report: () => undefined })
 try {
   await fill(lab)
   await setTimeout(20_000)

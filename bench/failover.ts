@@ -98,7 +98,7 @@ async function withLab(
   speakerFlags: readonly string[],
   work: (lab: Lab, prober: Prober) => Promise<void>,
 ): Promise<void> {
-  const lab = await startLab(layout(values.name, nodes), { said: () => undefined }, { speakerFlags })
+  const lab = await startLab(layout(values.name, nodes), { report: () => undefined }, { speakerFlags })
   try {
     await applyConfiguration(lab)
     const prober = probe(lab, await addService(lab, "web"))

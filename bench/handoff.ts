@@ -2,7 +2,7 @@
 // answers is stopped, drained, tainted or put out of service, and comes back.
 // `node bin/with-node.mjs bench/handoff.ts [--runs 5] [--nodes 3] [--rate 200] [--forget-ms 50] [--only sigterm,drain]`.
 import { setTimeout } from "node:timers/promises"
-import { askDrain } from "../admin/connect/debug-client.ts"
+import { requestDrain } from "../admin/connect/debug-client.ts"
 import { addService, applyConfiguration, arpAnswerer, routedVia, speakersAgree } from "../lab/actions.ts"
 import { preflight } from "../lab/lock.ts"
 import { hostOf, type Lab, startLab } from "../lab/lab.ts"
@@ -44,8 +44,8 @@ const ways: Readonly<Record<string, Way>> = {
   },
   drain: {
     words: "troupe drain, troupe undrain",
-    leave: async (lab, node) => void (await askDrain(debugSocket(lab.layout, node), "drain", false)),
-    back: async (lab, node) => void (await askDrain(debugSocket(lab.layout, node), "undo", false)),
+    leave: async (lab, node) => void (await requestDrain(debugSocket(lab.layout, node), "drain", false)),
+    back: async (lab, node) => void (await requestDrain(debugSocket(lab.layout, node), "undo", false)),
   },
   taint: taint("troupe.dev/drain"),
   "out-of-service": taint("node.kubernetes.io/out-of-service"),
@@ -98,7 +98,7 @@ function row(words: string, runs: readonly Outcome[]): string {
 }
 
 await preflight()
-const lab = await startLab(layout(values.name, values.nodes), { said: () => undefined })
+const lab = await startLab(layout(values.name, values.nodes), { report: () => undefined })
 try {
   await applyConfiguration(lab)
   const [ip, routed] = [await addService(lab, "web"), await addService(lab, "routed", "routed")]

@@ -85,7 +85,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   const secret = fs.mkdtempSync(path.join(tmpdir(), "troupe-hostile-"))
   fs.writeFileSync(`${secret}/secretkey`, "MDEyMzQ1Njc4OWFiY2RlZg")
   const speakerFlags = key === "with" ? [`--ml-secret-key-path=${secret}`] : []
-  const lab = await startLab(layout(`hostile${process.pid}`, 2), { said: console.error }, { speakerFlags })
+  const lab = await startLab(layout(`hostile${process.pid}`, 2), { report: console.error }, { speakerFlags })
   try {
     await actions.applyConfiguration(lab)
     await actions.speakersAgree(lab)

@@ -15,7 +15,7 @@ import { parseBenchOptions } from "./support/arguments.ts"
 parseBenchOptions({})
 const runs = 20
 await preflight()
-const lab = await startLab(layout("bench", 3), { said: () => undefined })
+const lab = await startLab(layout("bench", 3), { report: () => undefined })
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-bench-"))
 try {
   await applyConfiguration(lab)

@@ -67,7 +67,7 @@ await preflight()
 for (const liveness of values.liveness === "both" ? [false, true] : [values.liveness === "on"]) {
   const lab = await startLab(
     layout(values.name, values.nodes),
-    { said: () => undefined },
+    { report: () => undefined },
     { speakerFlags: liveness ? [] : ["--layer2-liveness=false"] },
   )
   try {

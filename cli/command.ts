@@ -3,10 +3,7 @@ import { Command, type ErrorOptions } from "commander"
 const pathOf = (command: Command): string =>
   command.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name()
 
-/**
- * A command that behaves as kubectl's do: where it can do nothing by itself it shows its help on standard output and ends
- * with 0. Everything that it says fits the terminal.
- */
+/** A commander command with kubectl's behavior for help and errors. */
 export class TroupeCommand extends Command {
   override createCommand(name?: string): TroupeCommand {
     return new TroupeCommand(name)
@@ -21,12 +18,12 @@ export class TroupeCommand extends Command {
     return super.error(`${message}\n${this.helpHint()}`, options)
   }
 
-  /** Called, as for an error, where a group of commands is named without one of them. It is none. */
+  /** Prints the help with exit code 0, also if a group is called without a subcommand. */
   override help(): never {
     return super.help()
   }
 
-  /** Text below the options. Lines of a paragraph are joined and cut anew; one that begins with a space stays as it is. */
+  /** Adds text below the options. Paragraphs are rewrapped, except for indented lines. */
   notes(text: string): this {
     const lines = text
       .trim()

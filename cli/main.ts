@@ -9,7 +9,7 @@ const completionTimeoutMs = 5_000
 
 let running: TroupeCommand | undefined
 
-/** Parses, wires and exits; the work is in `commands/`, `daemon/` and `lab/`, loaded only when asked for. */
+/** Runs the command that the arguments name, and returns its exit code. */
 async function main(args: readonly string[]): Promise<number> {
   // The daemons take MetalLB's flags, in Go's syntax, so they parse for themselves.
   if (args[0] === "controller") return (await import("../daemon/programs/controller.ts")).start(args.slice(1))
@@ -17,10 +17,10 @@ async function main(args: readonly string[]): Promise<number> {
 
   endWithOutput()
   let code: number = exitCode.fine
-  const program = troupeProgram((given) => {
-    code = given
+  const program = troupeProgram((result) => {
+    code = result
   })
-  // What shells ask when somebody presses Tab: `troupe completion`.
+  // The scripts of `troupe completion` call this.
   if (args[0] === "__complete") {
     // An unreachable cluster must not block the shell.
     setTimeout(() => process.exit(), completionTimeoutMs).unref()

@@ -18,7 +18,7 @@ import { addProgramCommands } from "./commands/program-options.ts"
 import { addStatusCommands } from "./commands/status-options.ts"
 import { addTopCommand } from "./commands/top-options.ts"
 
-/** All commands with their options and help. `exit` hears the code when one has run. */
+/** Builds the command tree. Each command passes its exit code to `exit`. */
 export function troupeProgram(exit: (code: number) => void): TroupeCommand {
   const program = new TroupeCommand("troupe")
     .description("LoadBalancer Services for bare-metal Kubernetes, by ARP/NDP or BGP")

@@ -2,30 +2,31 @@ import { setTimeout } from "node:timers/promises"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
 
-/** Of commands that can wait until all is well. */
-export interface Waiting {
+/** The flags --wait and --timeout. */
+export interface WaitOptions {
   readonly wait?: boolean
   readonly timeout: string
 }
 
 const pollMs = 500
 
-export function timeoutMsOf({ timeout }: Pick<Waiting, "timeout">): number {
+export function timeoutMsOf({ timeout }: Pick<WaitOptions, "timeout">): number {
   const timeoutMs = parseDurationMs(timeout)
-  if (timeoutMs === undefined || timeoutMs < 0) throw new UserError(`--timeout ${timeout}: give 30s, 1m, …`)
+  if (timeoutMs === undefined || timeoutMs < 0)
+    throw new UserError(`--timeout ${timeout}: expected a duration such as 30s or 1m`)
   return timeoutMs
 }
 
-/** Asks once. With `--wait` again and again, until the answer is fine or the time is over. Gives the last answer. */
-export async function untilFine<T>(
-  waiting: Waiting,
-  ask: () => Promise<T>,
-  isFine: (answer: T) => boolean,
+/** Runs `check` once or, with --wait, until it succeeds or the time is up. Returns the last result. */
+export async function repeatUntilOk<T>(
+  waiting: WaitOptions,
+  check: () => Promise<T>,
+  isOk: (answer: T) => boolean,
 ): Promise<T> {
   const endMs = performance.now() + (waiting.wait === true ? timeoutMsOf(waiting) : 0)
   for (;;) {
-    const answer = await ask()
-    if (isFine(answer) || performance.now() >= endMs) return answer
+    const answer = await check()
+    if (isOk(answer) || performance.now() >= endMs) return answer
     await setTimeout(pollMs)
   }
 }

@@ -4,7 +4,7 @@ import { kubeconfigPath } from "../lab/layout.ts"
 import { nodeMacs } from "../lab/network.ts"
 import { type ProcessTable, type Program, processTable } from "../lab/processes.ts"
 import { router } from "../lab/router.ts"
-import { type Ran, run } from "../lab/run.ts"
+import { type RunResult, run } from "../lab/run.ts"
 import { unlessStopped, until } from "../lab/wait.ts"
 import { program, programsBuilt } from "./programs/build.ts"
 import { type Administrator, administrator, succeeds } from "./administrator.ts"
@@ -25,7 +25,7 @@ export interface DevCluster extends Administrator {
   /** MAC address → node. */
   readonly macs: ReadonlyMap<string, string>
   /** Runs a program inside a node, as a shell on that machine would. */
-  inNode(node: string, command: string, args: readonly string[]): Promise<Ran>
+  inNode(node: string, command: string, args: readonly string[]): Promise<RunResult>
   /** Returns the programs of the control plane that run on a host. */
   controlPlaneOn(host: string): readonly Program[]
   /** Simulates a power loss: cuts the link, then kills all processes of the node. */

@@ -2,11 +2,11 @@ import path from "node:path"
 import { Command } from "commander"
 import { UserError } from "../common/user-error.ts"
 import { arpAnswerer } from "../lab/actions.ts"
-import { unattended } from "../lab/command.ts"
+import { runUnattended } from "../lab/command.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
 import { systemNamespace } from "../lab/objects.ts"
 import { unlessStopped } from "../lab/wait.ts"
-import { keysIn } from "../ui/terminal/terminal.ts"
+import { parseKeys } from "../ui/terminal/terminal.ts"
 import { program } from "./programs/build.ts"
 import { type DevCluster, startCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
@@ -48,7 +48,7 @@ async function clusterCommand({ name, nodes, stacked = false, script, troupe }: 
         await provision(cluster, report)
         await runClusterDemo(cluster, console.log)
       }
-      return await unattended(scenario, console.log, cluster.layout.directory, stopped.signal)
+      return await runUnattended(scenario, console.log, cluster.layout.directory, stopped.signal)
     } finally {
       report("taking the cluster down …")
       await cluster.stop()
@@ -111,7 +111,7 @@ function listenToKeys(keys: Keys, report: (line: string) => void, quit: () => vo
       )
   process.stdin.setRawMode(true).resume()
   process.stdin.on("data", (data) => {
-    for (const key of keysIn(String(data))) {
+    for (const key of parseKeys(String(data))) {
       if (key === "q" || key === "interrupt") return quit()
       const action = keys[key]
       if (action) last = last.then(() => reportResult(action()))

@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import * as actions from "../lab/actions.ts"
-import { type Step, steps } from "../lab/demo.ts"
+import { type StepRunner, createStepRunner } from "../lab/demo.ts"
 import { curl } from "../lab/client.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
@@ -13,7 +13,7 @@ import { addService, restartSpeakers } from "./troupe.ts"
  * @throws {UserError} at the first step that fails.
  */
 export async function runClusterDemo(cluster: DevCluster, report: (line: string) => void): Promise<void> {
-  const step = steps(report)
+  const step = createStepRunner(report)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const service = async (name: string, pool?: string) => {
     let found = { ipv4: "", ipv6: "" }
@@ -51,7 +51,7 @@ export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<str
   })
 }
 
-async function rollingRestart(cluster: DevCluster, step: Step, ips: readonly string[]): Promise<void> {
+async function rollingRestart(cluster: DevCluster, step: StepRunner, ips: readonly string[]): Promise<void> {
   const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
   try {
     await step("all speakers are replaced, one after the other; meanwhile", async () => {
@@ -70,7 +70,7 @@ function assertNoFailures(client: SteadyClient): string {
   return client.summary()
 }
 
-async function powerCut(cluster: DevCluster, step: Step, ip: string): Promise<void> {
+async function powerCut(cluster: DevCluster, step: StepRunner, ip: string): Promise<void> {
   const leader = await step(`who answers ARP for ${ip}`, () => actions.arpAnswerer(cluster, ip))
   await step(`power off ${leader}`, async () => {
     await cluster.powerOff(leader)

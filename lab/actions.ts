@@ -1,5 +1,5 @@
 import type { SpeakerStatus } from "../actors/announcer/messages.ts"
-import { speakerStatus } from "../admin/connect/debug-client.ts"
+import { fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
 import { type Client, namespaceClient } from "./client.ts"
 import type { Lab } from "./lab.ts"
 import { debugSocket } from "../admin/connect/local-labs.ts"
@@ -8,9 +8,9 @@ import { serviceIps } from "./observe.ts"
 import { kernelNextHops, routerRoutes } from "./router.ts"
 import { until } from "./wait.ts"
 
-/** What one can do to a lab and wait for; the demonstration, the keys and the tests are made of these. */
+/** Actions on a lab, for the demo, the keys and the tests. Each wait throws a UserError on timeout. */
 
-/** Hosts on a segment, whatever runs on the nodes. */
+/** The network of a lab or a development cluster. */
 export type Segment = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
 
 const clientOf = ({ network, layout }: Segment): Client => network?.client ?? namespaceClient(layout)
@@ -19,15 +19,12 @@ export async function applyConfiguration(lab: Lab): Promise<void> {
   for (const object of configuration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
 
-/**
- * Until every speaker that runs knows every other: from then on all agree on who leads. A node that has just started
- * leads nothing, and one that started first may lead what another will.
- */
+/** Waits until every running speaker has all others in its member list. Before that, they may elect different leaders. */
 export function speakersAgree(lab: Lab): Promise<string> {
   const names = lab.layout.nodes.map(({ name }) => name).filter((name) => lab.processes.isRunning(name))
   return until("the speakers to know each other", 30_000, async () => {
     for (const name of names) {
-      const status = await speakerStatus(debugSocket(lab.layout, name)).catch(() => undefined)
+      const status = await fetchSpeakerStatus(debugSocket(lab.layout, name)).catch(() => undefined)
       if (!status || typeof status.gossip === "string" || !status.gossip.settled) return undefined
       if (!names.every((other) => knows(status, other))) return undefined
     }
@@ -44,7 +41,7 @@ export async function addService(lab: Lab, name: string, pool?: string): Promise
   return until(`an address for Service ${name}`, 30_000, () => addressOf(lab, name))
 }
 
-/** The same with an address of each family. */
+/** Creates a dual-stack Service and waits for both addresses. */
 export async function addDualStackService(lab: Lab, name: string, pool?: string): Promise<DualStack> {
   await lab.kube.apply(service(name, pool, true))
   return until(`two addresses for Service ${name}`, 30_000, async () => {
@@ -67,7 +64,7 @@ async function addressesOf(lab: Lab, name: string): Promise<readonly string[]> {
   return found === undefined ? [] : serviceIps(found)
 }
 
-/** Until curl gets an answer; gives it. */
+/** Waits until the client's request succeeds, and returns the response. */
 export function answered(lab: Segment, ip: string, limitMs = 30_000): Promise<string> {
   return until(`an answer from ${ip}`, limitMs, async () => {
     const fetched = await clientOf(lab).request(ip, 0.5)
@@ -75,7 +72,7 @@ export function answered(lab: Segment, ip: string, limitMs = 30_000): Promise<st
   })
 }
 
-/** The node that answers when the client's kernel asks afresh, by ARP or for IPv6 by NDP; asks until it is one but `not`. */
+/** Resolves the address by ARP or NDP until a node other than `not` replies, and returns that node. */
 export function arpAnswerer(
   lab: Segment,
   ip: string,
@@ -96,14 +93,14 @@ export function arpAnswerer(
   )
 }
 
-/** Until that node is the one that answers for the address; meanwhile another may stand in. */
+/** Waits until `node` answers for the address. */
 export function answersAgain(lab: Segment, ip: string, node: string): Promise<string> {
   return until(`${node} to answer for ${ip}`, 15_000, async () =>
     (await arpAnswerer(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
 }
 
-/** The nodes that the router would send the prefix to, once they are as many as wanted. */
+/** Waits until BIRD has exactly these nodes as next hops for the prefix. */
 export function routedVia(lab: Segment, prefix: string, nodes: readonly string[], limitMs = 30_000): Promise<string> {
   const wanted = hopsOf(lab, prefix, nodes)
   return until(`the router to have ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
@@ -112,7 +109,7 @@ export function routedVia(lab: Segment, prefix: string, nodes: readonly string[]
   })
 }
 
-/** Until the router's kernel spreads the traffic for the prefix over these nodes (equal-cost multipath). */
+/** Waits until the router's kernel has an ECMP route over exactly these nodes. */
 export function spreadOver(lab: Segment, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = hopsOf(lab, prefix, nodes)
   return until(`the router's kernel to spread ${prefix} over ${nodes.join(", ")}`, 30_000, async () =>

@@ -1,16 +1,16 @@
 import type { Layout } from "./layout.ts"
 import { run } from "./run.ts"
 
-export interface Fetched {
+export interface ClientResponse {
   readonly ok: boolean
-  /** The application's answer, or curl's words about the failure. */
+  /** The response body or the error message. */
   readonly text: string
   readonly ms: number
 }
 
 /** The host that uses the lab's Services. */
 export interface Client {
-  request(ip: string, timeoutSeconds: number): Promise<Fetched>
+  request(ip: string, timeoutSeconds: number): Promise<ClientResponse>
   /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */
   learnedMac(ip: string): Promise<string | undefined>
   /** Deletes the entry, so that the next request starts with ARP or NDP. */
@@ -29,8 +29,8 @@ export const namespaceClient = (lab: Layout): Client => ({
   },
 })
 
-/** `curl` in the client's namespace: real packets, by the kernel's own ARP or NDP, or the router's route. */
-export async function curl(lab: Layout, ip: string, timeoutSeconds = 2): Promise<Fetched> {
+/** Runs curl in the client's network namespace. */
+export async function curl(lab: Layout, ip: string, timeoutSeconds = 2): Promise<ClientResponse> {
   const began = performance.now()
   const ran = await run("ip", [
     "netns",

@@ -1,10 +1,10 @@
 import { setTimeout } from "node:timers/promises"
 import { UserError } from "../common/user-error.ts"
 import { detectNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
-import { demo } from "./demo.ts"
+import { runLabDemo } from "./demo.ts"
 import { runDashboard } from "../ui/web/run.ts"
-import { experimentsIn } from "./experiments.ts"
-import { frrInstalled } from "./frr.ts"
+import { createExperiments } from "./experiments.ts"
+import { isFrrInstalled } from "./frr.ts"
 import { interact } from "./interact.ts"
 import { type Lab, startLab } from "./lab.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
@@ -13,27 +13,27 @@ import { systemNamespace } from "./objects.ts"
 import { run } from "./run.ts"
 import { unlessStopped } from "./wait.ts"
 
-type Tell = (line: string) => void
+type Reporter = (line: string) => void
 
 export interface LabOptions {
   readonly name: string
   readonly nodes: number
   readonly bgp: string
   readonly network: "auto" | "real" | "simulated"
-  /** Runs unattended and exits; absent: stays until Ctrl-C. */
+  /** The scenario to run. Without one, the lab runs until Ctrl-C. */
   readonly script?: string
 }
 
-/** `troupe lab`; gives the exit code. Whatever happens, nothing is left behind. */
+/** Runs `troupe lab`, cleans up, and returns the exit code. */
 export async function labCommand(options: LabOptions): Promise<number> {
-  if (!isLabName(options.name)) throw new UserError(`--name ${options.name}: use small letters, digits and dashes`)
+  if (!isLabName(options.name)) throw new UserError(`--name ${options.name}: use lowercase letters, digits and dashes`)
   if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes takes a number from 1 to 9")
   if (options.script !== undefined && options.script !== "demo") {
     throw new UserError(`Unknown script "${options.script}". Available: demo.`)
   }
   const { bgp } = options
   if (bgp !== "native" && bgp !== "frr") throw new UserError(`Unknown BGP mode "${bgp}". Available: native, frr.`)
-  if (bgp === "frr" && !(await frrInstalled()))
+  if (bgp === "frr" && !(await isFrrInstalled()))
     throw new UserError("--bgp frr needs FRR: install Debian's packages frr and frr-pythontools")
   if (options.script === "demo" && options.nodes < 2)
     throw new UserError("The demo shows a fail-over and needs at least 2 nodes.")
@@ -44,9 +44,9 @@ export async function labCommand(options: LabOptions): Promise<number> {
   const stopped = new AbortController()
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
   for (const signal of signals) process.on(signal, () => stopped.abort())
-  let tell: Tell = console.log
-  const say: Tell = (line) => tell(line)
-  const lab = await startLab(plan, { said: say }, { bgp, isSimulated: advice !== undefined })
+  let reporter: Reporter = console.log
+  const report: Reporter = (line) => reporter(line)
+  const lab = await startLab(plan, { report }, { bgp, isSimulated: advice !== undefined })
   const notices =
     advice !== undefined
       ? ["This is a simulated network, without BGP and HTTP.", `For real packets, ${advice}.`]
@@ -54,18 +54,18 @@ export async function labCommand(options: LabOptions): Promise<number> {
         ? []
         : ["BGP is off because it needs BIRD. On Debian, install bird2."]
   try {
-    for (const notice of notices) say(notice)
+    for (const notice of notices) report(notice)
     if (options.script === "demo")
-      return await unattended(() => demo(lab, say), say, lab.layout.directory, stopped.signal)
+      return await runUnattended(() => runLabDemo(lab, report), report, lab.layout.directory, stopped.signal)
     return await withPage(lab, (page) => {
-      say(page)
-      const listen = (listener: Tell) => {
-        tell = listener
+      report(page)
+      const listen = (listener: Reporter) => {
+        reporter = listener
       }
       return interact(lab, { banner: [...notices, page], listen }, stopped.signal)
     })
   } finally {
-    tell = console.log
+    reporter = console.log
     await lab.stop()
   }
 }
@@ -83,14 +83,19 @@ async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | un
   return access.advice
 }
 
-/** Shows the lab in a browser, too: there one can also cut links and gossip. `use` gets a line that says where. */
+/** Serves the web page while `use` runs. `use` receives a line with the URL or the error. */
 async function withPage<T>(lab: Lab, use: (page: string) => Promise<T>): Promise<T> {
   const closed = new AbortController()
-  const options = { lab: lab.layout.name, troupeNamespace: systemNamespace, port: 0, experiments: experimentsIn(lab) }
+  const options = {
+    lab: lab.layout.name,
+    troupeNamespace: systemNamespace,
+    port: 0,
+    experiments: createExperiments(lab),
+  }
   let page: Promise<void> = Promise.resolve()
   const line = await new Promise<string>((resolve) => {
-    page = runDashboard(options, (address) => resolve(`in a browser: ${address}`), closed.signal).catch(
-      (error: Error) => resolve(`not in a browser: ${error.message}`),
+    page = runDashboard(options, (address) => resolve(`Web page: ${address}`), closed.signal).catch((error: Error) =>
+      resolve(`The web page is unavailable: ${error.message}`),
     )
   })
   try {
@@ -101,28 +106,28 @@ async function withPage<T>(lab: Lab, use: (page: string) => Promise<T>): Promise
   }
 }
 
-/** Gives the exit code of a story: 0 if every step held, else 1, with the last lines of all logs in the directory. */
-export async function unattended(
-  story: () => Promise<void>,
-  say: (line: string) => void,
+/** Runs a scenario and returns the exit code. On failure, prints the end of each log in `directory`. */
+export async function runUnattended(
+  scenario: () => Promise<void>,
+  report: (line: string) => void,
   directory: string,
   stopped: AbortSignal,
 ): Promise<number> {
   const began = performance.now()
   try {
-    await unlessStopped(stopped, story())
-    say(`every step held (${((performance.now() - began) / 1000).toFixed(1)} s)`)
+    await unlessStopped(stopped, scenario())
+    report(`all steps passed (${((performance.now() - began) / 1000).toFixed(1)} s)`)
     return 0
   } catch (error) {
     if (!(error instanceof UserError)) throw error
-    say(`FAILED: ${error.message}`)
+    report(`FAILED: ${error.message}`)
     await setTimeout(100)
     for (const line of await lastLogLines(directory)) console.log(line)
     return 1
   }
 }
 
-/** What the processes said last: gone with the lab's directory, so it is shown before. */
+/** Reads the end of each log before the lab's directory is removed. */
 async function lastLogLines(directory: string): Promise<string[]> {
   const { out } = await run("sh", ["-c", 'cd "$0" && tail -n 15 *.log', directory])
   return out.trim().split("\n")

@@ -7,37 +7,37 @@ import { service } from "./objects.ts"
 import { watchRouterLog } from "./router-log.ts"
 import { until } from "./wait.ts"
 
-export type Step = (what: string, run: () => Promise<string>) => Promise<string>
+export type StepRunner = (what: string, run: () => Promise<string>) => Promise<string>
 
-/** A step is one line: when it was done, what it was, what came of it, and how long it took. */
-export function steps(say: (line: string) => void): Step {
+/** Returns a function that runs a step and prints its result and duration. */
+export function createStepRunner(report: (line: string) => void): StepRunner {
   const began = performance.now()
   return async (what, run) => {
     const from = performance.now()
     const result = await run()
     const now = performance.now()
-    say(`${((now - began) / 1000).toFixed(2).padStart(7)} s  ok  ${what}: ${result} (${(now - from).toFixed(0)} ms)`)
+    report(`${((now - began) / 1000).toFixed(2).padStart(7)} s  ok  ${what}: ${result} (${(now - from).toFixed(0)} ms)`)
     return result
   }
 }
 
 /**
- * The story of the lab, unattended: addresses of both families are assigned, traffic reaches them by ARP, NDP and BGP,
- * parts of the leader die and then all of it, the successor takes over, the router never notices. One line a step;
- * throws at the first step that does not hold.
+ * Runs the demo: assigns addresses, reaches them by ARP, NDP and BGP, crashes actors, kills the leader, and checks the
+ * fail-over.
+ * @throws {UserError} at the first step that fails.
  */
-export async function demo(lab: Lab, say: (line: string) => void): Promise<void> {
-  const step = steps(say)
+export async function runLabDemo(lab: Lab, report: (line: string) => void): Promise<void> {
+  const step = createStepRunner(report)
   await step(lab.hasRouter ? "pools, advertisements and the BGP peer" : "a pool and its advertisement", async () => {
     await actions.applyConfiguration(lab)
     return "applied"
   })
-  await step("the speakers know each other", () => actions.speakersAgree(lab))
+  await step("gossip has converged", () => actions.speakersAgree(lab))
   const web = await addressed(lab, step, "web")
   await reached(lab, step, web, "")
-  const leader = await step(`who answers ARP for ${web.ipv4}`, () => actions.arpAnswerer(lab, web.ipv4))
-  await step(`who answers NDP for ${web.ipv6}`, () => actions.arpAnswerer(lab, web.ipv6))
-  await step("an actor dies: the layer 2 thread of the leader", async () => {
+  const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.arpAnswerer(lab, web.ipv4))
+  await step(`NDP responder for ${web.ipv6}`, () => actions.arpAnswerer(lab, web.ipv6))
+  await step("crash the leader's layer 2 thread", async () => {
     await killActor(debugSocket(lab.layout, leader), "/speaker/layer2")
     return `${await actions.answersAgain(lab, web.ipv4, leader)} answers again`
   })
@@ -50,7 +50,7 @@ export async function demo(lab: Lab, say: (line: string) => void): Promise<void>
   })
   const successor = await step("the successor answers ARP", () => actions.arpAnswerer(lab, web.ipv4, { not: leader }))
   const tookS = ((performance.now() - killed) / 1000).toFixed(2)
-  say(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${tookS} s`)
+  report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${tookS} s`)
   await step("and NDP", () => actions.arpAnswerer(lab, web.ipv6, { not: leader }))
   await reached(lab, step, web, " again")
   if (router !== undefined) await reached(lab, step, router.shop, ": its routes are kept")
@@ -62,7 +62,7 @@ export async function demo(lab: Lab, say: (line: string) => void): Promise<void>
   await router?.end()
 }
 
-async function addressed(lab: Lab, step: Step, name: string, pool?: string): Promise<actions.DualStack> {
+async function addressed(lab: Lab, step: StepRunner, name: string, pool?: string): Promise<actions.DualStack> {
   let found: actions.DualStack | undefined
   await step(`Service ${name} gets addresses${pool === undefined ? "" : " for BGP"}`, async () => {
     found = await actions.addDualStackService(lab, name, pool)
@@ -71,16 +71,13 @@ async function addressed(lab: Lab, step: Step, name: string, pool?: string): Pro
   return found ?? { ipv4: "", ipv6: "" }
 }
 
-async function reached(lab: Lab, step: Step, { ipv4, ipv6 }: actions.DualStack, how: string): Promise<void> {
+async function reached(lab: Lab, step: StepRunner, { ipv4, ipv6 }: actions.DualStack, how: string): Promise<void> {
   const verb = lab.network.kind === "real" ? "curl" : "resolve"
   for (const ip of [ipv4, ipv6]) await step(`${verb} ${ip} from the client${how}`, () => actions.answered(lab, ip))
 }
 
-/**
- * The part with the router. It keeps the routes of a session that comes back (graceful restart), whatever of the speaker
- * dies: BIRD's log tells whether anything has changed for it.
- */
-async function routed(lab: Lab, step: Step, victim: string) {
+/** Runs the BGP steps. BIRD's log must show that graceful restart keeps the routes through each crash. */
+async function routed(lab: Lab, step: StepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
   const shop = await addressed(lab, step, "shop", "routed")
   const prefixes = [`${shop.ipv4}/32`, `${shop.ipv6}/128`]
@@ -99,13 +96,13 @@ async function routed(lab: Lab, step: Step, victim: string) {
         seen.restarts >= restarts && `${seen.restarts} graceful restart${restarts === 1 ? "" : "s"}, 0 route changes`
       )
     })
-  // FRR keeps its sessions, whatever of a speaker dies.
+  // FRR's sessions survive a crash of the speaker.
   const own = lab.bgp === "native" ? 1 : 0
-  const mortal = [
+  const victims = [
     ["the BGP session's actor", "/speaker/bgp/router"],
-    ["what tells the router of routes", "/speaker/bgp"],
+    ["the BGP supervisor", "/speaker/bgp"],
   ] as const
-  for (const [at, [what, path]] of mortal.slice(1 - own).entries()) {
+  for (const [at, [what, path]] of victims.slice(1 - own).entries()) {
     await step(`${what} on ${victim} dies; BIRD's log`, async () => {
       await killActor(debugSocket(lab.layout, victim), path)
       return kept((at + 1) * own)
@@ -113,9 +110,9 @@ async function routed(lab: Lab, step: Step, victim: string) {
   }
   return {
     shop,
-    /** The killed speaker is back: still nothing has changed. That the log would tell is seen when the Service goes. */
+    /** Checks that no route has changed. Then deletes the Service, to prove that the log would show a change. */
     async end(): Promise<void> {
-      await step("what BIRD's log says of all three", () => kept(3 * own))
+      await step("BIRD's log after all crashes", () => kept(3 * own))
       for (const prefix of prefixes)
         await step(`the router has ${prefix} by all nodes`, () => actions.routedVia(lab, prefix, names))
       await step("Service shop is deleted; BIRD's log", async () => {

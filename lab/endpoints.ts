@@ -2,10 +2,7 @@ import type { Kube, KubeObject } from "./kube.ts"
 import type { Host } from "./layout.ts"
 import { endpointSlice } from "./objects.ts"
 
-/**
- * Kubernetes' endpoint controller, as far as a lab needs it: every Service with a selector is served by the application
- * on each node. Takes back what it wrote when the Service goes.
- */
+/** Runs a minimal EndpointSlice controller: each Service with a selector gets an endpoint on every node. */
 export function endpointController(kube: Kube, nodes: readonly Host[], signal: AbortSignal): void {
   const written = new Set<string>()
   kube.watch(

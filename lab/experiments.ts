@@ -6,11 +6,11 @@ import type { Lab } from "./lab.ts"
 import { systemNamespace } from "./objects.ts"
 import { onSegment, serviceIps } from "./observe.ts"
 
-/** A client that waits longer has no other node to go to. */
-const patienceMs = 15_000
+/** Time limit for a fail-over. */
+const failoverTimeoutMs = 15_000
 
-/** Speakers, links and gossip: what the page of a lab can break, and mend again. */
-export function experimentsIn(lab: Lab): Experiments {
+/** Returns the faults that the lab's page can inject: a killed speaker, a cut link, and cut gossip. */
+export function createExperiments(lab: Lab): Experiments {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout
 
@@ -28,7 +28,7 @@ export function experimentsIn(lab: Lab): Experiments {
     else cut[what].delete(node)
   }
 
-  /** An address that the node answers for. */
+  /** Returns a layer 2 address that the node announces, if any. */
   async function addressAt(node: string): Promise<string | undefined> {
     const [services, statuses] = await Promise.all([
       lab.kube.list("/api/v1/services"),
@@ -56,17 +56,17 @@ export function experimentsIn(lab: Lab): Experiments {
       const ip = broken && what !== "gossip" ? await addressAt(node) : undefined
       const beganMs = performance.now()
       await change(wanted)
-      const done = said[what](node, broken)
+      const done = descriptions[what](node, broken)
       if (!broken) return done
       if (what === "gossip") return `${done}: its addresses should stay where they are`
       if (ip === undefined) return `${done}: no address had to move`
-      const to = await arpAnswerer(lab, ip, { not: node, limitMs: patienceMs })
+      const to = await arpAnswerer(lab, ip, { not: node, limitMs: failoverTimeoutMs })
       return `${done}: a client reached ${ip} again after ${Math.round(performance.now() - beganMs)} ms, at ${to}`
     },
   }
 }
 
-const said: Readonly<Record<Experiment["what"], (node: string, broken: boolean) => string>> = {
+const descriptions: Readonly<Record<Experiment["what"], (node: string, broken: boolean) => string>> = {
   speaker: (node, broken) => `the speaker on ${node} ${broken ? "was killed" : "starts again"}`,
   link: (node, broken) => `the link of ${node} ${broken ? "was cut" : "is up again"}`,
   gossip: (node, broken) => `gossip with ${node} ${broken ? "was cut" : "works again"}`,

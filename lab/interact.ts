@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises"
-import { actorTree, killActor } from "../admin/connect/debug-client.ts"
+import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { TreeNode } from "../supervision/introspection.ts"
 import { type Action, type LabExtension, runTop } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
@@ -9,10 +9,7 @@ import { service, systemNamespace } from "./objects.ts"
 import { type Observation, observe } from "./observe.ts"
 import { hints } from "./view.ts"
 
-/**
- * The live lab: the screen of `troupe top`, with keys that change it. On no terminal, lines instead. `listen` says who hears
- * from now on what the lab has to say. Gives the exit code.
- */
+/** Shows `troupe top` with the lab's keys, or prints changes if there is no terminal. Returns the exit code. */
 export async function interact(
   lab: Lab,
   screen: Pick<LabExtension, "banner" | "listen">,
@@ -23,7 +20,7 @@ export async function interact(
   if (lab.hasRouter) await lab.kube.apply(service("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
     const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
-    const observeLab = async () => besideCluster(lab, await observe(lab))
+    const observeLab = async () => toScreenContent(lab, await observe(lab))
     await runTop(options, stopped, {
       observe: observeLab,
       keys: keys(lab, []),
@@ -31,12 +28,12 @@ export async function interact(
       ...screen,
     })
   } else await printChanges(lab, stopped)
-  console.log("taking the lab down …")
+  console.log("Stopping the lab …")
   return 0
 }
 
-/** What a cluster's own screen cannot know: what the client gets, and what the router has. */
-function besideCluster(lab: Lab, { services, routes }: Observation) {
+/** Converts the client's results and the router's table for the screen. */
+function toScreenContent(lab: Lab, { services, routes }: Observation) {
   const answers = services.flatMap(({ ip, answer = "no answer", ok }) =>
     ip === undefined ? [] : [[ip, { text: answer, ok }] as const],
   )
@@ -107,7 +104,7 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, Action>> {
         const node = pick(nodes)
         if (!node) return "no speaker is running"
         const socket = debugSocket(lab.layout, node.name)
-        const path = pick(pathsOf((await actorTree(socket)).tree)) ?? "/speaker"
+        const path = pick(pathsOf((await fetchActorTree(socket)).tree)) ?? "/speaker"
         await killActor(socket, path)
         return `killed the actor ${path} on ${node.name}: its supervisor starts it again`
       },

@@ -1,7 +1,7 @@
 import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
-/** A Kubernetes object as JSON; the lab writes a few and reads fewer. */
+/** A Kubernetes object as JSON. */
 export interface KubeObject {
   readonly apiVersion: string
   readonly kind: string
@@ -17,13 +17,13 @@ export interface KubeObject {
 
 export interface Kube {
   readonly url: string
-  /** Creates it, or replaces spec and labels of what is there. */
+  /** Creates the object, or merges it into the existing one. */
   apply(object: KubeObject): Promise<void>
   /** Writes the status subresource of an object that exists. */
   status(object: KubeObject): Promise<void>
   remove(object: KubeObject): Promise<void>
   list(path: string): Promise<readonly KubeObject[]>
-  /** Every present and future object of a collection, until the signal; a stream that breaks is opened again. */
+  /** Watches a collection until `signal` aborts, and reconnects after errors. */
   watch(
     path: string,
     on: (type: "ADDED" | "MODIFIED" | "DELETED", object: KubeObject) => void,
@@ -51,6 +51,7 @@ export function collectionPath(
   return `${root}${scope}/${plurals[object.kind]}`
 }
 
+/** Returns a minimal client for an API server without authentication. */
 export function kube(url: string): Kube {
   const call = async (method: string, path: string, body?: unknown, type = "application/json") => {
     const response = await fetch(url + path, {
@@ -96,7 +97,7 @@ export function kube(url: string): Kube {
               if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
             }
           } catch {
-            // The API server of the lab went away or the lab stops; the loop's condition tells which.
+            // Reconnect, unless the lab is stopping.
           }
           if (!signal.aborted) await setTimeout(200)
         }

@@ -4,7 +4,7 @@ import { startEmbeddedApi } from "../api-server/index.ts"
 import { conversions } from "../kubernetes/resources/convert.ts"
 import { definitions } from "../kubernetes/resources/definitions.ts"
 import { lock, unlock } from "./lock.ts"
-import { besideFrr, frrPrograms } from "./frr.ts"
+import { withFrrMode, frrPrograms } from "./frr.ts"
 import { endpointController } from "./endpoints.ts"
 import { type Kube, kube } from "./kube.ts"
 import { apiSocket, debugSocket } from "../admin/connect/local-labs.ts"
@@ -12,7 +12,7 @@ import { type Host, kubeconfigPath, type Layout, nodeApiPort } from "./layout.ts
 import { type LabNetwork, startRealNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
 import { type Program, type ProcessTable, processTable, troupe } from "./processes.ts"
-import { birdInstalled, router } from "./router.ts"
+import { isBirdInstalled, router } from "./router.ts"
 
 /** A running lab. */
 export interface Lab {
@@ -20,9 +20,8 @@ export interface Lab {
   readonly kube: Kube
   readonly network: LabNetwork
   readonly processes: ProcessTable
-  /** BIRD is there, so routes can be shown. */
+  /** True if BIRD is running. */
   readonly hasRouter: boolean
-  /** Who speaks BGP. */
   readonly bgp: LabBgp
   /** MAC address → node. */
   readonly macs: ReadonlyMap<string, string>
@@ -33,11 +32,11 @@ export interface Lab {
 }
 
 export interface LabEvents {
-  /** One line for people, about what the lab did or saw. */
-  said(line: string): void
+  /** Receives a progress message for the user. */
+  report(line: string): void
 }
 
-/** `native`: the speakers themselves. `frr`: a FRR beside each of them. */
+/** The BGP implementation: the speaker's own, or an FRR on each node. */
 export type LabBgp = "native" | "frr"
 
 interface StartOptions {
@@ -46,7 +45,7 @@ interface StartOptions {
   readonly isSimulated?: boolean
 }
 
-/** Builds it all; when anything fails, what was built is taken down again before the error is thrown. */
+/** Starts the network, the API server and the daemons. Cleans up before it throws. */
 export async function startLab(
   layout: Layout,
   on: LabEvents,
@@ -62,7 +61,7 @@ export async function startLab(
     return stopping
   }
   try {
-    on.said(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)
+    on.report(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)
     const simulation = isSimulated ? await startSimulation(layout) : undefined
     undo.push(() => simulation?.network.stop())
     const network = simulation?.network ?? (await startRealNetwork(layout))
@@ -84,20 +83,20 @@ export async function startLab(
     undo.push(() => endpoints.abort())
     endpointController(cluster, layout.nodes, endpoints.signal)
 
-    let told = Promise.resolve()
+    let lastStatusWrite = Promise.resolve()
     const processes: ProcessTable = processTable(layout.directory, {
-      exited: (name, how) => on.said(`${name} ended (${how}); it is started again`),
-      // What a kubelet would write, one after the other. A lab that stops has nobody left to tell.
+      exited: (name, how) => on.report(`${name} exited (${how}) and is being restarted`),
+      // Update the Pod's status in order, as a kubelet would. Errors occur only during shutdown.
       changed: (name, running) => {
         const host = layout.nodes.find((node) => node.name === name)
         if (host === undefined) return
-        told = told
+        lastStatusWrite = lastStatusWrite
           .then(() => cluster.status(objects.speakerPod(host, running, processes.restarts(name))))
           .catch(() => {})
       },
     })
     undo.push(() => processes.stopAll())
-    const hasRouter = !isSimulated && (await birdInstalled())
+    const hasRouter = !isSimulated && (await isBirdInstalled())
     if (hasRouter) processes.start(router(layout))
     if (!isSimulated) for (const node of layout.nodes) processes.start(agent(layout, node.name))
     processes.start(controller(layout))
@@ -108,7 +107,7 @@ export async function startLab(
       const args = speakerArguments(layout, host, speakerFlags)
       if (simulation !== undefined) return processes.start(simulation.speaker(host, args))
       const program = { name: node, namespace: host.namespace, ...troupe("speaker", ...args) }
-      processes.start(bgp === "frr" ? besideFrr(layout, program) : program)
+      processes.start(bgp === "frr" ? withFrrMode(layout, program) : program)
     }
     for (const node of layout.nodes) startSpeaker(node.name)
     return { layout, kube: cluster, processes, hasRouter, bgp, network, macs: network.macs, startSpeaker, stop }
@@ -149,10 +148,10 @@ function controller(layout: Layout): Program {
       "controller",
       `--kubeconfig=${kubeconfigPath(layout)}`,
       `--namespace=${objects.systemNamespace}`,
-      // It runs in the machine's own network, where its ports may be taken.
+      // The controller shares the machine's network, where its ports may be in use.
       "--port=0",
       "--health-probe-port=0",
-      // There is one: restarted, it need not wait for its own lease to run out.
+      // A single controller should not wait for its own Lease after a restart.
       "--leader-elect=false",
       // The lab's API server calls no webhooks.
       "--webhook-mode=disabled",

@@ -1,13 +1,13 @@
 import { labDirectory } from "../admin/connect/local-labs.ts"
 
 /**
- * Where everything in a lab is: names, addresses, files. All addresses are documentation ranges (RFC 5737, RFC 3849), and
- * all interfaces live in network namespaces, so nothing can meet the machine's own network.
+ * The names, addresses and files of a lab. All addresses are documentation ranges (RFC 5737, RFC 3849), and
+ * all interfaces live in network namespaces, so they cannot conflict with the machine's network.
  *
  *     client ──┬── switch (bridge) ──┬── node-1, node-2, node-3
  *       │      │                     │
  *       └──────┼───── router ────────┘
- *        a second link: the way to what BGP announces
+ *        a second link, for the addresses announced by BGP
  */
 export interface Layout {
   readonly name: string
@@ -21,7 +21,7 @@ export interface Layout {
 }
 
 export interface Host {
-  /** `node-1`; the network namespace has the lab's name before it. */
+  /** Such as `node-1`. */
   readonly name: string
   readonly namespace: string
   readonly address: string
@@ -31,10 +31,10 @@ export interface Host {
 const subnets = {
   /** Nodes, client and router on one Ethernet segment. */
   lan: { cidr: "192.0.2.0/24", length: 24, length6: 64 },
-  /** What layer 2 may announce: addresses of the segment that no host has. */
+  /** Unused addresses of the segment, for layer 2 pools. */
   layer2: "192.0.2.128/25",
   layer2v6: "2001:db8:1::200/119",
-  /** What BGP may announce: nobody is there, only routes lead to it. */
+  /** Addresses outside the segment, for BGP pools. */
   bgp: "198.51.100.0/24",
   bgp6: "2001:db8:2::/64",
   /** The client's second link, to the router. */
@@ -45,7 +45,7 @@ const subnets = {
 export const gossipPort = 7946
 export const nodeAs = 64512
 export const routerAs = 64513
-/** Where the nodes' processes find the API: a relay in their own namespace. */
+/** Port of the API relay in each node's namespace. */
 export const nodeApiPort = 6443
 
 export function layout(name: string, nodes: number): Layout {
@@ -59,7 +59,7 @@ export function layout(name: string, nodes: number): Layout {
   return {
     name,
     directory: labDirectory(name),
-    // A bridge: it has no address, and this one is nobody's.
+    // The bridge has no address. This one stays unused.
     switch: host("switch", 254),
     client: host("client", 100),
     router: host("router", 1),

@@ -1,12 +1,21 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import { isLabRootTrusted, labRoot, labRootVariable, ownerOf, startOf } from "../admin/connect/local-labs.ts"
+import {
+  isLabRootTrusted,
+  labRoot,
+  labRootVariable,
+  labProcessId,
+  processStartTicks,
+} from "../admin/connect/local-labs.ts"
 import type { Layout } from "./layout.ts"
 import { removeNetwork } from "./network.ts"
 import { installed } from "./run.ts"
 import { reasonOf } from "../common/output.ts"
 
-/** What a lab needs of the machine; the error says what to do. */
+/**
+ * Checks that this process can create network namespaces directly.
+ * @throws {UserError} naming the missing program or capability.
+ */
 export async function preflight(): Promise<void> {
   if (process.platform !== "linux")
     throw new UserError("the lab needs Linux: it builds its hosts from network namespaces")
@@ -35,8 +44,8 @@ export function missingCapabilities(): readonly string[] {
 }
 
 /**
- * Takes the lab's name and directory for this process, or says who has it. What a lab that was killed left behind (its
- * process is gone) is cleared away first.
+ * Reserves the lab's name and directory, after cleaning up a killed lab of that name.
+ * @throws {UserError} if the name is in use.
  */
 export async function lock(lab: Layout): Promise<void> {
   try {
@@ -46,7 +55,7 @@ export async function lock(lab: Layout): Promise<void> {
   }
   if (!isLabRootTrusted())
     throw new UserError(`${labRoot()} belongs to another user. Set ${labRootVariable} to a directory of your own.`)
-  const owner = ownerOf(lab.name)
+  const owner = labProcessId(lab.name)
   if (owner !== undefined) {
     throw new UserError(
       `a lab named ${lab.name} is running already (process ${owner}): stop it, or start this one with --name OTHER`,
@@ -55,7 +64,7 @@ export async function lock(lab: Layout): Promise<void> {
   await unlock(lab)
   try {
     fs.mkdirSync(lab.directory, { recursive: true, mode: 0o700 })
-    fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${startOf(process.pid)}\n`, { flag: "wx" })
+    fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${processStartTicks(process.pid)}\n`, { flag: "wx" })
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     if (code === "EEXIST") throw new UserError(`another lab named ${lab.name} is just starting`)
@@ -63,20 +72,20 @@ export async function lock(lab: Layout): Promise<void> {
   }
 }
 
-/** Ends what still runs for the lab, and removes namespaces and files. */
+/** Kills the lab's remaining processes, and removes its namespaces and files. */
 export async function unlock(lab: Layout): Promise<void> {
   for (const pid of strays(lab)) {
     try {
       process.kill(pid, "SIGKILL")
     } catch {
-      // It ended by itself in the meantime.
+      // The process has already exited.
     }
   }
   await removeNetwork(lab)
   fs.rmSync(lab.directory, { recursive: true, force: true })
 }
 
-/** What a lab that was killed has started and what has not ended by itself yet; a number may be another program's by now. */
+/** Lists the surviving processes of a killed lab. Checks their command lines, since process IDs are reused. */
 function strays(lab: Layout): number[] {
   const files = fs.existsSync(lab.directory) ? fs.readdirSync(lab.directory) : []
   return files

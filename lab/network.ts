@@ -12,19 +12,18 @@ export async function buildNetwork(lab: Layout): Promise<void> {
     await ipBatch(node.namespace, [
       `route add ${wan.cidr} via ${lab.router.address}`,
       `route add ${wan6.cidr} via ${lab.router.address6}`,
-      // The node takes packets for every service address, as kube-proxy would make it: a local route, no address.
+      // Local routes make the node accept Service addresses, in place of kube-proxy.
       `route add local ${layer2} dev lo`,
       `route add local ${bgp} dev lo`,
       `route add local ${layer2v6} dev lo`,
       `route add local ${bgp6} dev lo`,
     ])
-    // … and the kernel keeps quiet about them: who answers ARP is for the speaker to say. To neighbour solicitations it
-    // answers for addresses alone, so IPv6 needs nothing.
+    // Only the speaker may answer ARP for them. The kernel never answers NDP for local routes.
     await sysctl(node, { "net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.eth0.arp_ignore": 1 })
   }
 }
 
-/** A namespace for each host, all on one segment, and the second link between client and router. */
+/** Creates a namespace for each host on one segment, and the link between client and router. */
 export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise<void> {
   for (const host of hosts) {
     // `ip` returns to the namespace in which it started. From a user namespace it may not return to the machine's.
@@ -55,7 +54,7 @@ export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise
     "net.ipv6.conf.all.forwarding": 1,
     "net.ipv6.fib_multipath_hash_policy": 1,
   })
-  // The client asks again soon, so that a change of the announcing node shows at once.
+  // Short neighbor timers let the client notice a fail-over quickly.
   await sysctl(lab.client, {
     "net.ipv4.neigh.eth0.retrans_time_ms": 100,
     "net.ipv4.neigh.eth0.base_reachable_time_ms": 1000,
@@ -66,9 +65,9 @@ export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise
   })
 }
 
-/** One host on the segment: `eth0` inside, a bridge port outside. */
+/** Connects a host's `eth0` to the bridge. */
 async function plugIn(lab: Layout, host: Host): Promise<void> {
-  // Link-local addresses at once: nobody else is here to have them.
+  // Skip duplicate address detection, so that link-local addresses are usable at once.
   await sysctl(host, { "net.ipv6.conf.default.accept_dad": 0 })
   await ipBatch(lab.switch.namespace, [
     `link add ${host.name} type veth peer name eth0 netns ${host.namespace}`,
@@ -88,9 +87,9 @@ export async function sysctl(host: Host, values: Readonly<Record<string, number>
   if (ran.code !== 0) throw new UserError(`cannot set the network of ${host.name}: ${firstLine(ran.error)}`)
 }
 
-/** Ends what still runs in the namespaces and removes them with all their links. Safe to call twice or half-way. */
+/** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */
 export async function removeNetwork(lab: Layout): Promise<void> {
-  // By pattern, not by this lab's hosts: the one that was killed may have had more nodes.
+  // Match by pattern, since a killed lab may have had more nodes.
   const ours = new RegExp(`^troupe-${lab.name}-(switch|client|router|control-plane|node-\\d+)$`)
   const there = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
   for (const namespace of there.filter((name) => ours.test(name))) {
@@ -99,14 +98,14 @@ export async function removeNetwork(lab: Layout): Promise<void> {
       try {
         process.kill(Number(pid), "SIGKILL")
       } catch {
-        // It ended by itself in the meantime.
+        // The process has already exited.
       }
     }
     await run("ip", ["netns", "del", namespace])
   }
 }
 
-/** The MAC addresses of the nodes on the segment, to tell from an ARP answer who gave it. */
+/** Returns the node names by MAC address. */
 export async function nodeMacs(lab: Layout): Promise<ReadonlyMap<string, string>> {
   const macs = new Map<string, string>()
   for (const node of lab.nodes) {
@@ -117,7 +116,7 @@ export async function nodeMacs(lab: Layout): Promise<ReadonlyMap<string, string>
   return macs
 }
 
-/** What the lab does with its network, real or simulated. */
+/** The lab's network, real or simulated. */
 export interface LabNetwork {
   readonly kind: "real" | "simulated"
   /** Node names by MAC address. */

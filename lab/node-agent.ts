@@ -1,5 +1,4 @@
-// What runs on a lab node beside the speaker: the application behind every Service, and the way to the API server,
-// which listens on a Unix socket because it lives outside the node's network.
+// Runs on each node: the HTTP server behind every Service, and a relay to the API server's Unix socket.
 import http from "node:http"
 import net from "node:net"
 import { parseArgs } from "node:util"
@@ -12,7 +11,7 @@ const { name = "", "api-socket": apiSocket = "", "api-port": apiPort = "" } = va
 const application = http.createServer((request, response) => {
   response.end(`${name} answers at ${request.socket.localAddress?.replace(/^::ffff:/, "")}\n`)
 })
-// Both families.
+// Listen on IPv4 and IPv6.
 application.listen(80, "::")
 
 const relay = net.createServer((client) => {

@@ -33,7 +33,7 @@ export function node(host: Host): KubeObject {
 
 const addressesOf = (host: Host) => [{ ip: host.address }, { ip: host.address6 }]
 
-/** `running`: whether its speaker does. The address stays: it is the node's. */
+/** Returns the speaker Pod of a node, which is Ready if `running`. */
 export function speakerPod(host: Host, running: boolean, restartCount: number): KubeObject {
   const status = running ? "True" : "False"
   return {
@@ -91,7 +91,7 @@ export function configuration(lab: Layout, hasRouter = true): KubeObject[] {
   ]
 }
 
-/** Of one family, IPv4, or of both. */
+/** Returns a LoadBalancer Service with port 80, IPv4 or dual-stack. */
 export function service(name: string, pool?: string, dualStack = false): KubeObject {
   return {
     apiVersion: "v1",
@@ -110,7 +110,7 @@ export function service(name: string, pool?: string, dualStack = false): KubeObj
   }
 }
 
-/** What the endpoint controller would write, one of these for each family: the application runs on every node. */
+/** Returns an EndpointSlice with one endpoint on each of the `ready` nodes. */
 export function endpointSlice(
   of: { namespace: string; name: string },
   family: "IPv4" | "IPv6",

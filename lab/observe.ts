@@ -2,7 +2,7 @@ import type { KubeObject } from "./kube.ts"
 import type { Lab } from "./lab.ts"
 import { type RouterRoute, routerRoutes } from "./router.ts"
 
-/** What is true now, seen from outside: the API, the client's kernel, the router. */
+/** The lab's state as the client and the router see it. */
 export interface Observation {
   readonly services: readonly ObservedService[]
   readonly routes: readonly RouterRoute[]
@@ -10,12 +10,12 @@ export interface Observation {
 
 export interface ObservedService {
   readonly name: string
-  /** Of a dual-stack Service one row each. */
+  /** A dual-stack Service has one entry for each address. */
   readonly ip: string | undefined
   readonly pool: string | undefined
-  /** Which node the client's kernel has as the neighbour with the address; only for addresses of the segment. */
+  /** The node in the client's neighbor cache. Only for layer 2 addresses. */
   readonly arp: string | undefined
-  /** The answer of the application to curl, or what went wrong. */
+  /** The response body or the error message. */
   readonly answer: string | undefined
   readonly ok: boolean
 }
@@ -53,7 +53,7 @@ async function observeService(lab: Lab, service: KubeObject, ip: string | undefi
   }
 }
 
-/** Whether it is ARP or NDP that leads there. */
+/** Returns true for an address in the subnets of the lab's segment. */
 export const onSegment = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 

@@ -15,7 +15,7 @@ const userNamespaceFlags = ["--map-root-user", "--mount"]
 const mountNetnsDirectory =
   "if mkdir -p /run/netns 2>/dev/null; then mount -n -t tmpfs lab /run/netns; else mount -n -t tmpfs lab /run; fi"
 
-/** Everything that the lab asks of the kernel, once. It ends with the mount namespace in which it runs. */
+/** Tries each kernel feature that the lab needs. Its objects vanish with its mount namespace. */
 const trial = `${mountNetnsDirectory}
 unshare --net ip netns add trial
 ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'`

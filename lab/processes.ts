@@ -27,21 +27,21 @@ export interface RunningProgram {
   kill(signal: NodeJS.Signals): void
 }
 
-/** `troupe` as another process on the same Node. */
+/** Returns the command line that runs `troupe` with this Node. */
 export const troupe = (...args: readonly string[]): Pick<Program, "command" | "args"> => ({
   command: process.execPath,
   args: [main, ...args],
 })
 
 export interface ProcessTable {
-  /** Starts it, and again whenever it ends, as a kubelet would, until told otherwise. */
+  /** Starts the program, and restarts it whenever it exits. */
   start(program: Program | InlineProgram): void
-  /** `kill -9`, and it stays down until `start`ed again. False when it was not running. */
+  /** Sends SIGKILL and disables restarts. Returns false if the program was not running. */
   kill(name: string): Promise<boolean>
   isRunning(name: string): boolean
   pid(name: string): number | undefined
   restarts(name: string): number
-  /** SIGTERM to all, SIGKILL to those that do not go. */
+  /** Sends SIGTERM to all programs, and SIGKILL after 3 s. */
   stopAll(): Promise<void>
 }
 
@@ -53,12 +53,15 @@ interface Entry {
   startedMs: number
 }
 
-/** Everything the lab runs. Output goes to `<directory>/<name>.log`; no child outlives the lab: its standard input ends. */
+/**
+ * Supervises the lab's programs. Their output goes to `<directory>/<name>.log`. Their standard input closes if the lab
+ * dies.
+ */
 export function processTable(
   directory: string,
   on: {
     exited(name: string, how: string): void
-    /** It runs now, or does not, whoever wanted that. */
+    /** Called at every start and exit. */
     changed?(name: string, running: boolean): void
   },
 ): ProcessTable {
@@ -69,7 +72,7 @@ export function processTable(
     const logFile = `${directory}/${program.name}.log`
     const child = "start" in program ? program.start(logFile) : spawnProgram(program, logFile)
     entry.child = child
-    // For the next lab of this name, should this one be killed.
+    // Lets the next lab of this name clean up if this one is killed.
     if (child.pid !== undefined) fs.writeFileSync(`${directory}/${program.name}.pid`, `${child.pid}\n`)
     entry.startedMs = performance.now()
     on.changed?.(program.name, true)
@@ -79,7 +82,7 @@ export function processTable(
       on.changed?.(program.name, false)
       if (!entry.wanted) return
       on.exited(program.name, how)
-      // A program that lasted is started again at once, one that did not after a second: no hot loop.
+      // Delay the restart after an early exit, to avoid a hot loop.
       const delayMs = performance.now() - entry.startedMs > 5_000 ? 0 : 1_000
       setTimeout(() => {
         if (!entry.wanted || entry.child) return

@@ -2,15 +2,15 @@ import fs from "node:fs"
 import type { Layout } from "./layout.ts"
 import { routerLog } from "./router.ts"
 
-/** What BIRD wrote into its log about routes and the sessions that carry them. */
+/** Route changes and session restarts in BIRD's log. */
 export interface RouterEvents {
-  /** Lines about the prefixes that say that something has changed, in BIRD's words. */
+  /** Log lines about changes of the watched prefixes. */
   readonly changes: readonly string[]
-  /** Sessions that were lost and came back while their routes stayed (RFC 4724). */
+  /** Number of completed graceful restarts (RFC 4724). */
   readonly restarts: number
 }
 
-/** Reads what BIRD will write from now on; each call gives all since the beginning. */
+/** Returns a function that reads all events logged since this call. */
 export function watchRouterLog(lab: Layout, prefixes: readonly string[]): () => RouterEvents {
   const file = routerLog(lab)
   const from = fs.statSync(file).size
@@ -18,8 +18,8 @@ export function watchRouterLog(lab: Layout, prefixes: readonly string[]): () => 
 }
 
 /**
- * `node1.ipv4 > added [best] 198.51.100.1/32 …` is about a route that comes in, `kernel4.ipv4 < replaced …` about one that
- * goes on to the kernel. `ignored` is the same route again; all other words mean that it is not as it was.
+ * Parses lines such as `node1.ipv4 > added [best] 198.51.100.1/32`. `>` is an import and `<` an export. Every verb
+ * except `ignored` is a change.
  */
 export function routerEvents(text: string, prefixes: readonly string[]): RouterEvents {
   const changes: string[] = []

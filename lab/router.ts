@@ -8,15 +8,15 @@ export interface RouterRoute {
   readonly nextHops: readonly string[]
 }
 
-export const birdInstalled = (): Promise<boolean> => installed("bird")
+export const isBirdInstalled = (): Promise<boolean> => installed("bird")
 
 const control = (lab: Layout): string => `${lab.directory}/bird.ctl`
 
 export const routerLog = (lab: Layout): string => `${lab.directory}/bird.log`
 
 /**
- * BIRD as the router at the top of the rack: one eBGP neighbour per node, equal-cost routes to all that announce. With `bfdMs`,
- * BFD watches each neighbour at that interval.
+ * Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs` enables BFD at that
+ * interval.
  */
 export function router(lab: Layout, bfdMs?: number): Program {
   const file = `${lab.directory}/bird.conf`
@@ -59,7 +59,7 @@ export async function routerRoutes(lab: Layout): Promise<readonly RouterRoute[]>
   return parseRoutes(out)
 }
 
-/** Where the router's kernel sends packets for the prefix: what BIRD's choice comes to. */
+/** Returns the next hops of the prefix in the router's kernel. */
 export async function kernelNextHops(lab: Layout, prefix: string): Promise<readonly string[]> {
   const family = prefix.includes(":") ? "-6" : "-4"
   const { out } = await run("ip", ["-n", lab.router.namespace, family, "-j", "route", "show", prefix])

@@ -1,18 +1,18 @@
 import { execFile } from "node:child_process"
 import { UserError } from "../common/user-error.ts"
 
-export interface Ran {
+export interface RunResult {
   readonly code: number
   readonly out: string
   readonly error: string
 }
 
-/** Runs a program to its end; a program that is missing or killed is a code other than 0, never a throw. */
+/** Runs a program until it exits. Never throws: a missing or killed program gives the code 127. */
 export function run(
   command: string,
   args: readonly string[],
   options: { readonly timeoutMs?: number; readonly input?: string } = {},
-): Promise<Ran> {
+): Promise<RunResult> {
   return new Promise((resolve) => {
     const child = execFile(
       command,
@@ -32,7 +32,10 @@ export async function installed(program: string): Promise<boolean> {
   return (await run("sh", ["-c", `command -v ${program}`])).code === 0
 }
 
-/** `ip` with a script of commands, one process for all of them; stops at the first that fails. */
+/**
+ * Runs commands with `ip -batch`.
+ * @throws {UserError} at the first that fails.
+ */
 export async function ipBatch(namespace: string | undefined, commands: readonly string[]): Promise<void> {
   const where = namespace === undefined ? [] : ["-n", namespace]
   const ran = await run("ip", [...where, "-batch", "-"], { input: `${commands.join("\n")}\n` })

@@ -4,10 +4,10 @@ import type { Lab } from "./lab.ts"
 import { kubeconfigPath } from "./layout.ts"
 import { isInUserNamespace } from "./privileges.ts"
 
-/** How to look around, for the help on the screen and for a terminal that is none. */
+/** Returns commands that the user can try in another terminal. */
 export function hints(lab: Lab): readonly string[] {
   return [
-    "look around, in another terminal:",
+    "Inspect the lab from another terminal:",
     `  export KUBECONFIG=${kubeconfigPath(lab.layout)}`,
     "  kubectl get services,ipaddresspools -A",
     `  ${ownCommand()} status`,
@@ -16,14 +16,14 @@ export function hints(lab: Lab): readonly string[] {
 }
 
 const clientHints = ({ layout }: Lab): readonly string[] => [
-  "be the client:",
+  "Send a request as the client:",
   ...(isInUserNamespace() ? [`  nsenter --target ${process.pid} --user --mount --preserve-credentials \\`] : []),
   `  ip netns exec ${layout.client.namespace} curl http://192.0.2.200/`,
 ]
 
 const program = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
-/** How to start this program from any directory: by its name where that leads to it, else by its path. */
+/** Returns `troupe` if the PATH resolves it to this program, and otherwise the full path. */
 export function ownCommand(path = process.env["PATH"] ?? ""): string {
   for (const directory of path.split(":")) {
     const file = `${directory}/troupe`

@@ -1,34 +1,41 @@
 import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
-/** Asks until there is an answer, other than undefined and false; past the limit an error that says what was waited for. */
+/**
+ * Polls until the result is neither undefined nor false.
+ * @throws {UserError} after `limitMs`.
+ */
 export async function until<T>(
   what: string,
   limitMs: number,
-  ask: () => Promise<T | undefined | false>,
+  poll: () => Promise<T | undefined | false>,
   everyMs = 50,
 ): Promise<T> {
   const end = performance.now() + limitMs
   for (;;) {
-    const answer = await ask()
+    const answer = await poll()
     if (answer !== undefined && answer !== false) return answer
-    if (performance.now() > end) throw new UserError(`waited ${(limitMs / 1000).toFixed(0)} s in vain for ${what}`)
+    if (performance.now() > end)
+      throw new UserError(`timed out after ${(limitMs / 1000).toFixed(0)} s waiting for ${what}`)
     await setTimeout(everyMs)
   }
 }
 
-/** What the work gives; a complaint as soon as the signal says to stop. The work is not told. */
+/**
+ * Returns the result of `work`.
+ * @throws {UserError} as soon as `stopped` aborts. The work itself is not canceled.
+ */
 export async function unlessStopped<T>(stopped: AbortSignal | undefined, work: Promise<T>): Promise<T> {
   if (stopped === undefined) return work
-  const heard = new AbortController()
+  const settled = new AbortController()
   const interrupted = new Promise<never>((_, reject) => {
     const stop = () => reject(new UserError("interrupted"))
     if (stopped.aborted) stop()
-    stopped.addEventListener("abort", stop, { signal: heard.signal })
+    stopped.addEventListener("abort", stop, { signal: settled.signal })
   })
   try {
     return await Promise.race([work, interrupted])
   } finally {
-    heard.abort()
+    settled.abort()
   }
 }

@@ -4,7 +4,7 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
 import { UserError } from "../../common/user-error.ts"
 
-/** How a person names a cluster, for every command the same. */
+/** The flags that select a cluster. */
 export interface ClusterOptions {
   readonly kubeconfig?: string
   readonly context?: string
@@ -12,42 +12,43 @@ export interface ClusterOptions {
   readonly lab?: string
 }
 
-/** The cluster that is meant. Without a kubeconfig: the one that is found in the usual places, if any. */
-export interface Place {
+/** A selected cluster. Without `kubeconfig`, kubectl's default applies. */
+export interface ClusterSelection {
   readonly lab?: string
   readonly kubeconfig?: string
   readonly context?: string
 }
 
 /**
- * The cluster that kubectl would take, or the lab that is named. Where kubectl has none: the lab that runs here, when it
- * is the only one. What is not unique is refused.
+ * Selects the named lab or kubectl's cluster. Without a kubeconfig, selects the only running lab.
+ * @throws {UserError} if the flags conflict, or the lab is missing or ambiguous.
  */
-export async function placeOf({ kubeconfig, context, lab }: ClusterOptions): Promise<Place> {
+export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions): Promise<ClusterSelection> {
   // An unset shell variable must not select the default cluster.
   for (const [flag, value] of Object.entries({ kubeconfig, context, lab }))
     if (value === "") throw new UserError(`--${flag} needs a value.`)
   if (lab !== undefined) {
     if (kubeconfig !== undefined || context !== undefined)
-      throw new UserError("--lab beside --kubeconfig or --context: give one of them")
-    const place = placeOfLab(lab)
+      throw new UserError("--lab cannot be combined with --kubeconfig or --context.")
+    const place = selectLab(lab)
     if (isLabName(lab) && isLabRootTrusted() && existsSync(place.kubeconfig))
       return place.lab === undefined ? place : { ...place, context: labContext }
     const running = runningLabs()
-    const others = running.length === 0 ? "none runs" : `there is ${running.join(", ")}`
-    throw new UserError(`--lab ${lab}: no lab of that name runs on this machine; ${others}`)
+    const others = running.length === 0 ? "No lab is running." : `Available: ${running.join(", ")}.`
+    throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
   const usual = kubeconfig === undefined ? findDefaultConfig() : [kubeconfig]
   if (usual === undefined && context === undefined) {
     const running = runningLabs()
-    if (running.length > 1) throw new UserError(`which lab? Name one with --lab: ${running.join(", ")}`)
-    return running[0] === undefined ? {} : placeOfLab(running[0])
+    if (running.length > 1)
+      throw new UserError(`Several labs are running. Select one with --lab: ${running.join(", ")}`)
+    return running[0] === undefined ? {} : selectLab(running[0])
   }
   const [file, ...others] = usual === "pod" || usual === undefined ? [] : usual
   const owner = file === undefined || others.length > 0 ? undefined : labOfKubeconfig(file)
   const isLab = file !== undefined && owner !== undefined && (context ?? currentContextOf(file)) === labContext
   return {
-    ...(isLab && placeOfLab(owner)),
+    ...(isLab && selectLab(owner)),
     ...(kubeconfig !== undefined && { kubeconfig }),
     ...(context !== undefined && { context }),
   }
@@ -64,17 +65,20 @@ function currentContextOf(file: string): string | undefined {
   }
 }
 
-/** A real cluster on this machine lies in such a directory, too. Its daemons are in Pods, and no lab's. */
-function placeOfLab(name: string) {
+/** `npm run cluster` uses the same directories. It does not count as a lab, because its daemons run in Pods. */
+function selectLab(name: string) {
   const directory = labDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`
   return existsSync(apiSocket({ directory })) ? { lab: name, kubeconfig } : { kubeconfig }
 }
 
-/** Runs `use` with a connection to that cluster. A UserError says why there is none. */
+/**
+ * Runs `use` with a client for the selected cluster.
+ * @throws {UserError} if the kubeconfig or the credentials cannot be loaded.
+ */
 export async function withCluster<T>(options: ClusterOptions, use: (cluster: Cluster) => Promise<T>): Promise<T> {
-  const { kubeconfig, context } = await placeOf(options)
-  // Loaded late: it is what takes longest to load, and files need none of it.
+  const { kubeconfig, context } = await selectCluster(options)
+  // Imported lazily, since commands that read only files do not need it.
   const { loadCluster } = await import("../../kubernetes/client/load.ts")
   const cluster = await loadCluster({ ...(kubeconfig !== undefined && { kubeconfig }), ...(context && { context }) })
   if (!cluster.ok) throw new UserError(cluster.error)

@@ -5,56 +5,56 @@ import { requestDebugToken } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
 import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
 import { debugSocket, labDirectory, labTitle } from "./local-labs.ts"
-import { type OurPod, ourPods } from "./pods.ts"
+import { type DaemonPod, selectDaemonPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { DebugAt, TokenSource } from "./debug-client.ts"
+import type { DebugEndpoint, TokenSource } from "./debug-client.ts"
 import { list } from "../manifests/cluster.ts"
-import { type ClusterOptions, type Place, placeOf, withCluster } from "./cluster.ts"
+import { type ClusterOptions, type ClusterSelection, selectCluster, withCluster } from "./cluster.ts"
 import { defaultTroupeNamespace } from "./troupe-namespace.ts"
 
-/** A daemon that can be asked about itself. */
+/** A controller or speaker with its debug endpoint. */
 export interface Daemon {
-  /** A speaker's node, a controller's Pod. Empty: nobody said which it is. */
+  /** A speaker's node or a controller's Pod. Empty if it was selected by socket or address. */
   readonly name: string
   readonly component?: "controller" | "speaker"
-  readonly at: DebugAt
+  readonly at: DebugEndpoint
 }
 
-/** How a person names daemons, for every command the same. */
+/** The flags that select daemons. */
 export interface DaemonOptions extends ClusterOptions {
   readonly troupeNamespace?: string
-  /** The speaker of this node alone. */
+  /** Selects only the speaker on this node. */
   readonly node?: string
   readonly socket?: string
   readonly address?: string
 }
 
-export interface Found {
+export interface FoundDaemons {
   readonly daemons: readonly Daemon[]
-  /** Daemons that should be there and are not, each a sentence. */
+  /** One message for each Pod that is not running. */
   readonly missing: readonly string[]
   readonly lab?: string
 }
 
 /**
- * Runs `use` with the daemons that the options name: the one with that socket or port; those of a lab, by their sockets;
- * those of a cluster, by port forwarding to their Pods. Where there is neither cluster nor lab, and in a Pod: the speaker
- * on this host.
+ * Runs `use` with the selected daemons: one by socket or address, or those of a lab or cluster. In a Pod or without a
+ * cluster, selects the local speaker.
+ * @throws {UserError} if none is found.
  */
-export async function withDaemons<T>(options: DaemonOptions, use: (found: Found) => Promise<T>): Promise<T> {
+export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundDaemons) => Promise<T>): Promise<T> {
   const { socket, address, node } = options
   if (socket !== undefined || address !== undefined) {
-    if (node !== undefined) throw new UserError("--node beside --socket or --address: they name a speaker already")
+    if (node !== undefined) throw new UserError("--node cannot be combined with --socket or --address.")
     return use({ daemons: [{ name: "", at: socket ?? hostPort(address ?? "") }], missing: [] })
   }
-  const place = await placeOf(options)
+  const place = await selectCluster(options)
   if (place.lab !== undefined) {
-    const daemons = only(node, labDaemons(place.lab), labTitle(place.lab))
+    const daemons = filterByNode(node, labDaemons(place.lab), labTitle(place.lab))
     return use({ daemons, missing: [], lab: place.lab })
   }
   if (isLocalSpeaker(options, place)) {
     if (node !== undefined)
-      throw new UserError(`--node ${node}: of which cluster? Give --kubeconfig, --context or --lab`)
+      throw new UserError(`--node ${node}: no cluster is selected. Use --kubeconfig, --context or --lab.`)
     const token = async () => (await tokenFromEnvironment()) ?? readPodToken()
     return use({ daemons: [{ name: "", at: { host: "127.0.0.1", port: 17472, token } }], missing: [] })
   }
@@ -62,7 +62,7 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: Found)
 }
 
 /** Returns true if there is no cluster or lab to connect to, or the command runs in a Pod. */
-function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, place: Place): boolean {
+function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, place: ClusterSelection): boolean {
   const usual = findDefaultConfig()
   const isNamed = [kubeconfig, context, lab, place.kubeconfig, place.lab].some((option) => option !== undefined)
   return !isNamed && (usual === undefined || usual === "pod")
@@ -70,10 +70,18 @@ function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, place: Plac
 
 /** Returns true if the options select all daemons of a cluster or lab, and not a single one. */
 export const isWholeCluster = async (options: DaemonOptions): Promise<boolean> =>
-  (options.socket ?? options.address ?? options.node) === undefined && !isLocalSpeaker(options, await placeOf(options))
+  (options.socket ?? options.address ?? options.node) === undefined &&
+  !isLocalSpeaker(options, await selectCluster(options))
 
-/** Of a lab by their sockets, of a cluster by port forwarding to their Pods. */
-export const daemonsIn = async (cluster: Cluster, place: Place, options: DaemonOptions): Promise<Found> =>
+/**
+ * Finds the daemons of a lab by their sockets, or those of a cluster by their Pods.
+ * @throws {UserError} if no Pod is found.
+ */
+export const findDaemons = async (
+  cluster: Cluster,
+  place: ClusterSelection,
+  options: DaemonOptions,
+): Promise<FoundDaemons> =>
   place.lab === undefined
     ? clusterDaemons(cluster, options)
     : { daemons: labDaemons(place.lab), missing: [], lab: place.lab }
@@ -81,15 +89,15 @@ export const daemonsIn = async (cluster: Cluster, place: Place, options: DaemonO
 async function clusterDaemons(
   cluster: Cluster,
   { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonOptions,
-): Promise<Found> {
+): Promise<FoundDaemons> {
   const where = `namespace ${namespace} of ${cluster.context || cluster.server}`
   const listed = await list(cluster, pods(namespace, ""))
   if ("failure" in listed) throw new UserError(`cannot list the Pods of ${where}: ${listed.failure}`)
-  const all = ourPods(listed.objects)
+  const all = selectDaemonPods(listed.objects)
   if (all.length === 0)
     throw new UserError(`No controller or speaker found in ${where}. Use --troupe-namespace for another namespace.`)
   const token = debugTokenSource(cluster, namespace)
-  const daemonOf = (pod: OurPod): Daemon => ({
+  const daemonOf = (pod: DaemonPod): Daemon => ({
     name: nameOf(pod),
     component: pod.component,
     at: {
@@ -102,7 +110,7 @@ async function clusterDaemons(
       },
     },
   })
-  const wanted = only(
+  const wanted = filterByNode(
     node,
     all.map((pod) => ({ ...pod, name: nameOf(pod), pod })),
     where,
@@ -133,11 +141,14 @@ function debugTokenSource(cluster: Cluster, namespace: string): TokenSource {
   }
 }
 
-const nameOf = ({ component, name, node }: OurPod): string => (component === "speaker" && node !== "" ? node : name)
+const nameOf = ({ component, name, node }: DaemonPod): string => (component === "speaker" && node !== "" ? node : name)
 const byName = (a: Daemon, b: Daemon): number => (a.name < b.name ? -1 : 1)
 
-/** With a node: its speaker alone, or a UserError that says which there are. */
-function only<T extends Pick<Daemon, "name" | "component">>(
+/**
+ * Returns the speaker on `node`, or all daemons without a node.
+ * @throws {UserError} if the node has no speaker.
+ */
+function filterByNode<T extends Pick<Daemon, "name" | "component">>(
   node: string | undefined,
   all: readonly T[],
   where: string,
@@ -148,7 +159,7 @@ function only<T extends Pick<Daemon, "name" | "component">>(
   if (found.length > 0) return found
   const names = speakers.map(({ name }) => name).sort()
   const some = names.length > 10 ? `${names.slice(0, 10).join(", ")} and ${names.length - 10} more` : names.join(", ")
-  throw new UserError(`there is no speaker on a node ${node} in ${where}; there is ${some || "none at all"}`)
+  throw new UserError(`No speaker found on node ${node} in ${where}. Available: ${some || "none"}.`)
 }
 
 const socketEnding = ".debug.sock"
@@ -166,9 +177,9 @@ function labDaemons(lab: string): readonly Daemon[] {
     }))
 }
 
-function hostPort(text: string): DebugAt {
+function hostPort(text: string): DebugEndpoint {
   const [, host = "", digits = ""] = /^(.*):(\d{1,5})$/.exec(text) ?? []
   const port = Number(digits)
-  if (port < 1 || port > 65_535) throw new UserError(`--address ${text}: give host:port`)
+  if (port < 1 || port > 65_535) throw new UserError(`--address ${text}: expected HOST:PORT`)
   return { host: host.replace(/^\[(.*)\]$/, "$1") || "127.0.0.1", port, token: tokenFromEnvironment }
 }

@@ -12,8 +12,11 @@ import type { SystemCounters, TreeNode } from "../../supervision/introspection.t
 import { UserError } from "../../common/user-error.ts"
 import { reasonOf } from "../../common/output.ts"
 
-/** Where a daemon answers questions about itself: its debug socket, its health port, or a way to that port. */
-export type DebugAt =
+/**
+ * A daemon's debug socket, its health port, or a forwarded connection to that port. All requests in this file throw a
+ * UserError if they fail.
+ */
+export type DebugEndpoint =
   | string
   | { readonly host: string; readonly port: number; readonly token?: TokenSource }
   | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: TokenSource }
@@ -21,29 +24,31 @@ export type DebugAt =
 /** Returns the bearer token for capture and probes, if there is one. Rejects with a UserError if the user lacks the right. */
 export type TokenSource = () => Promise<string | undefined>
 
-export interface ActorsAnswer {
-  /** Of Troupe. */
+export interface ActorsResponse {
+  /** Troupe's version. */
   readonly version?: string
   readonly counters: SystemCounters
   readonly tree: TreeNode
 }
 
-export async function actorTree(at: DebugAt): Promise<ActorsAnswer> {
-  return JSON.parse(await ask(at, "GET", "/debug/actors")) as ActorsAnswer
+export async function fetchActorTree(at: DebugEndpoint): Promise<ActorsResponse> {
+  return JSON.parse(await sendRequest(at, "GET", "/debug/actors")) as ActorsResponse
 }
 
 /**
  * Reads the status of a speaker with all pages of the Services that `query` selects; by default with none. Returns null if
  * the speaker did not answer in time.
  */
-export async function speakerStatus(
-  at: DebugAt,
+export async function fetchSpeakerStatus(
+  at: DebugEndpoint,
   query: StatusQuery = { services: "none" },
 ): Promise<SpeakerStatus | null> {
   const services: ServiceStatus[] = []
   const parameters = new URLSearchParams({ ...query })
   for (;;) {
-    const page = JSON.parse(await ask(at, "GET", `/debug/status?${parameters.toString()}`)) as SpeakerStatus | null
+    const page = JSON.parse(
+      await sendRequest(at, "GET", `/debug/status?${parameters.toString()}`),
+    ) as SpeakerStatus | null
     if (page === null) return null
     services.push(...page.services)
     if (page.continue === undefined) return { ...page, services }
@@ -51,32 +56,47 @@ export async function speakerStatus(
   }
 }
 
-/** Null: the speaker did not answer in time. */
-export async function bgpRoutes(at: DebugAt, peer: string): Promise<RoutesReport | null> {
-  return JSON.parse(await ask(at, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)) as RoutesReport | null
+/** Reads the routes of one peer. Returns null if the speaker timed out. */
+export async function fetchBgpRoutes(at: DebugEndpoint, peer: string): Promise<RoutesReport | null> {
+  return JSON.parse(
+    await sendRequest(at, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`),
+  ) as RoutesReport | null
 }
 
-/** What a controller thinks of nodes that do not answer, and of `node`. Null: it did not answer in time. */
-export async function deadNodes(at: DebugAt, node: string): Promise<DeadNodesStatus | null> {
+/** Reads the controller's verdicts on unreachable nodes and on `node`. Returns null if the controller timed out. */
+export async function fetchDeadNodes(at: DebugEndpoint, node: string): Promise<DeadNodesStatus | null> {
   return JSON.parse(
-    await ask(at, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`),
+    await sendRequest(at, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`),
   ) as DeadNodesStatus | null
 }
 
-/** Throws a UserError with the daemon's own words when there is no such actor or it is not allowed. */
-export async function killActor(at: DebugAt, path: string): Promise<void> {
-  await ask(at, "POST", `/debug/actors/kill?path=${encodeURIComponent(path)}`)
+/**
+ * Crashes an actor.
+ * @throws {UserError} if it does not exist or the daemon forbids it.
+ */
+export async function killActor(at: DebugEndpoint, path: string): Promise<void> {
+  await sendRequest(at, "POST", `/debug/actors/kill?path=${encodeURIComponent(path)}`)
 }
 
-/** Throws a UserError with the speaker's own words when it refuses. Only by its debug socket. */
-export async function askDrain(at: DebugAt, what: "status" | "drain" | "undo", force: boolean): Promise<DrainStatus> {
+/**
+ * Reads or changes the drain state. Changes need the debug socket.
+ * @throws {UserError} if the speaker refuses.
+ */
+export async function requestDrain(
+  at: DebugEndpoint,
+  what: "status" | "drain" | "undo",
+  force: boolean,
+): Promise<DrainStatus> {
   const method = { status: "GET", drain: "POST", undo: "DELETE" }[what]
-  return JSON.parse(await ask(at, method, `/debug/drain${force ? "?force=true" : ""}`)) as DrainStatus
+  return JSON.parse(await sendRequest(at, method, `/debug/drain${force ? "?force=true" : ""}`)) as DrainStatus
 }
 
-/** What a speaker sees of a Service on the network. A UserError when it cannot look. */
-export async function probe(
-  at: DebugAt,
+/**
+ * Has a speaker probe a Service.
+ * @throws {UserError} if the speaker refuses or does not respond.
+ */
+export async function requestProbe(
+  at: DebugEndpoint,
   service: string,
   questions: readonly Question[],
   targets: ProbeTargets = {},
@@ -84,34 +104,35 @@ export async function probe(
 ): Promise<Observations> {
   const query = new URLSearchParams({ service, ask: questions.join() })
   for (const [name, value] of Object.entries(targets)) query.set(name, String(value))
-  return JSON.parse(await ask(at, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal)) as Observations
+  return JSON.parse(
+    await sendRequest(at, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal),
+  ) as Observations
 }
 
 /** A probe may have to wait for the speaker's ARP rate limit. */
 const probeTimeoutMs = 30_000
 
-/** The frames that a node has captured since the last question with the same `id`. */
-export async function capture(at: DebugAt, id: string, address: string): Promise<Captured> {
+/** Returns the frames captured since the last request with the same `id`. */
+export async function fetchCapture(at: DebugEndpoint, id: string, address: string): Promise<Captured> {
   const query = new URLSearchParams({ id, address })
-  return JSON.parse(await ask(at, "POST", `/debug/capture?${query.toString()}`)) as Captured
+  return JSON.parse(await sendRequest(at, "POST", `/debug/capture?${query.toString()}`)) as Captured
 }
 
-export interface HistoryQuestion {
+export interface HistoryFetchOptions {
   readonly about: readonly string[]
-  /** Also the facts that decisions were made from. */
+  /** Includes the recorded inputs of decisions. */
   readonly facts?: boolean
   readonly sinceMs?: number
   readonly after?: string
-  /** If there is nothing to say: how long to wait for it. */
+  /** How long to wait if there is no new entry. */
   readonly waitSeconds?: number
-  /** Nobody wants the answer any more. */
   readonly signal?: AbortSignal
 }
 
-/** What a daemon has written down. */
-export async function history(
-  at: DebugAt,
-  { about, facts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryQuestion,
+/** Reads a daemon's history. */
+export async function fetchHistory(
+  at: DebugEndpoint,
+  { about, facts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
 ): Promise<FetchedHistory & { readonly history: History }> {
   const query = new URLSearchParams()
   for (const name of about) query.append("about", name)
@@ -120,17 +141,23 @@ export async function history(
   if (after !== undefined) query.set("after", after)
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))
   const askedMs = Date.now()
-  const said = await ask(at, "GET", `/debug/history?${query.toString()}`, silentMs + waitSeconds * 1000, signal)
-  return { requestedAtMs: askedMs, receivedAtMs: Date.now(), history: JSON.parse(said) as History }
+  const body = await sendRequest(
+    at,
+    "GET",
+    `/debug/history?${query.toString()}`,
+    defaultTimeoutMs + waitSeconds * 1000,
+    signal,
+  )
+  return { requestedAtMs: askedMs, receivedAtMs: Date.now(), history: JSON.parse(body) as History }
 }
 
-const silentMs = 5_000
+const defaultTimeoutMs = 5_000
 
-async function ask(
-  at: DebugAt,
+async function sendRequest(
+  at: DebugEndpoint,
   method: string,
   path: string,
-  timeoutMs = silentMs,
+  timeoutMs = defaultTimeoutMs,
   signal?: AbortSignal,
 ): Promise<string> {
   const name = typeof at === "string" ? at : "name" in at ? at.name : `${at.host}:${at.port}`
@@ -140,17 +167,17 @@ async function ask(
   const where =
     stream === undefined
       ? { ...(typeof at === "string" ? { socketPath: at } : at), agent: false as const }
-      : // An agent, even of its own, would make connections by itself.
+      : // An agent would open its own connection.
         { createConnection: () => stream, host: "localhost" }
   try {
     const headers = { connection: "close", ...(token && { authorization: `Bearer ${token}` }) }
-    return await answerOf(name, { ...where, method, path, headers, timeout: timeoutMs, ...(signal && { signal }) })
+    return await readResponse(name, { ...where, method, path, headers, timeout: timeoutMs, ...(signal && { signal }) })
   } finally {
     stream?.destroy()
   }
 }
 
-function answerOf(name: string, options: http.RequestOptions): Promise<string> {
+function readResponse(name: string, options: http.RequestOptions): Promise<string> {
   return new Promise((resolve, reject) => {
     const request = http.request(options, (response) => {
       let body = ""
@@ -163,11 +190,11 @@ function answerOf(name: string, options: http.RequestOptions): Promise<string> {
         else reject(new UserError(body.trim() || `HTTP ${response.statusCode}`))
       })
     })
-    const giveUp = () => request.destroy(new Error("it does not answer in time"))
+    const giveUp = () => request.destroy(new Error("the request timed out"))
     // A forwarded port is no socket and has no timeout of its own.
     const timer = setTimeout(giveUp, options.timeout).unref()
     request.on("timeout", giveUp).on("response", () => clearTimeout(timer))
-    request.on("error", (error) => reject(new UserError(`nobody answers at ${name}: ${reasonOf(error)}`)))
+    request.on("error", (error) => reject(new UserError(`no response from ${name}: ${reasonOf(error)}`)))
     request.end()
   })
 }

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 
-/** Names that are safe in paths and namespace names. */
+/** Returns true if the name is safe in paths and in names of network namespaces. */
 export const isLabName = (text: string): boolean => /^[a-z][a-z0-9-]{0,30}$/.test(text)
 
 /** Overrides `labRoot`. */
@@ -27,33 +27,33 @@ export const isLabRootTrusted = (): boolean =>
 /** Returns the directory with a lab's kubeconfig, sockets and logs. */
 export const labDirectory = (name: string): string => `${labRoot()}/troupe-${name}`
 
-/** The lab whose kubeconfig this is. */
+/** Returns the name of the lab that owns this kubeconfig, if any. */
 export const labOfKubeconfig = (file: string): string | undefined => {
   const name = path.basename(path.dirname(file)).replace(/^troupe-/, "")
   return isLabName(name) && path.resolve(file) === `${labDirectory(name)}/kubeconfig` ? name : undefined
 }
 
-/** The Unix sockets that `troupe actors` and `troupe status` ask. */
+/** Returns the path of a daemon's debug socket. */
 export const debugSocket = (lab: { readonly directory: string }, process: string): string =>
   `${lab.directory}/${process}.debug.sock`
 export const apiSocket = (lab: { readonly directory: string }): string => `${lab.directory}/api.sock`
 
-/** The process that has the name, as long as it lives. */
-export function ownerOf(name: string): number | undefined {
+/** Returns the process ID of a running lab, or undefined. */
+export function labProcessId(name: string): number | undefined {
   try {
     const [pid, start] = fs
       .readFileSync(`${labDirectory(name)}/pid`, "utf8")
       .trim()
       .split(" ")
       .map(Number)
-    return pid !== undefined && start !== undefined && startOf(pid) === start ? pid : undefined
+    return pid !== undefined && start !== undefined && processStartTicks(pid) === start ? pid : undefined
   } catch {
     return undefined
   }
 }
 
-/** When the process was started, in the kernel's ticks: tells it from a later one that was given the same number. */
-export function startOf(pid: number): number {
+/** Returns a process's start time in clock ticks, to detect a reused process ID. Throws if the process does not exist. */
+export function processStartTicks(pid: number): number {
   if (process.platform !== "linux") {
     // Without /proc, only check that the process exists.
     process.kill(pid, 0)
@@ -67,7 +67,7 @@ export function startOf(pid: number): number {
 export function runningLabs(): string[] {
   return (isLabRootTrusted() ? fs.readdirSync(labRoot()) : [])
     .flatMap((entry) => /^troupe-(.+)$/.exec(entry)?.[1] ?? [])
-    .filter((name) => ownerOf(name) !== undefined)
+    .filter((name) => labProcessId(name) !== undefined)
 }
 
 /** Returns the name of a lab for titles and messages. */

@@ -1,5 +1,5 @@
-/** The end of a stream as text, at most so many bytes, and how many came before them. */
-export async function tailOf(
+/** Reads a stream, and returns its last `limitBytes` as text with the number of bytes left out. */
+export async function readTail(
   stream: AsyncIterable<Uint8Array>,
   limitBytes: number,
 ): Promise<{ readonly text: string; readonly leftOutBytes: number }> {
@@ -10,7 +10,7 @@ export async function tailOf(
     total += chunk.length
     kept.push(chunk)
     bytes += chunk.length
-    // In bigger steps than chunk by chunk: a log of gigabytes passes here.
+    // Trim in large steps, since a log can have gigabytes.
     if (bytes > 2 * limitBytes) {
       kept = [Buffer.concat(kept).subarray(-limitBytes)]
       bytes = limitBytes
@@ -19,10 +19,10 @@ export async function tailOf(
   const tail = Buffer.concat(kept).subarray(-limitBytes)
   const text = tail.toString("utf8")
   if (total <= limitBytes) return { text, leftOutBytes: 0 }
-  // From the first whole line on.
+  // Start at the first complete line.
   const begin = text.indexOf("\n") + 1
   return { text: text.slice(begin), leftOutBytes: total - Buffer.byteLength(text.slice(begin)) }
 }
 
-export const withNote = ({ text, leftOutBytes }: Awaited<ReturnType<typeof tailOf>>): string =>
+export const withTruncationNote = ({ text, leftOutBytes }: Awaited<ReturnType<typeof readTail>>): string =>
   leftOutBytes === 0 ? text : `[${leftOutBytes} bytes before this are left out]\n${text}`

@@ -1,15 +1,15 @@
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf, textsOf } from "../../kubernetes/client/json.ts"
-import { tailOf, withNote } from "./log-text.ts"
+import { readTail, withTruncationNote } from "./log-text.ts"
 
-/** One of our Pods. */
-export interface OurPod {
+/** A controller or speaker Pod. */
+export interface DaemonPod {
   readonly name: string
-  /** Empty while it has none. */
+  /** Empty until the Pod is scheduled. */
   readonly node: string
   readonly component: "controller" | "speaker"
   readonly containers: readonly string[]
-  /** Those that have ended before and left a log. */
+  /** Containers that have restarted and so have a previous log. */
   readonly restarted: ReadonlySet<string>
   readonly running: boolean
   readonly healthPort: number
@@ -17,8 +17,8 @@ export interface OurPod {
 
 const components = ["controller", "speaker"] as const
 
-/** By the component label, of the plain manifests or of the chart, or by the name of a container. */
-export function ourPods(pods: readonly JsonObject[]): readonly OurPod[] {
+/** Selects controller and speaker Pods by their component label or container name. */
+export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPod[] {
   return pods.flatMap((pod) => {
     const { name, labels: labelled } = objectAt(pod, "metadata")
     const labels = textMap(labelled)
@@ -46,6 +46,7 @@ export function ourPods(pods: readonly JsonObject[]): readonly OurPod[] {
   })
 }
 
+/** Returns the value of a command-line flag of a container, or undefined if it is not set. */
 export function flagOf(container: JsonObject, flag: string): string | undefined {
   const words = [...textsOf(container["command"]), ...textsOf(container["args"])]
   for (const [i, word] of words.entries()) {
@@ -66,7 +67,7 @@ export interface LogOptions {
   readonly limitBytes: number
 }
 
-/** A log as the API server gives it; a failure is a sentence. */
+/** Reads a container's log through the API server. Returns errors as `failure`. */
 export async function readLog(
   cluster: Pick<Cluster, "open">,
   pod: string,
@@ -83,8 +84,8 @@ export async function readLog(
   })
   if (!opened.ok) return { failure: opened.error.message }
   try {
-    return { text: withNote(await tailOf(opened.value, limitBytes)) }
+    return { text: withTruncationNote(await readTail(opened.value, limitBytes)) }
   } catch {
-    return { failure: "the log broke off" }
+    return { failure: "the log stream was interrupted" }
   }
 }

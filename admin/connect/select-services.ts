@@ -6,7 +6,7 @@ import { services } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { list } from "../manifests/cluster.ts"
-import { serviceNamed } from "./service-name.ts"
+import { parseServiceName } from "./service-name.ts"
 
 /** kubectl's -n, -A and -l. */
 export interface ServiceScope {
@@ -93,5 +93,5 @@ function exactKey(
   defaultNamespace: string,
 ): string | undefined {
   if (parseIp(name) !== undefined || (allNamespaces === true && !name.includes("/"))) return undefined
-  return serviceNamed(name, namespace)(defaultNamespace)
+  return parseServiceName(name, namespace)(defaultNamespace)
 }

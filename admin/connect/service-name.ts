@@ -1,11 +1,17 @@
 import { UsageError } from "../../common/user-error.ts"
 
-/** A Service as a person names it: `NAME`, with or without `-n NAMESPACE`, or `NAMESPACE/NAME`. */
-export function serviceNamed(text: string, given: string | undefined): (usual: string) => string {
+/**
+ * Parses `NAME` or `NAMESPACE/NAME`. Returns a function from the default namespace to the Service's key.
+ * @throws {UsageError} if the name is malformed or contradicts -n.
+ */
+export function parseServiceName(
+  text: string,
+  namespaceFlag: string | undefined,
+): (defaultNamespace: string) => string {
   const parts = /^(?:([^/]+)\/)?([^/]+)$/.exec(text)
   if (parts === null) throw new UsageError(`Invalid Service name "${text}". Use NAME, NAMESPACE/NAME or an address.`)
   const [, before, name = ""] = parts
-  if (before !== undefined && given !== undefined && before !== given)
-    throw new UsageError(`The namespace of ${text} does not match -n ${given}.`)
-  return (usual) => `${before ?? given ?? usual}/${name}`
+  if (before !== undefined && namespaceFlag !== undefined && before !== namespaceFlag)
+    throw new UsageError(`The namespace of ${text} does not match -n ${namespaceFlag}.`)
+  return (defaultNamespace) => `${before ?? namespaceFlag ?? defaultNamespace}/${name}`
 }

@@ -4,7 +4,7 @@ import { type Collection, pods } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { list } from "../manifests/cluster.ts"
 import { type ClusterOptions, withCluster } from "./cluster.ts"
-import { ourPods } from "./pods.ts"
+import { selectDaemonPods } from "./pods.ts"
 
 export const defaultTroupeNamespace = "metallb-system"
 
@@ -52,4 +52,5 @@ async function speakerNamespaces(cluster: Cluster): Promise<readonly string[]> {
 }
 
 const runsSpeaker = (object: JsonObject): boolean =>
-  ourPods([object["kind"] === "Pod" ? object : objectAt(object, "spec", "template")])[0]?.component === "speaker"
+  selectDaemonPods([object["kind"] === "Pod" ? object : objectAt(object, "spec", "template")])[0]?.component ===
+  "speaker"

@@ -6,8 +6,8 @@ import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../diagnosis/judge.ts"
 import type { Known } from "../../diagnosis/known.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { type ClusterOptions, placeOf, withCluster } from "../connect/cluster.ts"
-import { serviceNamed } from "../connect/service-name.ts"
+import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
+import { parseServiceName } from "../connect/service-name.ts"
 import { gather } from "./gather.ts"
 import { knowledgeOf } from "./knowledge.ts"
 import { Prober } from "./prober.ts"
@@ -38,11 +38,11 @@ export async function diagnoseServices(
   request: DiagnoseRequest,
 ): Promise<readonly Diagnosis[]> {
   const { namespace, only, from, troupeNamespace: home, lbClass, signal = new AbortController().signal } = request
-  const keyIn = name === undefined ? undefined : serviceNamed(name, namespace)
+  const keyIn = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = from === undefined ? undefined : parseIp(from)
   if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)
   setMaxListeners(0, signal)
-  const place = await placeOf(request)
+  const place = await selectCluster(request)
   return withCluster(request, async (cluster) => {
     const service = keyIn?.(cluster.namespace ?? "default")
     const isSelected = (key: ServiceKey) =>

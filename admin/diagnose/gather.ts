@@ -5,10 +5,10 @@ import { recentMs } from "../../diagnosis/flapping.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Place } from "../connect/cluster.ts"
-import { type Daemon, daemonsIn, type Found } from "../connect/daemons.ts"
-import { ourPods } from "../connect/pods.ts"
-import { askAll } from "../history.ts"
+import type { ClusterSelection } from "../connect/cluster.ts"
+import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
+import { selectDaemonPods } from "../connect/pods.ts"
+import { fetchHistories } from "../history.ts"
 import { list, listObjects } from "../manifests/cluster.ts"
 import { loadBalancerClassIn } from "../manifests/load-balancer-class.ts"
 import { idOf, objectSet } from "../manifests/objects.ts"
@@ -44,28 +44,28 @@ export interface GatheredCluster extends Gathered {
  */
 export async function gather(
   cluster: Cluster,
-  place: Place,
+  place: ClusterSelection,
   { home, lbClass, client, service }: GatherRequest,
 ): Promise<GatheredCluster> {
   const [listed, found, misplaced] = await Promise.all([
     listObjects(cluster, home, "everything", saidCollections(home)),
-    daemonsIn(cluster, place, { troupeNamespace: home }).catch(noDaemons),
+    findDaemons(cluster, place, { troupeNamespace: home }).catch(noDaemons),
     misplacedResources(cluster, home),
   ])
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
-  const [{ answers, silent }, { heard }] = await Promise.all([
+  const [{ answers, silent }, { responses }] = await Promise.all([
     readStatuses(speakers, (daemon) =>
       service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
     ),
-    askAll(found.daemons, { about: [], sinceMs: Date.now() - recentMs }),
+    fetchHistories(found.daemons, { about: [], sinceMs: Date.now() - recentMs }),
   ])
   const hasControllerPod =
     found.lab === undefined &&
-    ourPods(listed.objects.filter(({ kind }) => kind === "Pod")).some(
+    selectDaemonPods(listed.objects.filter(({ kind }) => kind === "Pod")).some(
       ({ component, running }) => component === "controller" && running,
     )
   const canListPods = !listed.warnings.some((warning) => warning.startsWith("cannot list pods"))
-  const hasController = heard.some(({ history }) => history.component === "controller")
+  const hasController = responses.some(({ history }) => history.component === "controller")
   return omitUndefined({
     objects: objectSet(listed.objects, home),
     home,
@@ -73,9 +73,9 @@ export async function gather(
     controller: hasController ? "runs" : hasControllerPod || !canListPods ? "not-known" : "does-not-run",
     statuses: answers.map(({ status }) => status),
     silent,
-    histories: heard.map(({ history }) => history),
+    histories: responses.map(({ history }) => history),
     missingHistories: [
-      ...answers.flatMap(({ daemon }) => (heard.some((one) => one.daemon === daemon) ? [] : daemon.name)),
+      ...answers.flatMap(({ daemon }) => (responses.some((one) => one.daemon === daemon) ? [] : daemon.name)),
       ...(hasControllerPod && !hasController && answers.length > 0 ? ["the controller"] : []),
     ],
     misplaced,
@@ -94,7 +94,7 @@ const isRelevant = (warning: string, hasStatuses: boolean): boolean =>
   !warning.startsWith("cannot list servicecidrs") &&
   !(hasStatuses && warning.startsWith("cannot list bgpsessionstates"))
 
-function noDaemons(thrown: unknown): Found {
+function noDaemons(thrown: unknown): FoundDaemons {
   if (!(thrown instanceof UserError)) throw thrown
   return { daemons: [], missing: [thrown.message] }
 }

@@ -7,7 +7,7 @@ import { isObject, type JsonObject, listOf, numberOf, objectAt, textOf, textsOf 
 import { sliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { ourPods } from "../connect/pods.ts"
+import { selectDaemonPods } from "../connect/pods.ts"
 import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
 import { type ObjectSet } from "../manifests/objects.ts"
 import { type SaidSession, saidIn } from "../manifests/said.ts"
@@ -145,7 +145,7 @@ function readySpeakers(speakers: ClusterFacts["speakers"], objects: ObjectSet): 
   if (speakers === "off") return speakers
   const ready = new Set(
     [...objects.values()].flatMap((object) => {
-      const [pod] = object["kind"] === "Pod" ? ourPods([object]) : []
+      const [pod] = object["kind"] === "Pod" ? selectDaemonPods([object]) : []
       const conditions = listOf(objectAt(object, "status")["conditions"]).filter(isObject)
       const isUnready = conditions.some(({ type, status }) => type === "Ready" && status === "False")
       return pod?.component === "speaker" && !isUnready ? [pod.node] : []

@@ -6,7 +6,7 @@ import type { Observations, ProbeTargets, Question } from "../../diagnosis/obser
 import { planProbes } from "../../diagnosis/plan.ts"
 import { addressesOf } from "../../diagnosis/words.ts"
 import type { Daemon } from "../connect/daemons.ts"
-import { probe } from "../connect/debug-client.ts"
+import { requestProbe } from "../connect/debug-client.ts"
 
 /** Keeps a node below 7 ARP and NDP packets a second, replies included, and below the speaker's 10 requests a second. */
 const packetIntervalMs = 150
@@ -96,7 +96,7 @@ export class Prober {
     if (speaker === undefined || known.silentSpeakers.has(node)) return failure("the speaker does not respond")
     for (let retries = 0; ; retries++) {
       try {
-        return await probe(speaker.at, service, questions, targets, this.#signal)
+        return await requestProbe(speaker.at, service, questions, targets, this.#signal)
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         if (this.#signal.aborted) return failure(timedOut)

@@ -1,7 +1,7 @@
 import type { SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { Daemon } from "../connect/daemons.ts"
-import { speakerStatus } from "../connect/debug-client.ts"
+import { fetchSpeakerStatus } from "../connect/debug-client.ts"
 
 export interface SpeakerStatuses {
   readonly answers: readonly { readonly daemon: Daemon; readonly status: SpeakerStatus }[]
@@ -21,7 +21,7 @@ export async function readStatuses(
   const silent = new Map<string, string>()
   async function read(daemon: Daemon) {
     try {
-      const status = await speakerStatus(daemon.at, queryFor?.(daemon))
+      const status = await fetchSpeakerStatus(daemon.at, queryFor?.(daemon))
       if (status !== null) return [{ daemon, status }]
       silent.set(daemon.name, `${daemon.name || "the speaker"} did not respond in time`)
     } catch (thrown) {

@@ -1,14 +1,14 @@
 import type { CapturedFrame } from "../../actors/capture/messages.ts"
 import { interfaceDescription, packet, sectionHeader } from "../../protocols/pcapng/blocks.ts"
 
-/** Speakers cut what is longer. */
-const longestFrame = 2048
+/** Speakers truncate frames to this length. */
+const maxFrameBytes = 2048
 
 export interface NodeFrame extends CapturedFrame {
   readonly node: string
 }
 
-/** Frames of many nodes as one file, with an interface for each interface of each node. */
+/** Writes the frames of many nodes as one pcapng stream, with one interface per node interface. */
 export class PcapngWriter {
   readonly #write: (bytes: Uint8Array) => void
   readonly #numbers = new Map<string, number>()
@@ -18,7 +18,7 @@ export class PcapngWriter {
     write(sectionHeader())
   }
 
-  /** In the order of their times. */
+  /** Writes the frames in time order. */
   add(frames: readonly NodeFrame[]): void {
     for (const { node, interface: name, atMs, bytes } of frames.toSorted((a, b) => a.atMs - b.atMs))
       this.#write(packet(this.#numberOf(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))
@@ -29,7 +29,7 @@ export class PcapngWriter {
     if (known !== undefined) return known
     const number = this.#numbers.size
     this.#numbers.set(name, number)
-    this.#write(interfaceDescription(name, longestFrame))
+    this.#write(interfaceDescription(name, maxFrameBytes))
     return number
   }
 }

@@ -3,23 +3,23 @@ import { finding, type MigrationFinding } from "../migrate/finding.ts"
 import { installedIn } from "../migrate/installed.ts"
 import { surroundings } from "../migrate/surroundings.ts"
 
-export interface Before {
+export interface PreInstallFacts {
   readonly objects: readonly JsonObject[]
-  /** As `/version` says it. */
+  /** The API server's version. */
   readonly version: { readonly major: number; readonly minor: number }
-  /** What the installation writes and the user may not, as `create daemonsets`. */
+  /** Rights that the installation needs and the user lacks, such as `create daemonsets`. */
   readonly forbidden: readonly string[]
 }
 
 const oldestMinor = 25
 /** The namespace in which the manifests and the documented Helm commands install Troupe. */
-const home = "metallb-system"
+const installNamespace = "metallb-system"
 const podSecurity = "pod-security.kubernetes.io/enforce"
-/** Of the speaker and of the health checks, on each node. */
+/** The speaker's host ports: gossip, metrics and health. */
 const ports = [7946, 9120, 17472]
 
-/** Whether Troupe would work in this cluster. `first`: not before something is done. */
-export function* beforeInstall({ objects, version, forbidden }: Before): Iterable<MigrationFinding> {
+/** Yields the obstacles and notes for installing Troupe in this cluster. */
+export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallFacts): Iterable<MigrationFinding> {
   const of = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
@@ -32,21 +32,21 @@ export function* beforeInstall({ objects, version, forbidden }: Before): Iterabl
     )
   const level = textMap(
     objectAt(
-      of("Namespace").find((one) => objectAt(one, "metadata")["name"] === home),
+      of("Namespace").find((one) => objectAt(one, "metadata")["name"] === installNamespace),
       "metadata",
     )["labels"],
   )[podSecurity]
   if (level !== undefined && level !== "privileged")
     yield finding(
       "first",
-      `Namespace ${home}`,
+      `Namespace ${installNamespace}`,
       `its Pod Security level is ${level}, and speakers need the node's network`,
-      `kubectl label --overwrite namespace ${home} ${podSecurity}=privileged`,
+      `kubectl label --overwrite namespace ${installNamespace} ${podSecurity}=privileged`,
     )
   for (const node of of("Node")) {
     const { operatingSystem, architecture } = objectAt(node, "status", "nodeInfo")
     const name = `Node ${textOf(objectAt(node, "metadata")["name"])}`
-    // Not every server that calls itself Kubernetes says so.
+    // Some API servers do not report nodeInfo.
     if (operatingSystem === undefined) continue
     if (operatingSystem === "linux" && (architecture === "amd64" || architecture === "arm64")) continue
     yield finding(
@@ -60,7 +60,7 @@ export function* beforeInstall({ objects, version, forbidden }: Before): Iterabl
     yield finding(
       "different",
       `a load balancer in ${installed.namespace}`,
-      "MetalLB or Troupe is installed; this says what becomes of it",
+      "MetalLB or Troupe is already installed. Check the migration first",
       "troupe migrate check",
     )
   yield* surroundings(objects)
@@ -77,7 +77,7 @@ export function* beforeInstall({ objects, version, forbidden }: Before): Iterabl
     yield finding(
       "different",
       cni,
-      "it can speak BGP itself. If it does, it and Troupe cannot both have a session with the same router from the same address. Layer 2 is not concerned",
+      "if this CNI uses BGP, Troupe cannot peer with the same router from the same address. Layer 2 is not affected",
     )
   if (installed === undefined) yield* takenPorts(of("Pod"))
 }
@@ -96,5 +96,5 @@ function* takenPorts(pods: readonly JsonObject[]): Iterable<MigrationFinding> {
     }
   }
   for (const [port, pod] of takers)
-    yield finding("first", `port ${port}`, `Pod ${pod} has it on its node, and the speaker needs it there`)
+    yield finding("first", `port ${port}`, `Pod ${pod} uses this host port, which the speaker needs`)
 }

@@ -5,16 +5,16 @@ import { createGzip } from "node:zlib"
 import tar from "tar-stream"
 
 export interface Archive {
-  /** False when the archive is full: the file is left out. */
+  /** Adds a file. Returns false if the size limit excludes it. */
   add(name: string, content: string): Promise<boolean>
-  /** Even when it is full. */
+  /** Adds a file regardless of the size limit. */
   addLast(name: string, content: string): Promise<void>
-  /** Resolves when all is written; throws what the output throws. */
+  /** Resolves when everything is written. Rejects if the output fails. */
   finish(): Promise<void>
   counts(): { readonly files: number; readonly bytes: number; readonly leftOut: readonly string[] }
 }
 
-/** A `.tar.gz` that is written as it comes: no file of it is kept. `limitBytes` counts before compression. */
+/** Streams a `.tar.gz` to `output`. `limitBytes` applies before compression. */
 export function startArchive(output: Writable, directory: string, nowMs: number, limitBytes: number): Archive {
   const pack = tar.pack()
   const written = pipeline(pack, createGzip(), output)
@@ -32,7 +32,7 @@ export function startArchive(output: Writable, directory: string, nowMs: number,
     const entry = { name: `${directory}/${name}`, size: body.length, mtime: new Date(nowMs), mode: 0o600 }
     const stream = pack.entry(entry)
     stream.end(body)
-    // An output that broke ends no entry.
+    // The entry never closes if the output has failed.
     await Promise.race([once(stream, "close"), written])
     files++
     bytes += body.length

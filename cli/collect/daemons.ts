@@ -1,29 +1,29 @@
 import http from "node:http"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { tailOf } from "../../admin/connect/log-text.ts"
+import { readTail } from "../../admin/connect/log-text.ts"
 
-/** A daemon that can be asked, and the ways to it, tried in this order. */
-export interface Daemon {
+/** A daemon and its transports, in order of preference. */
+export interface CollectTarget {
   readonly name: string
-  readonly ways: readonly Way[]
+  readonly ways: readonly DebugTransport[]
 }
 
-export interface Way {
+export interface DebugTransport {
   /** `debug socket /run/…`, for error texts. */
   readonly name: string
-  readonly ask: (path: string) => Promise<Answered>
+  readonly get: (path: string) => Promise<DebugResult>
 }
 
-type Answered =
+type DebugResult =
   | { readonly status: number; readonly body: string }
   /** The daemon was not reached. */
   | { readonly failure: string }
 
 const bodyLimitBytes = 32 * 1024 * 1024
-const answerWithinMs = 15_000
+const timeoutMs = 15_000
 
-/** What a daemon says of itself. Not every one knows every question. */
-const questions = {
+/** Debug paths by file name. Not every daemon serves every path. */
+const debugPaths = {
   "readyz.txt": "/readyz",
   "actors.json": "/debug/actors",
   "status.json": "/debug/status",
@@ -32,7 +32,7 @@ const questions = {
   "metrics.txt": "/metrics",
 } as const
 
-export interface DaemonAnswers {
+export interface DaemonFiles {
   readonly files: Readonly<Record<string, string>>
   readonly failures: readonly string[]
 }
@@ -44,51 +44,52 @@ const maxStatusPages = 100
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
-  way: Daemon["ways"][number],
+  transport: CollectTarget["ways"][number],
 ): Promise<readonly string[]> {
   let body = files["status.json"] ?? ""
   for (let page = 2; ; page++) {
     const next = /"continue":\s*"([^"]+)"/.exec(body)?.[1]
     if (next === undefined) return []
     const answer =
-      page > maxStatusPages ? undefined : await way.ask(`/debug/status?continue=${encodeURIComponent(next)}`)
+      page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
       return [`${name}: the status lacks the Services from ${next} on`]
     files[`status-${page}.json`] = body = answer.body
   }
 }
 
-export async function askDaemon({ name, ways }: Daemon): Promise<DaemonAnswers> {
+/** Reads all debug paths of a daemon over the first transport that works. */
+export async function collectDaemon({ name, ways }: CollectTarget): Promise<DaemonFiles> {
   const failures: string[] = []
-  for (const way of ways) {
+  for (const transport of ways) {
     const files: Record<string, string> = {}
     const gaps: string[] = []
     let reached = true
-    for (const [file, path] of Object.entries(questions)) {
-      const answered = await way.ask(path)
-      if ("failure" in answered) {
-        failures.push(`${name}: ${way.name}: ${answered.failure}`)
+    for (const [file, path] of Object.entries(debugPaths)) {
+      const result = await transport.get(path)
+      if ("failure" in result) {
+        failures.push(`${name}: ${transport.name}: ${result.failure}`)
         reached = false
         break
       }
-      // Readiness says its reason with 503; the controller has no status, and a history can be turned off.
-      if (answered.status === 200 || path === "/readyz") files[file] = answered.body
-      else if (!(answered.status === 404 && path.startsWith("/debug/")))
-        gaps.push(`${name}: ${path} by ${way.name}: HTTP ${answered.status}`)
+      // /readyz explains itself with 503. A 404 is normal for the controller's status and a disabled history.
+      if (result.status === 200 || path === "/readyz") files[file] = result.body
+      else if (!(result.status === 404 && path.startsWith("/debug/")))
+        gaps.push(`${name}: ${path} by ${transport.name}: HTTP ${result.status}`)
     }
-    if (reached) return { files, failures: [...gaps, ...(await addStatusPages(files, name, way))] }
+    if (reached) return { files, failures: [...gaps, ...(await addStatusPages(files, name, transport))] }
   }
-  return { files: {}, failures: failures.length > 0 ? failures : [`${name}: no way to ask it`] }
+  return { files: {}, failures: failures.length > 0 ? failures : [`${name}: no connection is available`] }
 }
 
-export const bySocket = (socketPath: string): Way => ({
+export const bySocket = (socketPath: string): DebugTransport => ({
   name: `debug socket ${socketPath}`,
-  ask: (path) => request({ socketPath, path }),
+  get: (path) => request({ socketPath, path }),
 })
 
-export const byPort = (host: string, port: number): Way => ({
+export const byPort = (host: string, port: number): DebugTransport => ({
   name: `${host}:${port}`,
-  ask: (path) => request({ host, port, path }),
+  get: (path) => request({ host, port, path }),
 })
 
 export const byPortForward = (
@@ -96,9 +97,9 @@ export const byPortForward = (
   namespace: string,
   pod: string,
   port: number,
-): Way => ({
+): DebugTransport => ({
   name: "port forwarding",
-  async ask(path) {
+  async get(path) {
     const forwarded = await cluster.forward({ namespace, pod, port })
     if (!forwarded.ok) return { failure: forwarded.error.message }
     const stream = forwarded.value
@@ -111,14 +112,19 @@ export const byPortForward = (
   },
 })
 
-export const byProxy = (cluster: Pick<Cluster, "open">, namespace: string, pod: string, port: number): Way => ({
+export const byProxy = (
+  cluster: Pick<Cluster, "open">,
+  namespace: string,
+  pod: string,
+  port: number,
+): DebugTransport => ({
   name: "the API server's proxy",
-  async ask(path) {
+  async get(path) {
     const opened = await cluster.open({
       verb: "get",
       path: `/api/v1/namespaces/${namespace}/pods/http:${pod}:${port}/proxy${path}`,
       resource: "pods/proxy",
-      signal: AbortSignal.timeout(answerWithinMs),
+      signal: AbortSignal.timeout(timeoutMs),
     })
     if (!opened.ok) {
       const { error } = opened
@@ -126,36 +132,36 @@ export const byProxy = (cluster: Pick<Cluster, "open">, namespace: string, pod: 
       return fromDaemon ? { status: error.status, body: `${error.message}\n` } : { failure: error.message }
     }
     try {
-      return { status: 200, body: (await tailOf(opened.value, bodyLimitBytes)).text }
+      return { status: 200, body: (await readTail(opened.value, bodyLimitBytes)).text }
     } catch {
-      return { failure: "the answer broke off" }
+      return { failure: "the response was interrupted" }
     }
   },
 })
 
-function request(options: http.RequestOptions): Promise<Answered> {
+function request(options: http.RequestOptions): Promise<DebugResult> {
   return new Promise((resolve) => {
     const failed = (error: Error) => resolve({ failure: error.message })
-    const asked = http.get(
+    const pending = http.get(
       {
-        // An agent, even of its own, would make connections by itself.
+        // An agent would open its own connection.
         ...(options.createConnection === undefined && { agent: false }),
         ...options,
         headers: { connection: "close" },
-        signal: AbortSignal.timeout(answerWithinMs),
+        signal: AbortSignal.timeout(timeoutMs),
       },
       (response) => {
-        tailOf(response, bodyLimitBytes).then(
+        readTail(response, bodyLimitBytes).then(
           ({ text, leftOutBytes }) =>
             resolve(
               leftOutBytes > 0
-                ? { failure: `an answer of more than ${bodyLimitBytes} bytes` }
+                ? { failure: `the response exceeds ${bodyLimitBytes} bytes` }
                 : { status: response.statusCode ?? 0, body: text },
             ),
           failed,
         )
       },
     )
-    asked.on("error", failed)
+    pending.on("error", failed)
   })
 }

@@ -3,7 +3,7 @@ import { describeExplanation } from "../commands/explain.ts"
 import { objectSet } from "../../admin/manifests/objects.ts"
 import { createExplainer, type ExplainOptions } from "../../admin/planning/explain.ts"
 
-/** More than people read. */
+/** Maximum number of Services to explain. */
 const limit = 200
 
 /** `troupe explain` for each Service of type LoadBalancer, those without an address first. */
@@ -34,7 +34,7 @@ export function explanations(
       if (explanation) files.push({ name: `${key}.txt`, content: `${describeExplanation(explanation)}\n` })
     }
   } catch (error) {
-    // Whatever is wrong with the cluster's objects must not cost the rest of the archive.
+    // Invalid objects must not prevent the rest of the archive.
     failures.push(`explain: ${error instanceof Error ? error.message : "failed"}`)
   }
   return { files, failures }

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import { promisify } from "node:util"
 
-/** What this host says of its network. A program that is not installed is named once; none changes anything. */
+/** Read-only commands that show this host's network state. */
 const commands: readonly (readonly [file: string, program: string, ...args: readonly string[]])[] = [
   ["addresses.json", "ip", "-j", "-d", "-s", "address", "show"],
   ["routes.json", "ip", "-j", "-4", "route", "show", "table", "all"],
@@ -30,7 +30,7 @@ const files = [
   "/proc/sys/net/ipv6/conf/all/forwarding",
 ]
 
-/** Per interface: what decides whether a host answers ARP, and takes packets that come by another way. */
+/** Per-interface sysctls that affect ARP and reverse path filtering. */
 const perInterface = ["arp_ignore", "arp_announce", "rp_filter", "accept_local", "forwarding"]
 
 export interface LocalFile {
@@ -82,7 +82,7 @@ function valueOf(path: string): string {
 
 function reasonOf(error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code
-  if (code === "ENOENT") return "not installed, or not there"
+  if (code === "ENOENT") return "not found"
   if (code === "EACCES" || code === "EPERM") return "permission denied"
   const [first] = (error instanceof Error ? error.message : String(error)).trim().split("\n").toReversed()
   return (first ?? "failed").slice(0, 300)

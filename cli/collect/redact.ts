@@ -1,26 +1,26 @@
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 
-/** Takes what is secret out of objects and texts, by where it stands. Pure. */
+/** Removes secrets from objects and texts by their position. Pure. */
 
-/** Told each secret that was taken out; `certain`: it is one by its place, where only an administrator writes; not just by its looks. */
-export type Found = (secret: string, certain: boolean) => void
+/** Called for each removed secret. `certain` is true if it came from a field for secrets that only administrators write. */
+export type SecretListener = (secret: string, certain: boolean) => void
 
 export const redacted = "<redacted>"
 
-const soundsSecret = /passw|passphrase|secret|token|credential|api[-_.]?key|private[-_.]?key|authorization/i
-/** They name where a secret is, or that there is one. */
-const namesOne = /(?:name|path|dir|file|ref|passthrough|type|id|mount|mode|ttl|expiration|expirationseconds)s?$/i
+const sensitiveName = /passw|passphrase|secret|token|credential|api[-_.]?key|private[-_.]?key|authorization/i
+/** Suffixes of fields that refer to a secret without containing it. */
+const referenceSuffix = /(?:name|path|dir|file|ref|passthrough|type|id|mount|mode|ttl|expiration|expirationseconds)s?$/i
 const flagsThatName = new Set(["webhook-secret"])
 
 const isSecretName = (name: string): boolean =>
-  soundsSecret.test(name) && !namesOne.test(name) && !flagsThatName.has(name)
+  sensitiveName.test(name) && !referenceSuffix.test(name) && !flagsThatName.has(name)
 
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
-/** In every Secret with certificates or a service account's token, and known to everybody. */
+/** Keys of Secrets whose values are public. */
 const publicKeys = new Set(["ca.crt", "tls.crt", "namespace", "username"])
 
-/** A copy of the object without its secrets and without who set which field. */
-export function redactObject(object: JsonObject, found: Found): JsonObject {
+/** Returns a copy of the object without secrets and managedFields. */
+export function redactObject(object: JsonObject, found: SecretListener): JsonObject {
   const { apiVersion, kind: _kind, metadata: _metadata, ...rest } = object
   const { managedFields: _, ...metadata } = objectAt(object, "metadata")
   const kind = textOf(object["kind"])
@@ -29,12 +29,12 @@ export function redactObject(object: JsonObject, found: Found): JsonObject {
     return isObject(walked) ? walked : {}
   }
   const { annotations } = metadata
-  const said = isObject(annotations) && { annotations: redactAnnotations(annotations, found) }
-  const whole = { apiVersion, kind, metadata: { ...metadata, ...said }, ...rest }
+  const cleaned = isObject(annotations) && { annotations: redactAnnotations(annotations, found) }
+  const whole = { apiVersion, kind, metadata: { ...metadata, ...cleaned }, ...rest }
   return kind === "Secret" ? withoutData(whole, found) : withTextsRedacted(whole, found)
 }
 
-function redactAnnotations(annotations: JsonObject, found: Found): JsonObject {
+function redactAnnotations(annotations: JsonObject, found: SecretListener): JsonObject {
   const entries = Object.entries(annotations).map(([key, value]): [string, unknown] => {
     if (key === lastApplied) return [key, redactApplied(textOf(value), found)]
     if (!isSecretName(key)) return [key, redactText(textOf(value), found)]
@@ -44,18 +44,18 @@ function redactAnnotations(annotations: JsonObject, found: Found): JsonObject {
   return Object.fromEntries(entries)
 }
 
-/** The object as somebody once applied it: with all that it then held. */
-function redactApplied(text: string, found: Found): string {
+/** Redacts kubectl's last-applied-configuration, which contains a whole object. */
+function redactApplied(text: string, found: SecretListener): string {
   try {
     const applied: unknown = JSON.parse(text)
     if (isObject(applied)) return `${JSON.stringify(redactObject(applied, found))}\n`
   } catch {
-    // Not readable, so nothing of it is kept.
+    // Unparsable text is removed completely.
   }
   return redacted
 }
 
-function withoutData(secret: JsonObject, found: Found): JsonObject {
+function withoutData(secret: JsonObject, found: SecretListener): JsonObject {
   const sized = (key: string, value: unknown, decoded: string): string => {
     const certain = !publicKeys.has(key)
     if (certain) for (const text of [decoded, textOf(value)]) found(text, true)
@@ -75,7 +75,7 @@ function withoutData(secret: JsonObject, found: Found): JsonObject {
   }
 }
 
-function withTextsRedacted(map: JsonObject, found: Found): JsonObject {
+function withTextsRedacted(map: JsonObject, found: SecretListener): JsonObject {
   const { data, binaryData } = map
   const texts = Object.entries(isObject(data) ? data : {}).map(([key, value]): [string, string] => {
     if (!isSecretName(key)) return [key, redactText(textOf(value), found)]
@@ -93,8 +93,8 @@ function withTextsRedacted(map: JsonObject, found: Found): JsonObject {
   }
 }
 
-/** Strings of fields that sound secret, environment variables and arguments that do, and what is in running text. */
-function walk(value: unknown, found: Found): unknown {
+/** Recursively redacts fields, environment variables and arguments with sensitive names, and free text. */
+function walk(value: unknown, found: SecretListener): unknown {
   if (Array.isArray(value)) return listOf(value).map((item) => walk(item, found))
   if (typeof value === "string") return redactText(value, found)
   if (!isObject(value)) return value
@@ -111,8 +111,8 @@ function walk(value: unknown, found: Found): unknown {
   return Object.fromEntries(entries)
 }
 
-/** `--some-token=…`, and `--some-token` with the next one. */
-function redactArguments(values: readonly unknown[], found: Found): readonly string[] {
+/** Redacts `--some-token=VALUE` and `--some-token VALUE`. */
+function redactArguments(values: readonly unknown[], found: SecretListener): readonly string[] {
   let next = false
   return values.map((value) => {
     const text = textOf(value)
@@ -140,11 +140,8 @@ const userInfo = /\b([a-z][a-z0-9+.-]{0,20}:\/\/[^\s/@:]{0,100}:)([^\s/@]{1,200}
 
 const tokenCharacters = /[A-Za-z0-9_.-]{15,}/g
 
-/**
- * JSON Web Tokens: `eyJ…` and one or two more parts behind dots. Written out, since a regular expression would begin anew
- * at each `eyJ` of a long text without a dot.
- */
-function redactTokens(text: string, found: Found): string {
+/** Redacts JSON Web Tokens. A regular expression would take quadratic time on a long text with many `eyJ`. */
+function redactTokens(text: string, found: SecretListener): string {
   return text.replace(tokenCharacters, (run) => {
     const parts = run.split(".")
     const kept: string[] = []
@@ -161,8 +158,8 @@ function redactTokens(text: string, found: Found): string {
   })
 }
 
-/** Running text: logs, what configuration files say, messages. */
-export function redactText(text: string, found: Found): string {
+/** Redacts keys, tokens and passwords in free text, such as logs and configuration files. */
+export function redactText(text: string, found: SecretListener): string {
   const withoutKeys = text.replace(pem, (whole) => {
     found(whole, false)
     return `-----${redacted} PRIVATE KEY-----`

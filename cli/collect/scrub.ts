@@ -1,40 +1,39 @@
-/** Values of fields that are certainly secret may be short; what only sounds secret must also look so. */
-const shortest = 6
-const longest = 8 * 1024
+/** Length limits of the secrets that are searched for. */
+const minLength = 6
+const maxLength = 8 * 1024
 const lineOfKey = 24
-/** What only sounds secret may come from anybody who may annotate a Service, and must not cost more than it is worth. */
-const longestUncertain = 512
-const mostAlike = 16
+/** Stricter limits for suspected secrets, which any tenant can put into an annotation. */
+const maxUncertainLength = 512
+const maxPerPrefix = 16
 
 /**
- * Removes every known secret from any text: as it is, within base64 at whichever offset it begins, in hexadecimal, in a
- * URL, and escaped in JSON. The second line of defence, behind what is taken out by its place. A text is read once,
- * however many secrets there are.
+ * Removes known secrets from any text, also in base64, hexadecimal, URL and JSON encoding. It backs up `redact.ts`, and
+ * scans each text once.
  */
 export class Scrubber {
-  /** By the first characters; the longest first. */
+  /** Search strings by prefix, longest first. */
   readonly #needles = new Map<string, string[]>()
-  /** Which three characters a needle may begin with: most places of a text are none. */
+  /** Hashes of the first three characters of all search strings, to skip most positions quickly. */
   readonly #beginnings = new Uint8Array(1 << 16)
   #passedOver = 0
 
-  /** Values that only sound secret and are not looked for: too many begin alike, or they are very long. */
+  /** Number of suspected secrets that the limits excluded from the search. */
   get passedOver(): number {
     return this.#passedOver
   }
 
   add(secret: string, certain: boolean): void {
     for (const one of new Set([secret, secret.trim()])) this.#addOne(one, certain)
-    // Of a key in several lines, each line.
+    // Also search for each line of a multi-line key.
     for (const line of secret.split(/\r?\n/)) if (line.length >= lineOfKey) this.#addOne(line, certain)
   }
 
   clean(text: string): string {
     const kept: string[] = []
     let from = 0
-    for (let at = 0; at + shortest <= text.length; at++) {
+    for (let at = 0; at + minLength <= text.length; at++) {
       if (this.#beginnings[hashAt(text, at)] === 0) continue
-      const candidates = this.#needles.get(text.slice(at, at + shortest))
+      const candidates = this.#needles.get(text.slice(at, at + minLength))
       const needle = candidates?.find((one) => text.startsWith(one, at))
       if (needle === undefined) continue
       kept.push(text.slice(from, at))
@@ -45,25 +44,25 @@ export class Scrubber {
   }
 
   #addOne(secret: string, certain: boolean): void {
-    if (secret.length < shortest || secret.length > longest || secret.startsWith("<redacted")) return
-    // A word like "kubernetes" under a name that sounds secret would take half of the archive along.
+    if (secret.length < minLength || secret.length > maxLength || secret.startsWith("<redacted")) return
+    // Skip plain words: removing "kubernetes" everywhere would ruin the archive.
     if (!certain && !(secret.length >= 8 && /[^a-z-]/.test(secret))) return
-    if (!certain && secret.length > longestUncertain) {
+    if (!certain && secret.length > maxUncertainLength) {
       this.#passedOver++
       return
     }
-    if (this.#needles.get(secret.slice(0, shortest))?.includes(secret)) return
+    if (this.#needles.get(secret.slice(0, minLength))?.includes(secret)) return
     const bytes = Buffer.from(secret)
     const escaped = JSON.stringify(secret).slice(1, -1)
     const plain = [secret, escaped, JSON.stringify(escaped).slice(1, -1), encodeURIComponent(secret.toWellFormed())]
-    for (const form of new Set([...plain, bytes.toString("hex"), ...base64Forms(bytes)])) this.#lookFor(form, certain)
+    for (const form of new Set([...plain, bytes.toString("hex"), ...base64Forms(bytes)])) this.#addNeedle(form, certain)
   }
 
-  #lookFor(needle: string, certain: boolean): void {
-    const beginning = needle.slice(0, shortest)
+  #addNeedle(needle: string, certain: boolean): void {
+    const beginning = needle.slice(0, minLength)
     const alike = this.#needles.get(beginning) ?? []
     if (alike.includes(needle)) return
-    if (!certain && alike.length >= mostAlike) {
+    if (!certain && alike.length >= maxPerPrefix) {
       this.#passedOver++
       return
     }
@@ -77,7 +76,7 @@ export class Scrubber {
 const hashAt = (text: string, at: number): number =>
   ((text.charCodeAt(at) * 31 + text.charCodeAt(at + 1)) * 31 + text.charCodeAt(at + 2)) & 0xffff
 
-/** Three bytes are four characters, so there are three ways in which a text can stand in base64. */
+/** Returns the base64 encodings of the bytes at each of the three possible alignments. */
 function base64Forms(bytes: Buffer): readonly string[] {
   return [0, 1, 2].flatMap((offset) => {
     const encoded = Buffer.concat([Buffer.alloc(offset), bytes])
@@ -87,6 +86,6 @@ function base64Forms(bytes: Buffer): readonly string[] {
     // The last character may hold bits of what follows.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
-    return inner.length < shortest ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]
+    return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]
   })
 }

@@ -1,6 +1,6 @@
 import type { TreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
-import { type ActorsAnswer, actorTree, killActor } from "../../admin/connect/debug-client.ts"
+import { type ActorsResponse, fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { complain, print } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
@@ -11,14 +11,14 @@ export interface ActorsOptions extends DaemonOptions {
   readonly output: Output
 }
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export const actorsCommand = (options: ActorsOptions): Promise<number> =>
   withDaemons(options, async ({ daemons, missing }) => {
-    const answers: Record<string, ActorsAnswer> = {}
+    const answers: Record<string, ActorsResponse> = {}
     const silent = [...missing]
     for (const { name, at } of daemons) {
       try {
-        answers[name] = await actorTree(at)
+        answers[name] = await fetchActorTree(at)
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         silent.push(thrown.message)
@@ -36,21 +36,21 @@ export const actorsCommand = (options: ActorsOptions): Promise<number> =>
     return silent.length > 0 ? exitCode.unknown : exitCode.fine
   })
 
-/** `PATH`, or `PROCESS:PATH` where several daemons are at hand. Gives the exit code. */
+/** Crashes the actor `PATH` or `PROCESS:PATH`, and returns the exit code. */
 export const killCommand = (target: string, options: DaemonOptions): Promise<number> =>
   withDaemons(options, async ({ daemons }) => {
     const [process, path] = target.startsWith("/") ? ["", target] : target.split(":", 2)
     const chosen = daemons.length === 1 ? daemons[0] : daemons.find(({ name }) => name === process)
     if (!chosen || path === undefined) {
       const names = daemons.map(({ name }) => name).join(", ")
-      throw new UserError(`which process? Give PROCESS:PATH with one of ${names}`)
+      throw new UserError(`Name the actor as PROCESS:PATH. Available processes: ${names}`)
     }
     await killActor(chosen.at, path)
     print(`killed ${target}`)
     return exitCode.fine
   })
 
-/** Indented as a tree; restarts, waiting messages and the last error only where there are any. */
+/** Formats an actor tree with its restarts, queued messages and last errors. */
 export function renderTree(node: TreeNode, parent = "", depth = 0): string {
   const name = node.path.slice(parent.length).replace(/^\/(?=.)/, "")
   const notes = [

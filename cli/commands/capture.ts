@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises"
 import { parseIp } from "../../protocols/ip.ts"
 import { type NodeFrame, PcapngWriter } from "../capture/pcapng-writer.ts"
 import { UsageError, UserError } from "../../common/user-error.ts"
-import { capture, speakerStatus } from "../../admin/connect/debug-client.ts"
+import { fetchCapture, fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { complain, reasonOf } from "../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
@@ -19,13 +19,13 @@ export interface CaptureOptions extends DaemonOptions, ServiceScope {
   readonly packets: string
 }
 
-const askEveryMs = 500
+const pollIntervalMs = 500
 /** On a busy node the first answer may take long. */
-const patienceMs = 20_000
+const responseTimeoutMs = 20_000
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export async function captureCommand(target: Target, options: CaptureOptions): Promise<number> {
-  const mostPackets = positive("--packets", options.packets)
+  const maxPackets = positive("--packets", options.packets)
   const seconds = options.seconds === undefined ? Number.POSITIVE_INFINITY : positive("--seconds", options.seconds)
   const write = writeTo(options.write)
   return withDaemons(options, async ({ daemons, missing }) => {
@@ -38,56 +38,56 @@ export async function captureCommand(target: Target, options: CaptureOptions): P
     const problems = new Map<string, string>()
     const endMs = performance.now() + seconds * 1000
     let [packets, dropped] = [0, 0]
-    let heardMs = performance.now()
-    while (!stopped.signal.aborted && packets < mostPackets) {
+    let lastResponseMs = performance.now()
+    while (!stopped.signal.aborted && packets < maxPackets) {
       const isLast = performance.now() >= endMs
       const refusing = new Set<string>()
       const frames: NodeFrame[] = []
       await Promise.all(
         speakers.map(async ({ name: node, at }) => {
           try {
-            const said = await capture(at, id, address)
-            dropped += said.dropped
-            heardMs = performance.now()
-            if (said.problem === undefined) problems.delete(node)
-            else note(problems, node, said.problem)
-            if (said.interfaces === 0) refusing.add(node)
-            for (const frame of said.frames) frames.push({ node, ...frame })
+            const response = await fetchCapture(at, id, address)
+            dropped += response.dropped
+            lastResponseMs = performance.now()
+            if (response.problem === undefined) problems.delete(node)
+            else note(problems, node, response.problem)
+            if (response.interfaces === 0) refusing.add(node)
+            for (const frame of response.frames) frames.push({ node, ...frame })
           } catch (thrown) {
             if (!(thrown instanceof UserError)) throw thrown
             note(problems, node, thrown.message)
           }
         }),
       )
-      file.add(frames.slice(0, mostPackets - packets))
+      file.add(frames.slice(0, maxPackets - packets))
       packets += frames.length
-      if (isLast || refusing.size === speakers.length || performance.now() - heardMs > patienceMs) break
-      await setTimeout(Math.max(0, Math.min(askEveryMs, endMs - performance.now())), undefined, {
+      if (isLast || refusing.size === speakers.length || performance.now() - lastResponseMs > responseTimeoutMs) break
+      await setTimeout(Math.max(0, Math.min(pollIntervalMs, endMs - performance.now())), undefined, {
         signal: stopped.signal,
       }).catch(() => undefined)
     }
-    const lost = dropped === 0 ? "" : `, and ${dropped} more found no room`
-    complain(`${Math.min(packets, mostPackets)} packets from ${speakers.length - problems.size} nodes${lost}`)
+    const lost = dropped === 0 ? "" : `, and ${dropped} more were dropped`
+    complain(`${Math.min(packets, maxPackets)} packets from ${speakers.length - problems.size} nodes${lost}`)
     for (const one of missing) complain(`troupe: ${one}`)
     return problems.size + missing.length > 0 ? exitCode.unknown : exitCode.fine
   })
 }
 
-/** Each is said once. */
+/** Prints a node's problem, unless it is the same as before. */
 function note(problems: Map<string, string>, node: string, problem: string): void {
   if (problems.get(node) !== problem) complain(`troupe: ${node}: ${problem}`)
   problems.set(node, problem)
 }
 
 function positive(option: string, text: string): number {
-  if (!/^[1-9]\d{0,8}$/.test(text)) throw new UserError(`${option} ${text}: give a whole number from 1`)
+  if (!/^[1-9]\d{0,8}$/.test(text)) throw new UserError(`${option} ${text}: expected a positive integer`)
   return Number(text)
 }
 
 /** The file is opened when the first bytes arrive. So an older file stays if the capture cannot begin. */
 function writeTo(file: string | undefined): (bytes: Uint8Array) => void {
   if (file === undefined && process.stdout.isTTY)
-    throw new UserError("this is no text: give -w FILE, or pipe it into `tcpdump -r -` or `wireshark -k -i -`")
+    throw new UserError("The output is binary. Use -w FILE, or pipe it into `tcpdump -r -` or `wireshark -k -i -`")
   if (file === undefined || file === "-") return (bytes) => void process.stdout.write(bytes)
   let descriptor: number | undefined
   return (bytes) => {
@@ -102,12 +102,14 @@ function writeTo(file: string | undefined): (bytes: Uint8Array) => void {
 
 function chosen(daemons: readonly Daemon[], nodes: string | undefined): readonly Daemon[] {
   const speakers = daemons.filter(({ component }) => component !== "controller")
-  if (speakers.length === 0) throw new UserError("there is no speaker")
+  if (speakers.length === 0) throw new UserError("No speaker found.")
   if (nodes === undefined) return speakers
   const names = nodes.split(",")
   const unknown = names.find((name) => !speakers.some((speaker) => speaker.name === name))
   if (unknown !== undefined)
-    throw new UserError(`--nodes ${unknown}: no speaker there; there is ${speakers.map(({ name }) => name).join(", ")}`)
+    throw new UserError(
+      `--nodes ${unknown}: no speaker runs on this node. Available: ${speakers.map(({ name }) => name).join(", ")}`,
+    )
   return speakers.filter(({ name }) => names.includes(name))
 }
 
@@ -129,10 +131,10 @@ async function addressOf(
   return first
 }
 
-/** As the first speaker that has a session with it knows it. */
+/** Returns the peer's address from the first speaker that has a session with it. */
 async function addressOfPeer(name: string, speakers: readonly Daemon[]): Promise<string | undefined> {
   for (const { at } of speakers) {
-    const status = await speakerStatus(at).catch(() => null)
+    const status = await fetchSpeakerStatus(at).catch(() => null)
     const session = status?.sessions.find((one) => one.name === name)
     const address = session && parseIp(session.transport.remote.address)
     if (address !== undefined) return address

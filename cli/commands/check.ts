@@ -1,7 +1,7 @@
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { type Collection, configMaps, namespaces, nodes } from "../../kubernetes/client/collections.ts"
 import { objectAt, textOf } from "../../kubernetes/client/json.ts"
-import { beforeInstall } from "../check/before-install.ts"
+import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { list } from "../../admin/manifests/cluster.ts"
@@ -33,7 +33,7 @@ const wanted: readonly Collection[] = [
   { ...configMaps("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
 ]
 
-/** What an installation writes, besides what everybody may who can install anything. */
+/** Resources that an installation creates and that need elevated rights. */
 const created = [
   ["", "namespaces"],
   ["apps", "daemonsets"],
@@ -42,7 +42,7 @@ const created = [
   ["admissionregistration.k8s.io", "validatingwebhookconfigurations"],
 ] as const
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export function checkCommand(options: CheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const [version, lists, denied] = await Promise.all([
@@ -57,7 +57,7 @@ export function checkCommand(options: CheckOptions): Promise<number> {
     })
     const { major, minor } = objectAt(version.value)
     const findings = [
-      ...beforeInstall({
+      ...checkBeforeInstall({
         objects,
         version: { major: Number.parseInt(textOf(major), 10), minor: Number.parseInt(textOf(minor), 10) },
         forbidden: created.flatMap(([, resource], i) => (denied[i] === true ? [`create ${resource}`] : [])),
@@ -70,7 +70,7 @@ export function checkCommand(options: CheckOptions): Promise<number> {
   })
 }
 
-/** A server that does not answer the question is no denial. */
+/** Returns true only if a SelfSubjectAccessReview explicitly denies the right. */
 async function isDenied(cluster: Cluster, group: string, resource: string): Promise<boolean> {
   const answer = await cluster.request({
     verb: "create",

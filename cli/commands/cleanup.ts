@@ -15,7 +15,7 @@ export interface CleanupOptions extends ClusterOptions {
   readonly yes?: boolean
 }
 
-/** Something of ours in the cluster, and the request that takes it away. */
+/** An object, condition or taint of Troupe, with the request that removes it. */
 interface Leftover {
   readonly what: string
   readonly removal: ApiRequest
@@ -26,7 +26,7 @@ const leaseName = "troupe-controller"
 /** A leader renews its Lease every few seconds, and empties it when it stops. */
 const staleMs = 60_000
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export function cleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const left = await leftovers(cluster, options.troupeNamespace)
@@ -116,7 +116,7 @@ function conditionsOf(service: JsonObject): readonly Leftover[] {
         path: `/api/v1/namespaces/${textOf(namespace)}/services/${textOf(name)}/status`,
         resource: "services/status",
         contentType: "application/merge-patch+json",
-        // Refused if somebody has written the status since.
+        // The resourceVersion protects concurrent changes.
         body: { metadata: { resourceVersion }, status: { conditions: all.filter((one) => !ours.includes(one)) } },
       },
     },

@@ -10,19 +10,19 @@ import { labDirectory } from "../../admin/connect/local-labs.ts"
 import { plural } from "../../diagnosis/words.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Archive, startArchive } from "../collect/archive.ts"
-import { askDaemon, byPort, byPortForward, byProxy, bySocket, type Daemon } from "../collect/daemons.ts"
+import { collectDaemon, byPort, byPortForward, byProxy, bySocket, type CollectTarget } from "../collect/daemons.ts"
 import { explanations } from "../collect/explanations.ts"
 import { localFiles } from "../collect/local.ts"
-import { tailOf, withNote } from "../../admin/connect/log-text.ts"
-import { type OurPod, ourPods, readLog } from "../../admin/connect/pods.ts"
+import { readTail, withTruncationNote } from "../../admin/connect/log-text.ts"
+import { type DaemonPod, selectDaemonPods, readLog } from "../../admin/connect/pods.ts"
 import { redactObject, redactText } from "../collect/redact.ts"
 import { Scrubber } from "../collect/scrub.ts"
-import { wantedObjects } from "../collect/what.ts"
+import { archivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { list } from "../../admin/manifests/cluster.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 import { complain, reasonOf } from "../../common/output.ts"
-import { type ClusterOptions, type Place, placeOf } from "../../admin/connect/cluster.ts"
+import { type ClusterOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
 
 export interface CollectOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -34,7 +34,7 @@ export interface CollectOptions extends ClusterOptions {
   readonly local?: boolean
 }
 
-interface Collecting {
+interface CollectContext {
   readonly archive: Archive
   readonly scrubber: Scrubber
   readonly errors: string[]
@@ -43,14 +43,14 @@ interface Collecting {
   readonly logLimitBytes: number
 }
 
-/** Gives the exit code: 0 when there is an archive, whatever could not be had for it. */
+/** Writes the archive and returns the exit code. Missing parts do not fail the command. */
 export async function collectCommand(options: CollectOptions): Promise<number> {
   const sinceSeconds = secondsOf(options.since)
   const logLimitBytes = mebibytes("--max-log-size", options.maxLogSize)
   const limitBytes = mebibytes("--max-size", options.maxSize)
   const now = new Date()
   const directory = `troupe-collect-${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`
-  const place = await placeOf(options)
+  const place = await selectCluster(options)
   const lab = place.lab === undefined ? undefined : labDirectory(place.lab)
   const cluster = await clusterOf(options, place)
   const toStdout = options.out === "-"
@@ -61,7 +61,7 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
   const errors = cluster.ok ? [] : [`the cluster: ${cluster.error}`]
   const collecting = { archive, scrubber: new Scrubber(), errors, namespace, sinceSeconds, logLimitBytes }
   try {
-    await everything(collecting, options, lab, cluster.ok ? cluster.value : undefined, now)
+    await collectAll(collecting, options, lab, cluster.ok ? cluster.value : undefined, now)
     await archive.finish()
   } catch (error) {
     if (!toStdout) discard(file)
@@ -77,13 +77,13 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
   return 0
 }
 
-/** Half an archive helps nobody, and fills a disk that may be full already. */
+/** Removes an incomplete archive. */
 function discard(file: string): void {
   if (fs.statSync(file, { throwIfNoEntry: false })?.isFile()) fs.rmSync(file)
 }
 
-async function everything(
-  collecting: Collecting,
+async function collectAll(
+  collecting: CollectContext,
   options: CollectOptions,
   lab: string | undefined,
   connection: Cluster | undefined,
@@ -92,10 +92,10 @@ async function everything(
   const { namespace } = collecting
   const version = await connection?.request({ verb: "get", path: "/version", resource: "version" })
   if (version && !version.ok) collecting.errors.push(`the cluster: ${version.error.message}`)
-  // An API server that says no to this may answer the rest; one that is not there will not.
+  // Continue if the API server refused this request, but not if it is unreachable.
   const cluster = version?.ok || version?.error.kind === "refused" ? connection : undefined
   const lists = cluster ? await readObjects(cluster, collecting) : []
-  // All of them before anything is written: what one object holds as a secret may stand in another one that comes first.
+  // Redact all objects before writing any, since a secret of a later object may appear in an earlier one.
   const redacted = lists.map(({ file, objects }) => ({
     file,
     objects: objects.map((object) => redactObject(object, noting(collecting))),
@@ -108,7 +108,7 @@ async function everything(
   for (const { file, objects } of redacted) await addObjects(collecting, file, objects)
   const all = lists.flatMap(({ objects }) => objects)
   if (all.length > 0) await addExplanations(collecting, all)
-  const pods = ourPods(lists.find(({ file }) => file === "pods")?.objects ?? [])
+  const pods = selectDaemonPods(lists.find(({ file }) => file === "pods")?.objects ?? [])
   if (cluster && lab === undefined) for (const pod of pods) await addLogs(collecting, cluster, pod)
   if (lab !== undefined) await addLabLogs(collecting, lab)
   const daemons = [
@@ -123,16 +123,16 @@ async function everything(
   for (const name of archive.counts().leftOut) errors.push(`${name}: left out, the archive has reached --max-size`)
   const { passedOver } = collecting.scrubber
   if (passedOver > 0)
-    errors.push(`${passedOver} values that look secret are taken out where they stand, and not looked for elsewhere`)
+    errors.push(`${passedOver} possible secrets were redacted in place, but not searched for in other files`)
   if (errors.length > 0) await archive.addLast("errors.txt", collecting.scrubber.clean(`${errors.join("\n")}\n`))
 }
 
-/** Nothing is written but by this: known secrets are nowhere in it. */
-async function add({ archive, scrubber }: Collecting, name: string, content: string): Promise<void> {
+/** Adds a file after removing all known secrets from it. */
+async function add({ archive, scrubber }: CollectContext, name: string, content: string): Promise<void> {
   await archive.add(safe(name), scrubber.clean(content))
 }
 
-/** Names of objects in paths: they hold no slash, but whoever sent them may not be an API server. */
+/** Sanitizes a path, because object names from the server are untrusted. */
 const safe = (name: string): string =>
   name
     .split("/")
@@ -140,7 +140,7 @@ const safe = (name: string): string =>
     .join("/")
 
 function about(
-  { namespace }: Collecting,
+  { namespace }: CollectContext,
   options: CollectOptions,
   cluster: Cluster | undefined,
   kubernetes: unknown,
@@ -169,9 +169,9 @@ interface ObjectsOfFile {
   readonly objects: readonly JsonObject[]
 }
 
-async function readObjects(cluster: Cluster, { namespace, errors }: Collecting): Promise<readonly ObjectsOfFile[]> {
+async function readObjects(cluster: Cluster, { namespace, errors }: CollectContext): Promise<readonly ObjectsOfFile[]> {
   const lists: ObjectsOfFile[] = []
-  for (const wanted of wantedObjects(namespace)) {
+  for (const wanted of archivedCollections(namespace)) {
     const found = await list(cluster, wanted, true)
     if ("failure" in found) errors.push(`objects/${wanted.file}: ${found.failure}`)
     else if (found.objects.length > 0) lists.push({ file: wanted.file, objects: found.objects })
@@ -179,10 +179,10 @@ async function readObjects(cluster: Cluster, { namespace, errors }: Collecting):
   return lists
 }
 
-// YAML is what people read; ten thousand objects of it would take seconds to write.
+// YAML is easier to read, but too slow to write for large lists.
 const yamlUpTo = 500
 
-async function addObjects(collecting: Collecting, file: string, items: readonly JsonObject[]): Promise<void> {
+async function addObjects(collecting: CollectContext, file: string, items: readonly JsonObject[]): Promise<void> {
   if (items.length <= yamlUpTo) {
     const list = { apiVersion: "v1", kind: "List", items }
     await add(collecting, `objects/${file}.yaml`, stringify(list, { lineWidth: 0, aliasDuplicateObjects: false }))
@@ -192,14 +192,14 @@ async function addObjects(collecting: Collecting, file: string, items: readonly 
   }
 }
 
-async function addExplanations(collecting: Collecting, all: readonly JsonObject[]): Promise<void> {
-  const { namespace: home } = collecting
-  const made = explanations(all, { installNamespace: home, loadBalancerClass: loadBalancerClassIn(all, home) })
+async function addExplanations(collecting: CollectContext, all: readonly JsonObject[]): Promise<void> {
+  const { namespace: installNamespace } = collecting
+  const made = explanations(all, { installNamespace, loadBalancerClass: loadBalancerClassIn(all, installNamespace) })
   for (const { name, content } of made.files) await add(collecting, `explain/${name}`, content)
   collecting.errors.push(...made.failures)
 }
 
-async function addLogs(collecting: Collecting, cluster: Cluster, pod: OurPod): Promise<void> {
+async function addLogs(collecting: CollectContext, cluster: Cluster, pod: DaemonPod): Promise<void> {
   const { namespace, sinceSeconds, logLimitBytes: limitBytes, errors } = collecting
   for (const container of pod.containers) {
     for (const previous of pod.restarted.has(container) ? [false, true] : [false]) {
@@ -211,20 +211,20 @@ async function addLogs(collecting: Collecting, cluster: Cluster, pod: OurPod): P
   }
 }
 
-async function addLabLogs(collecting: Collecting, directory: string): Promise<void> {
+async function addLabLogs(collecting: CollectContext, directory: string): Promise<void> {
   for (const file of filesIn(directory, ".log")) {
-    const tail = await tailOf(fs.createReadStream(`${directory}/${file}`), collecting.logLimitBytes)
-    await add(collecting, `pods/${file}`, redactedText(collecting, withNote(tail)))
+    const tail = await readTail(fs.createReadStream(`${directory}/${file}`), collecting.logLimitBytes)
+    await add(collecting, `pods/${file}`, redactedText(collecting, withTruncationNote(tail)))
   }
 }
 
-const redactedText = (collecting: Collecting, text: string): string => redactText(text, noting(collecting))
+const redactedText = (collecting: CollectContext, text: string): string => redactText(text, noting(collecting))
 const noting =
-  ({ scrubber }: Collecting) =>
+  ({ scrubber }: CollectContext) =>
   (secret: string, certain: boolean): void =>
     scrubber.add(secret, certain)
 
-function labDaemons({ errors }: Collecting, directory: string): readonly Daemon[] {
+function labDaemons({ errors }: CollectContext, directory: string): readonly CollectTarget[] {
   const sockets = filesIn(directory, ".debug.sock")
   if (sockets.length === 0) errors.push(`daemons: no lab runs in ${directory}`)
   return sockets.map((file) => ({ name: nameOf(file), ways: [bySocket(`${directory}/${file}`)] }))
@@ -246,7 +246,7 @@ function filesIn(directory: string, ending: string): readonly string[] {
 /** The speaker's health port is on the node's loopback: only port forwarding gets there. */
 const daemonOf =
   (cluster: Cluster, namespace: string) =>
-  ({ name, component, healthPort }: OurPod): Daemon => ({
+  ({ name, component, healthPort }: DaemonPod): CollectTarget => ({
     name,
     ways: [
       byPortForward(cluster, namespace, name, healthPort),
@@ -254,28 +254,28 @@ const daemonOf =
     ],
   })
 
-async function addDaemon(collecting: Collecting, daemon: Daemon): Promise<void> {
-  const { files, failures } = await askDaemon(daemon)
+async function addDaemon(collecting: CollectContext, daemon: CollectTarget): Promise<void> {
+  const { files, failures } = await collectDaemon(daemon)
   for (const [file, content] of Object.entries(files))
     await add(collecting, `daemons/${daemon.name}/${file}`, redactedText(collecting, content))
   collecting.errors.push(...failures.map((failure) => `daemons/${failure}`))
 }
 
-async function addLocal(collecting: Collecting): Promise<void> {
+async function addLocal(collecting: CollectContext): Promise<void> {
   for await (const { file, content, failure } of localFiles(collecting.logLimitBytes)) {
     if (content !== undefined) await add(collecting, `local/${file}`, content)
     if (failure !== undefined) collecting.errors.push(`local/${file}: ${failure}`)
   }
 }
 
-async function clusterOf(options: CollectOptions, { kubeconfig, context }: Place) {
+async function clusterOf(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
   const cluster = await loadCluster(omitUndefined({ kubeconfig, ...(context && { context }) }))
-  // Without a cluster there is something to collect only where a daemon or this host is asked.
+  // Without a cluster, only --socket and --local give something to collect.
   if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
   return cluster
 }
 
-/** For its owner alone: it names what is in a network. */
+/** Creates the file with mode 0600, because it describes the user's network. */
 function opened(file: string): Promise<fs.WriteStream> {
   const stream = fs.createWriteStream(file, { mode: 0o600 })
   return new Promise((resolve, reject) => {
@@ -287,12 +287,12 @@ function opened(file: string): Promise<fs.WriteStream> {
 function secondsOf(since: string | undefined): number | undefined {
   if (since === undefined) return undefined
   const ms = parseDurationMs(since)
-  if (ms === undefined || ms < 1000) throw new UserError(`--since ${since}: give a duration such as 90m or 24h`)
+  if (ms === undefined || ms < 1000) throw new UserError(`--since ${since}: expected a duration such as 90m or 24h`)
   return Math.floor(ms / 1000)
 }
 
 function mebibytes(flag: string, text: string): number {
   const number = Number(text)
-  if (!(number > 0 && number <= 100_000)) throw new UserError(`${flag} ${text}: give a number of MiB`)
+  if (!(number > 0 && number <= 100_000)) throw new UserError(`${flag} ${text}: expected a number of MiB`)
   return Math.floor(number * 1024 * 1024)
 }

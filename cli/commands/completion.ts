@@ -2,7 +2,7 @@ import { UsageError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 
-/** Each asks `troupe __complete`, and offers files where that has nothing to say. */
+/** Each script calls `troupe __complete`, and falls back to file names. */
 const scripts: Readonly<Record<string, string>> = {
   bash: `_troupe() {
   local IFS=$'\\n'
@@ -19,7 +19,7 @@ compdef _troupe troupe`,
   fish: "complete -c troupe -a '(troupe __complete (commandline -opc)[2..] (commandline -ct) 2>/dev/null)'",
 }
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export function completionCommand(shell: string): number {
   const script = Object.hasOwn(scripts, shell) ? scripts[shell] : undefined
   if (script === undefined)

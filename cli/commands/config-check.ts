@@ -20,23 +20,29 @@ export interface ConfigCheckOptions extends ClusterOptions {
   readonly output: Output
 }
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export async function configCheckCommand(options: ConfigCheckOptions): Promise<number> {
   const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
   const parsed = await loadManifests(filename, recursive)
   const { unrendered, namespace: ofFiles = defaultTroupeNamespace } = parsed
-  // Without a file the cluster's resources are checked; with both, what the cluster would have after an apply.
-  const asked = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
-  const home = options.troupeNamespace ?? (asked ? await findTroupeNamespace(options, ofFiles) : ofFiles)
-  const cluster = asked
-    ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, home, "configuration")
+  // Without files, check the cluster. With files and a named cluster, check the result of applying them.
+  const usesCluster = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
+  const installNamespace =
+    options.troupeNamespace ?? (usesCluster ? await findTroupeNamespace(options, ofFiles) : ofFiles)
+  const cluster = usesCluster
+    ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
     : undefined
-  const written = new Set(parsed.manifests.map(({ object }) => keyOfId(idOf(object, home))))
+  const written = new Set(parsed.manifests.map(({ object }) => keyOfId(idOf(object, installNamespace))))
   const present: readonly Checked[] = (cluster?.objects ?? [])
-    .filter((object) => !written.has(keyOfId(idOf(object, home))))
+    .filter((object) => !written.has(keyOfId(idOf(object, installNamespace))))
     .map((object) => ({ object, lineOf: () => 1 }))
   const complete = cluster !== undefined && cluster.warnings.length === 0
-  const report = checkManifests([...present, ...parsed.manifests], parsed.faults, { mode, home, complete, unrendered })
+  const report = checkManifests([...present, ...parsed.manifests], parsed.faults, {
+    mode,
+    home: installNamespace,
+    complete,
+    unrendered,
+  })
   const warnings: readonly Finding[] = (cluster?.warnings ?? []).map((text) => ({ severity: "warning", text }))
   const whole = { ...report, findings: [...warnings, ...report.findings] }
   const checked =
@@ -45,7 +51,7 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
     for (const one of whole.findings) complain(describeFinding(one))
     throw new UserError(
       filename.length === 0
-        ? `the cluster has no ${metallbGroup} resource in namespace ${home}: nothing was checked. Use --troupe-namespace for another namespace.`
+        ? `the cluster has no ${metallbGroup} resource in namespace ${installNamespace}: nothing was checked. Use --troupe-namespace for another namespace.`
         : `no ${metallbGroup} resource in ${filename.join(", ")}${kindsIn(parsed.manifests)}: nothing was checked`,
     )
   }
@@ -54,7 +60,7 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
   return report.valid ? exitCode.fine : exitCode.wrong
 }
 
-/** What is there instead, so that the wrong file is noticed. */
+/** Lists the kinds that the files contain, to reveal a wrong file. */
 function kindsIn(manifests: readonly Manifest[]): string {
   const kinds = [...new Set(manifests.map(({ object }) => textOf(object["kind"])))].sort()
   const more = kinds.length > 5 ? ", …" : ""

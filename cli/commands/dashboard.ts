@@ -14,12 +14,12 @@ export interface DashboardOptions extends ClusterOptions {
 export async function dashboardCommand(options: DashboardOptions): Promise<number> {
   const port = Number(options.port)
   if (!Number.isInteger(port) || port < 0 || port > 65_535)
-    throw new UserError(`--port ${options.port}: give 0 to 65535`)
+    throw new UserError(`--port ${options.port}: expected a port from 0 to 65535`)
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
   await runDashboard(
     { ...options, port },
-    (address) => print(`${address}\nopen it in a browser; Ctrl-C ends it`),
+    (address) => print(`${address}\nOpen this URL in a browser. Press Ctrl-C to stop.`),
     stopped.signal,
   )
   return exitCode.fine

@@ -5,9 +5,9 @@ import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { summarize } from "../../diagnosis/summary.ts"
 import { isStructured, printStructured } from "../output.ts"
 import type { Output } from "../connect-options.ts"
-import { timeoutMsOf, untilFine, type Waiting } from "../waiting.ts"
+import { timeoutMsOf, repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
-export interface DiagnoseOptions extends DiagnoseRequest, Partial<Waiting> {
+export interface DiagnoseOptions extends DiagnoseRequest, Partial<WaitOptions> {
   readonly verbose?: boolean
   readonly output: Output
 }
@@ -25,7 +25,7 @@ export async function diagnoseCommand(name: string | undefined, options: Diagnos
     found = later.map((one) => (signal.aborted && one.state === "unknown" ? (earlier.get(one.service) ?? one) : one))
     return summarize(found.flatMap(({ checks }) => checks))
   }
-  const { exitCode } = await untilFine(
+  const { exitCode } = await repeatUntilOk(
     { ...options, timeout: timeout ?? "5m" },
     attempt,
     ({ state }) => state === "works" || (options.probe === false && state === "unknown"),

@@ -5,7 +5,10 @@ import { UserError } from "../../common/user-error.ts"
 
 const tries = 5
 
-/** Gives the node the taint that drains it, or takes it away. Other taints stay as they are. */
+/**
+ * Adds or removes the drain taint, and keeps other taints.
+ * @throws {UserError} if the Node cannot be read or patched.
+ */
 export async function taintForDrain(cluster: Pick<Cluster, "request">, node: string, drained: boolean): Promise<void> {
   const at = { path: `/api/v1/nodes/${node}`, resource: "nodes" }
   for (let left = tries; ; left--) {
@@ -20,7 +23,7 @@ export async function taintForDrain(cluster: Pick<Cluster, "request">, node: str
       ...at,
       contentType: "application/merge-patch+json",
       body: {
-        // Whoever else writes taints at this moment is not overwritten.
+        // The resourceVersion protects concurrent changes.
         metadata: { resourceVersion },
         spec: { taints: drained ? [...others, { key: drainTaint, effect: "NoSchedule" }] : others },
       },

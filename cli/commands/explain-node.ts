@@ -1,6 +1,6 @@
 import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
 import { UserError } from "../../common/user-error.ts"
-import { deadNodes } from "../../admin/connect/debug-client.ts"
+import { fetchDeadNodes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
@@ -11,19 +11,19 @@ export interface ExplainNodeOptions extends DaemonOptions {
   readonly output: Output
 }
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export async function explainNodeCommand(name: string, options: ExplainNodeOptions): Promise<number> {
   const status = await withDaemons(options, async ({ daemons }) => {
     const controllers = daemons.filter(({ component }) => component === "controller")
-    if (controllers.length === 0) throw new UserError("no controller runs, and the controller is who decides")
+    if (controllers.length === 0) throw new UserError("No controller is running.")
     for (const { at } of controllers) {
-      const answer = await deadNodes(at, name)
+      const answer = await fetchDeadNodes(at, name)
       if (answer !== null) return answer
     }
-    throw new UserError("no controller answers in time")
+    throw new UserError("No controller responded in time.")
   })
   const node = status.nodes.find((one) => one.node === name)
-  if (node === undefined) throw new UserError(`there is no Node ${name}`)
+  if (node === undefined) throw new UserError(`Node ${name} not found.`)
   if (isStructured(options.output)) printStructured(options.output, node)
   else print(describeNode(node, status.fences))
   return node.dead ? exitCode.wrong : exitCode.fine
@@ -34,6 +34,6 @@ function describeNode({ node, dead, because }: DeadNodesStatus["nodes"][number],
   if (!dead) return `${node} does not count as dead: ${why}`
   const then = fences
     ? "Its Pods get no requests from Services until it answers again."
-    : "Its Pods get requests until Kubernetes finds out, some 40 s after the death. --dead-node-endpoints=fence ends that at once."
+    : "Its Pods get requests until Kubernetes detects the failure, after about 40 s. --dead-node-endpoints=fence removes them at once."
   return `${node} counts as dead${why === "" ? "" : `: ${why}`}\n${then}`
 }

@@ -2,7 +2,7 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { diagnose } from "../../diagnosis/judge.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import { speakerStatus } from "../../admin/connect/debug-client.ts"
+import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { type Gathered, knowledgeOf } from "../../admin/diagnose/knowledge.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
@@ -10,11 +10,11 @@ import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.t
 import { saidCollections } from "../../admin/manifests/said.ts"
 import { explainService, type Explanation } from "../../admin/planning/explain.ts"
 import { collectLiveState } from "../../admin/planning/live-state.ts"
-import { placeOf } from "../../admin/connect/cluster.ts"
+import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceScope, selectServices, serviceKeyOf } from "../../admin/connect/select-services.ts"
 import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
-import { type Present, presentObjects, type StateOptions } from "./plan.ts"
+import { type CurrentObjects, readCurrentObjects, type StateOptions } from "./plan.ts"
 import { isStructured, printStructured } from "../output.ts"
 
 export interface ExplainCommandOptions extends StateOptions, ServiceScope {
@@ -24,8 +24,8 @@ export interface ExplainCommandOptions extends StateOptions, ServiceScope {
   readonly output: Output
 }
 
-/** What one speaker says of itself. */
-interface Live {
+/** One speaker's reported state for the Service. */
+interface SpeakerReport {
   readonly node: string
   readonly layer2: boolean
   readonly bgp: boolean
@@ -35,31 +35,35 @@ interface Live {
 
 /** Explains the Services that the name and the options select. Returns the exit code. */
 export async function explainServiceCommand(name: string | undefined, options: ExplainCommandOptions): Promise<number> {
-  const { troupeNamespace: home, output } = options
-  const present = await presentObjects(options, home, saidCollections(home))
+  const { troupeNamespace: installNamespace, output } = options
+  const present = await readCurrentObjects(options, installNamespace, saidCollections(installNamespace))
   const keys = selectServices(present.objects.values(), name, options, present.namespace).map(serviceKeyOf)
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
-  const all: Whole[] = []
+  const all: FullExplanation[] = []
   for (const key of keys) all.push(await explainOne(key, present, options))
   if (isStructured(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
   else print(all.map(describeExplanation).join("\n\n"))
   return all.every(isServed) ? exitCode.fine : exitCode.wrong
 }
 
-async function explainOne(key: string, { objects, warnings }: Present, options: ExplainCommandOptions): Promise<Whole> {
-  const { troupeNamespace: home } = options
-  const asked = await askSpeakers(options, key)
-  const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), home)
-  const statuses = asked.flatMap((one) => ("status" in one ? [one.status] : []))
-  const told = collectLiveState(statuses)
+async function explainOne(
+  key: string,
+  { objects, warnings }: CurrentObjects,
+  options: ExplainCommandOptions,
+): Promise<FullExplanation> {
+  const { troupeNamespace: installNamespace } = options
+  const responses = await querySpeakers(options, key)
+  const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), installNamespace)
+  const statuses = responses.flatMap((one) => ("status" in one ? [one.status] : []))
+  const reported = collectLiveState(statuses)
   const explanation = explainService(
     objects,
     key,
-    omitUndefined({ installNamespace: home, loadBalancerClass, live: told }),
+    omitUndefined({ installNamespace, loadBalancerClass, live: reported }),
   )
-  if (explanation === undefined) throw new UserError(`there is no Service ${key}`)
-  const live = asked.map((one) => ("status" in one ? liveOf(one.status, key) : one))
-  const problem = problemWith(key, { objects, home, loadBalancerClass, statuses })
+  if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
+  const live = responses.map((one) => ("status" in one ? liveOf(one.status, key) : one))
+  const problem = problemWith(key, { objects, home: installNamespace, loadBalancerClass, statuses })
   return omitUndefined({
     problem,
     ...explanation,
@@ -68,7 +72,7 @@ async function explainOne(key: string, { objects, warnings }: Present, options: 
   })
 }
 
-/** What `troupe diagnose` would say first, as far as it needs no look at the network. */
+/** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
 function problemWith(key: string, gathered: Pick<Gathered, "objects" | "home" | "loadBalancerClass" | "statuses">) {
   const knowledge = knowledgeOf({ ...gathered, controller: "not-known", silent: new Map(), nowMs: Date.now() })
   const known = knowledge.about(key)
@@ -76,60 +80,71 @@ function problemWith(key: string, gathered: Pick<Gathered, "objects" | "home" | 
   return found?.state === "broken" ? found.line : undefined
 }
 
-/** It has what it asks for: an address that somebody announces, or none because it wants none of ours. */
+/** Returns true if the Service is announced, or needs no address from Troupe. */
 function isServed({ allocation, announcements }: Explanation): boolean {
   if (allocation.state === "waiting") return false
   const announced = announcements.layer2 !== undefined || announcements.nodes.some(({ bgp }) => bgp.announces)
   return allocation.state !== "assigned" || announced
 }
 
-/** Those with the sockets that are named, and those of a lab. */
-async function askSpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
+/** Queries the speakers of --socket and of a lab. */
+async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
   const named = socket.map((path): Daemon => ({ name: path, at: path }))
-  const { lab } = state === undefined ? await placeOf(options) : {}
+  const { lab } = state === undefined ? await selectCluster(options) : {}
   const ofLab = lab === undefined ? [] : await withDaemons({ lab }, async ({ daemons }) => daemons)
   const speakers = [...named, ...ofLab.filter(({ component }) => component === "speaker")]
-  return Promise.all(speakers.map((speaker) => ask(speaker, service)))
+  return Promise.all(speakers.map((speaker) => querySpeaker(speaker, service)))
 }
 
-type Answer = { readonly status: SpeakerStatus } | Silent
+type Answer = { readonly status: SpeakerStatus } | SpeakerError
 
-interface Silent {
+interface SpeakerError {
   readonly speaker: string
   readonly failure: string
 }
 
-/** A speaker that does not answer is part of the explanation. */
-async function ask({ name, at }: Daemon, service: string): Promise<Answer> {
+/** Reads a speaker's status. An error becomes part of the explanation. */
+async function querySpeaker({ name, at }: Daemon, service: string): Promise<Answer> {
   try {
-    const status = await speakerStatus(at, { service })
-    return status === null ? { speaker: name, failure: "it does not answer in time" } : { status }
+    const status = await fetchSpeakerStatus(at, { service })
+    return status === null ? { speaker: name, failure: "the request timed out" } : { status }
   } catch (thrown) {
     return { speaker: name, failure: thrown instanceof Error ? thrown.message : String(thrown) }
   }
 }
 
-function liveOf(status: SpeakerStatus, key: string): Live {
+function liveOf(status: SpeakerStatus, key: string): SpeakerReport {
   const service = status.services.find((one) => one.key === key)
   return {
     node: status.node,
     layer2: service?.layer2.announced ?? false,
-    // Without a session nobody is told.
+    // A route counts as announced only with an established session.
     bgp: service?.bgp.announced === true && status.sessions.some(({ state }) => state === "established"),
-    because: service === undefined ? ["it knows no such Service"] : service.reasons,
+    because: service === undefined ? ["the speaker does not know this Service"] : service.reasons,
     sessions: status.sessions.map(({ name, state }) => `${name} ${state}`),
   }
 }
 
-type Whole = Explanation & {
-  /** Why it does not work. */
+type FullExplanation = Explanation & {
+  /** The diagnosed failure, if any. */
   readonly problem?: string
-  readonly live?: readonly (Live | Silent)[]
+  readonly live?: readonly (SpeakerReport | SpeakerError)[]
 }
 
-export function describeExplanation(whole: Whole): string {
-  const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes, live = [] } = whole
+export function describeExplanation(explanation: FullExplanation): string {
+  const {
+    problem,
+    service,
+    addresses,
+    pool,
+    request,
+    allocation,
+    sharesWith,
+    announcements,
+    notes,
+    live = [],
+  } = explanation
   const has = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
   const lines = [
     ...(problem === undefined ? [] : [problem, `(what to do: troupe diagnose service ${service})`, ""]),

@@ -1,6 +1,6 @@
 import type { TroupeCommand } from "../command.ts"
 
-/** `troupe frr-metrics`. */
+/** Adds `troupe frr-metrics`. */
 export function addFrrMetricsCommand(program: TroupeCommand, exit: (code: number) => void): void {
   program
     .command("frr-metrics")

@@ -25,13 +25,13 @@ interface FrrMetricsOptions {
 export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<number> {
   const port = Number(options.metricsPort)
   if (!(Number.isInteger(port) && port >= 0 && port < 65_536))
-    throw new UserError(`--metrics-port ${options.metricsPort}: this is no port`)
+    throw new UserError(`--metrics-port ${options.metricsPort}: expected a port from 0 to 65535`)
   const settings = parseTlsSettings(options.tlsCipherSuites, options.tlsCurvePreferences, options.tlsMinVersion)
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
   const cluster = await loadCluster(omitUndefined({ kubeconfig: options.kubeconfig }))
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   const log = jsonLog("info")
-  const ask: FrrQuery = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
+  const query: FrrQuery = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
   const ports = new HttpPorts(log)
   const open = () =>
     openMetrics({
@@ -40,8 +40,8 @@ export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<num
       certDirectory: options.metricsCertDir,
       settings: settings.value,
       access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
-      metrics: metricsHandler(() => scrape((to) => frrMetrics(to, ask, log))),
-      others: [frrLiveness(ask)],
+      metrics: metricsHandler(() => scrape((to) => frrMetrics(to, query, log))),
+      others: [frrLiveness(query)],
       log,
     })
   ports.keepOpen("metrics", open, ({ port }) => log.info("the metrics port is open", { port }))

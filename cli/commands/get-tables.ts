@@ -87,7 +87,7 @@ const speakerStates = {
 }
 
 const nodes: Listing = (model, couldRead) =>
-  model.nodes.map(({ name, addresses, speaker: state, fault }) => {
+  model.nodes.map(({ name, addresses, speaker: state, fault: ineligibleReason }) => {
     const speaker = speakerStates[state]
     const sessions = couldRead("BGPSessionState") ? model.sessions.filter(({ node }) => node === name) : undefined
     const count = (protocol: "layer2" | "bgp", kind: string) =>
@@ -96,15 +96,15 @@ const nodes: Listing = (model, couldRead) =>
         : undefined
     const [layer2Services, bgpServices] = [count("layer2", "ServiceL2Status"), count("bgp", "ServiceBGPStatus")]
     return {
-      item: { name, addresses, speaker, ineligibleReason: fault, layer2Services, bgpServices, sessions },
+      item: { name, addresses, speaker, ineligibleReason, layer2Services, bgpServices, sessions },
       columns: {
         NAME: name,
-        SPEAKER: fault === undefined ? speaker : `${speaker},Ineligible`,
+        SPEAKER: ineligibleReason === undefined ? speaker : `${speaker},Ineligible`,
         "L2-SERVICES": layer2Services,
         "BGP-SERVICES": bgpServices,
         "SESSIONS-UP": sessions && upOfAll(sessions),
       },
-      wide: { ADDRESS: addresses.join(), REASON: fault ?? "" },
+      wide: { ADDRESS: addresses.join(), REASON: ineligibleReason ?? "" },
     }
   })
 

@@ -30,7 +30,7 @@ const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
 
 /** Prints a list of resources. Returns the exit code. */
 export function getCommand(words: readonly string[], options: GetOptions): Promise<number> {
-  const { troupeNamespace: home, output } = options
+  const { troupeNamespace: installNamespace, output } = options
   const { type: named, name } = parseTarget(words, types)
   const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)
   if (named === undefined && !isQualified) throw unknownType(name ?? "", types)
@@ -41,9 +41,16 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
       ? options
       : { ...options, namespace: options.namespace ?? cluster.namespace ?? "default" }
     const { objects, readErrors } = await read(cluster, type, name, scope)
-    const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects, home)
-    const context = { cluster: "", home, loadBalancerClass, atMs: Date.now(), answering: new Map(), subnets: new Map() }
-    const model = buildViewModel(objectSet(objects, home), { ...context, readErrors })
+    const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects, installNamespace)
+    const context = {
+      cluster: "",
+      home: installNamespace,
+      loadBalancerClass,
+      atMs: Date.now(),
+      answering: new Map(),
+      subnets: new Map(),
+    }
+    const model = buildViewModel(objectSet(objects, installNamespace), { ...context, readErrors })
     const rows = listings[type](model, (...kinds) => !kinds.some((kind) => readErrors.has(kind))).filter(
       ({ item }) => type === "service" || name === undefined || item.name === name,
     )
@@ -82,12 +89,16 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
 
 /** Reads the resources to list, which is required, and the related ones, which is not. `readErrors` is by kind. */
 async function read(cluster: Cluster, type: ResourceType, name: string | undefined, options: GetOptions) {
-  const { troupeNamespace: home, selector = "" } = options
-  const { pools, peers } = configurationCollections(home)
-  const statuses = [pods(home, ""), silentNodeCollection(home), ...saidCollections(home)]
+  const { troupeNamespace: installNamespace, selector = "" } = options
+  const { pools, peers } = configurationCollections(installNamespace)
+  const statuses = [
+    pods(installNamespace, ""),
+    silentNodeCollection(installNamespace),
+    ...saidCollections(installNamespace),
+  ]
   const related = {
     service: statuses,
-    pool: [services, pods(home, "")],
+    pool: [services, pods(installNamespace, "")],
     peer: statuses,
     node: [services, ...statuses],
   }[type]

@@ -2,9 +2,9 @@ import { type ReplayDifference, type ReplayResult, replay } from "../../actors/h
 import { describeEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { askAll } from "../../admin/history.ts"
+import { fetchHistories } from "../../admin/history.ts"
 import { type Recording, readRecording, recorded } from "../history/recordings.ts"
-import { timeText } from "../history/time.ts"
+import { formatLocalTime } from "../history/time.ts"
 import { complain, print, reasonOf } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
@@ -15,10 +15,10 @@ interface ReplayOptions extends DaemonOptions {
   readonly output: Output
 }
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export async function historyReplayCommand(files: readonly string[], options: ReplayOptions): Promise<number> {
   const { recordings, silent } =
-    files.length > 0 ? { recordings: files.map(readRecording), silent: [] } : await ask(options)
+    files.length > 0 ? { recordings: files.map(readRecording), silent: [] } : await fetchRecordings(options)
   const replays = recordings.map((recording) => ({ by: recording.name, ...replayed(recording) }))
   const differences = replays
     .flatMap(({ by, nodeName = by, differences: own }) => own.map((one) => ({ by: nodeName, ...one })))
@@ -28,18 +28,20 @@ export async function historyReplayCommand(files: readonly string[], options: Re
   if (isStructured(options.output)) printStructured(options.output, { same, unknown, differences })
   else {
     if (differences.length > 0) print(table(differences.flatMap(rowsOf)))
-    print(`${same} of ${same + differences.length} decisions come out as they did`)
-    if (unknown > 0) print(`${unknown} cannot be made again: the history does not have their facts`)
+    print(`${same} of ${same + differences.length} decisions were reproduced`)
+    if (unknown > 0) print(`${unknown} cannot be replayed because their inputs were not recorded`)
   }
   for (const one of silent) complain(`troupe: ${one}`)
   if (differences.length > 0) return exitCode.wrong
   return silent.length > 0 || same === 0 ? exitCode.unknown : exitCode.fine
 }
 
-async function ask(options: ReplayOptions) {
+async function fetchRecordings(options: ReplayOptions) {
   return withDaemons(options, async ({ daemons, missing }) => {
-    const { heard, silent } = await askAll(daemons, { about: [], facts: true })
-    const recordings = heard.map(({ history: { name, entries } }): Recording => ({ name, entries: recorded(entries) }))
+    const { responses, silent } = await fetchHistories(daemons, { about: [], facts: true })
+    const recordings = responses.map(
+      ({ history: { name, entries } }): Recording => ({ name, entries: recorded(entries) }),
+    )
     return { recordings, silent: [...missing, ...silent] }
   })
 }
@@ -48,16 +50,14 @@ function replayed({ name, entries }: Recording): ReplayResult {
   try {
     return replay(entries)
   } catch (thrown) {
-    // A much older or newer version wrote the facts, or somebody has changed the file.
+    // The recording comes from an incompatible version, or was edited.
     const { version } = entries.findLast((entry) => entry.what === "started") ?? { version: "unknown" }
-    throw new UserError(
-      `${name}: this program cannot read the facts in it (written by version ${version}): ${reasonOf(thrown)}`,
-    )
+    throw new UserError(`${name}: cannot read the recorded inputs (written by version ${version}): ${reasonOf(thrown)}`)
   }
 }
 
 const rowsOf = ({ by, was, now }: ReplayDifference & { readonly by: string }) => [
-  [timeText(was.atMs), by, "then", describeEntry(was)],
+  [formatLocalTime(was.atMs), by, "then", describeEntry(was)],
   ["", "", "now", describeNow(now)],
 ]
 
@@ -66,5 +66,5 @@ function describeNow(now: ReplayDifference["now"]): string {
   if ("what" in now) return describeEntry(now)
   if (now.kind === "release") return "frees its addresses first"
   const what = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
-  return `asks pool ${now.pool} for ${what}, which nobody did then`
+  return `requests ${what} from pool ${now.pool}, which the recorded decision did not`
 }

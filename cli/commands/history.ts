@@ -3,10 +3,10 @@ import { reconstructState } from "../../actors/history/historical-state.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { addressesToo, askAll, type Histories, ofService } from "../../admin/history.ts"
-import { follow } from "../history/follow.ts"
-import { describeMoment, describeTold } from "../history/text.ts"
-import { momentMs, sinceMs, timeText } from "../history/time.ts"
+import { withAddresses, fetchHistories, type Histories, filterByService } from "../../admin/history.ts"
+import { printNewEntries } from "../history/follow.ts"
+import { describeMoment, formatEntries } from "../history/text.ts"
+import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { complain, print } from "../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
@@ -14,7 +14,7 @@ import { isStructured, printStreamItem, printStructured } from "../output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import type { Target } from "../../admin/connect/target.ts"
 import { fetchServices, type ServiceScope, serviceKeyOf } from "../../admin/connect/select-services.ts"
-import { serviceNamed } from "../../admin/connect/service-name.ts"
+import { parseServiceName } from "../../admin/connect/service-name.ts"
 
 export interface HistoryOptions extends DaemonOptions, ServiceScope {
   readonly since: string
@@ -23,24 +23,28 @@ export interface HistoryOptions extends DaemonOptions, ServiceScope {
   readonly output: Output
 }
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export async function historyCommand(target: Target, options: HistoryOptions): Promise<number> {
-  if (options.at !== undefined && options.follow === true) throw new UserError("--at beside --follow: give one of them")
-  const atMs = options.at === undefined ? undefined : momentMs("--at", options.at)
-  const fromMs = sinceMs(options.since, Date.now())
+  if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
+  const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
+  const fromMs = parseSinceMs(options.since, Date.now())
   const { name } = target
   const names = await namesOf(target, options)
   return withDaemons(options, async ({ daemons, missing }) => {
-    if (daemons.length + missing.length === 0) throw new UserError("there is no controller and no speaker")
-    // To know who announced what at a moment takes everything that began before.
-    const { told, heard, silent, about } = await askAbout(names, daemons, atMs === undefined ? { sinceMs: fromMs } : {})
-    if (atMs !== undefined) showMoment(told, atMs, heard, options.output)
-    else if (isStructured(options.output) && options.follow !== true) printStructured(options.output, told)
-    else if (isStructured(options.output)) for (const entry of told) printStreamItem(options.output, entry)
-    else if (told.length > 0) print(describeTold(told))
-    else complain(`nothing happened${name === undefined ? "" : ` to ${name}`} since ${timeText(fromMs)}`)
+    if (daemons.length + missing.length === 0) throw new UserError("No controller or speaker found.")
+    // The state at a given time depends on all earlier entries.
+    const { entries, responses, silent, about } = await queryHistories(
+      names,
+      daemons,
+      atMs === undefined ? { sinceMs: fromMs } : {},
+    )
+    if (atMs !== undefined) showMoment(entries, atMs, responses, options.output)
+    else if (isStructured(options.output) && options.follow !== true) printStructured(options.output, entries)
+    else if (isStructured(options.output)) for (const entry of entries) printStreamItem(options.output, entry)
+    else if (entries.length > 0) print(formatEntries(entries))
+    else complain(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
     for (const one of [...missing, ...silent]) complain(`troupe: ${one}`)
-    if (options.follow === true) await follow(heard, about, options.output)
+    if (options.follow === true) await printNewEntries(responses, about, options.output)
     return missing.length + silent.length > 0 ? exitCode.unknown : exitCode.fine
   })
 }
@@ -50,7 +54,7 @@ async function namesOf({ type = "service", name }: Target, options: HistoryOptio
   const { namespace, selector } = options
   if (name !== undefined && selector === undefined) {
     const isScoped = type === "service" && namespace !== undefined
-    return [parseIp(name) ?? (isScoped ? serviceNamed(name, namespace)(namespace) : name)]
+    return [parseIp(name) ?? (isScoped ? parseServiceName(name, namespace)(namespace) : name)]
   }
   if (namespace === undefined && selector === undefined) return []
   const services = await withCluster(options, (cluster) => fetchServices(cluster, name, options))
@@ -58,32 +62,39 @@ async function namesOf({ type = "service", name }: Target, options: HistoryOptio
   return services.map(serviceKeyOf)
 }
 
-interface Answers extends Histories {
-  readonly told: readonly SourcedEntry[]
-  /** The names that were asked about in the end. */
+interface QueryResult extends Histories {
+  readonly entries: readonly SourcedEntry[]
+  /** The queried names, including the addresses of Services. */
   readonly about: readonly string[]
 }
 
-async function askAbout(
+async function queryHistories(
   about: readonly string[],
   daemons: readonly Daemon[],
   since: { readonly sinceMs?: number },
-): Promise<Answers> {
-  const first = await askAll(daemons, { about, ...since })
-  const told = mergeHistories(first.heard)
-  const more = [...new Set(about.flatMap((name) => addressesToo(name, told)))]
-  if (more.length === about.length) return { ...first, told, about }
-  const second = await askAll(daemons, { about: more, ...since })
-  const all = mergeHistories(second.heard)
-  const relevant = new Set(about.flatMap((name) => ofService(name, all)))
-  return { ...second, told: all.filter((entry) => relevant.has(entry)), about: more }
+): Promise<QueryResult> {
+  const first = await fetchHistories(daemons, { about, ...since })
+  const entries = mergeHistories(first.responses)
+  const more = [...new Set(about.flatMap((name) => withAddresses(name, entries)))]
+  if (more.length === about.length) return { ...first, entries, about }
+  const second = await fetchHistories(daemons, { about: more, ...since })
+  const all = mergeHistories(second.responses)
+  const relevant = new Set(about.flatMap((name) => filterByService(name, all)))
+  return { ...second, entries: all.filter((entry) => relevant.has(entry)), about: more }
 }
 
-function showMoment(told: readonly SourcedEntry[], atMs: number, heard: Histories["heard"], output: Output): void {
-  const moment = reconstructState(told, atMs)
-  const unsure = heard.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
+function showMoment(
+  entries: readonly SourcedEntry[],
+  atMs: number,
+  responses: Histories["responses"],
+  output: Output,
+): void {
+  const moment = reconstructState(entries, atMs)
+  const unsure = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
   for (const { history } of unsure)
-    complain(`troupe: ${history.name} remembers everything only since ${timeText(history.completeSinceMs ?? 0)}`)
+    complain(
+      `troupe: ${history.name} has a complete history only since ${formatLocalTime(history.completeSinceMs ?? 0)}`,
+    )
   if (isStructured(output)) printStructured(output, { ...moment, addresses: Object.fromEntries(moment.addresses) })
   else print(describeMoment(moment))
 }

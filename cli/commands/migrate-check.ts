@@ -1,7 +1,7 @@
 import pkg from "../../package.json" with { type: "json" }
 import { type Collection, configMaps, metallbCollection } from "../../kubernetes/client/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { wantedObjects } from "../collect/what.ts"
+import { archivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { list } from "../../admin/manifests/cluster.ts"
@@ -26,7 +26,7 @@ const everywhere = (apiVersion: string, resource: string, kind: string): Collect
   apiVersion,
 })
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export function migrateCheckCommand(options: MigrateCheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const objects: JsonObject[] = []
@@ -44,7 +44,7 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
     ])
     const namespace = installedIn(objects)?.namespace ?? options.troupeNamespace
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
-    await read(wantedObjects(namespace).filter(({ kind }) => !known.has(kind)))
+    await read(archivedCollections(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
     for (const optional of [
       everywhere("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),

@@ -12,13 +12,13 @@ export interface MigrateOptions {
   readonly out?: string
 }
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export async function migrateConfigMapCommand(options: MigrateOptions): Promise<number> {
   const [source] = await readSources([options.filename], false)
   const migrated = migrateConfigMap(source?.text ?? "", options.onlyData ?? false)
   if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)
   for (const change of migrated.value.changes) complain(change)
-  for (const key of migrated.value.unknown) complain(`warning: ${key} means nothing there, and is left out`)
+  for (const key of migrated.value.unknown) complain(`warning: ${key} is an unknown key and was omitted`)
   const text = resourcesYaml(migrated.value.resources)
   if (options.out === undefined) process.stdout.write(text)
   else save(options.out, text)

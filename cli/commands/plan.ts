@@ -29,7 +29,7 @@ export interface PlanCommandOptions extends StateOptions {
   readonly output: Output
 }
 
-/** Gives the exit code, as the help says. */
+/** Runs `troupe plan` and returns the exit code. */
 export async function planCommand(options: PlanCommandOptions): Promise<number> {
   const { output } = options
   const files = await loadManifests(options.filename, options.recursive ?? false)
@@ -39,15 +39,17 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
     throw new UserError(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
   // The installation's namespace takes precedence, because resources elsewhere would not be read.
   const state = options.state && (await readState(options.state))
-  const home =
+  const installNamespace =
     options.troupeNamespace ??
     (state ? (namespaceOfResources(state) ?? ofFiles) : await findTroupeNamespace(options, ofFiles))
-  const { objects, warnings, namespace } = state ? fromState(state, home) : await presentObjects(options, home)
-  const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), home)
+  const { objects, warnings, namespace } = state
+    ? fromState(state, installNamespace)
+    : await readCurrentObjects(options, installNamespace)
+  const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), installNamespace)
   const made = plan(
     objects,
     manifests.map((one) => withNamespace(one, options.namespace ?? namespace)),
-    { installNamespace: home, loadBalancerClass },
+    { installNamespace, loadBalancerClass },
   )
   const whole = { ...made, notes: [...warnings, ...made.notes] }
   if (isStructured(output)) printStructured(output, whole)
@@ -62,9 +64,9 @@ function withNamespace(manifest: Manifest, namespace: string): Manifest {
   return { ...manifest, object: { ...object, metadata: { namespace, ...objectAt(object, "metadata") } } }
 }
 
-/** The first fault ends it: a plan of half the files would mislead. */
-function throwFirst([fault]: readonly FileFault[]): void {
-  if (fault) throw new UserError(`${fault.file}:${fault.line}: ${fault.text}`)
+/** Throws the first error, because a plan of only some files would mislead. */
+function throwFirst([error]: readonly FileFault[]): void {
+  if (error) throw new UserError(`${error.file}:${error.line}: ${error.text}`)
 }
 
 async function readState(files: readonly string[]): Promise<readonly JsonObject[]> {
@@ -73,29 +75,29 @@ async function readState(files: readonly string[]): Promise<readonly JsonObject[
   return manifests.map(({ object }) => object)
 }
 
-const fromState = (objects: readonly JsonObject[], home: string): Present => ({
-  objects: objectSet(objects, home),
+const fromState = (objects: readonly JsonObject[], installNamespace: string): CurrentObjects => ({
+  objects: objectSet(objects, installNamespace),
   namespace: "default",
   warnings: [],
 })
 
-/** The cluster's objects, from itself or from files. */
-export async function presentObjects(
+/** Reads the current objects from the cluster or from --state. */
+export async function readCurrentObjects(
   options: StateOptions,
-  home: string,
+  installNamespace: string,
   more: readonly Collection[] = [],
-): Promise<Present> {
+): Promise<CurrentObjects> {
   const { state } = options
-  if (state !== undefined) return fromState(await readState(state), home)
-  // Loaded late: files need no client, and it is what takes longest to load.
+  if (state !== undefined) return fromState(await readState(state), installNamespace)
+  // Imported lazily, since --state needs no client.
   const { readCluster } = await import("../../admin/manifests/cluster.ts")
-  const { objects, namespace, warnings } = await readCluster(options, home, "everything", more)
-  return { objects: objectSet(objects, home), namespace, warnings }
+  const { objects, namespace, warnings } = await readCluster(options, installNamespace, "everything", more)
+  return { objects: objectSet(objects, installNamespace), namespace, warnings }
 }
 
-export interface Present {
+export interface CurrentObjects {
   readonly objects: ObjectSet
-  /** Where a Service is looked for when nobody says where. */
+  /** The default namespace for Services. */
   readonly namespace: string
   readonly warnings: readonly string[]
 }
@@ -139,7 +141,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Serv
   ]
 }
 
-/** Of an address that moves it is said too when the node stays. */
+/** Describes the layer 2 node. If the address changes, also names a node that stays. */
 function layer2Line({ before, after }: ServiceChange["announcements"]["layer2"], moved: boolean): readonly string[] {
   if (before !== after) return [`  layer 2  ${before ?? "none"} -> ${after ?? "none"}`]
   return moved && after !== undefined ? [`  layer 2  ${after}, stays`] : []

@@ -5,7 +5,7 @@ import { clusterScoped, daemonOptions, output, waitOptions, whichDaemons } from 
 const codes = `
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`
 
-/** `troupe status …`: what speakers say of themselves. */
+/** Adds `troupe status` and its subcommands. */
 export function addStatusCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const common = (command: TroupeCommand): TroupeCommand => waitOptions(daemonOptions(command)).addOption(output())
 

@@ -1,11 +1,11 @@
 import type { SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import { sessionStateCollection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
-import { bgpRoutes } from "../../admin/connect/debug-client.ts"
+import { fetchBgpRoutes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { list } from "../../admin/manifests/cluster.ts"
 import { complain, print } from "../../common/output.ts"
-import { placeOf, withCluster } from "../../admin/connect/cluster.ts"
+import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type DaemonOptions, isWholeCluster, withDaemons } from "../../admin/connect/daemons.ts"
 import { isStructured, printStructured } from "../output.ts"
 import type { Output } from "../connect-options.ts"
@@ -18,9 +18,9 @@ import { speakerChecks } from "../../admin/status/checks.ts"
 import { clusterChecks } from "../../admin/status/cluster.ts"
 import { readStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
 import { type Check, summarize } from "../../diagnosis/summary.ts"
-import { untilFine, type Waiting } from "../waiting.ts"
+import { repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
-export interface StatusOptions extends DaemonOptions, Waiting {
+export interface StatusOptions extends DaemonOptions, WaitOptions {
   readonly output: Output
 }
 
@@ -41,7 +41,7 @@ const withSpeakers = <T>(
 ): Promise<T> =>
   withDaemons(options, async ({ daemons, missing }) => {
     const speakers = daemons.filter(({ component }) => component !== "controller")
-    if (speakers.length + missing.length === 0) throw new UserError("there is no speaker")
+    if (speakers.length + missing.length === 0) throw new UserError("No speaker found.")
     const { answers, silent } = await readStatuses(speakers, () => query)
     const errors = [...missing, ...silent.values()]
     if (answers.length === 0)
@@ -60,12 +60,12 @@ const speakerReport = (options: StatusOptions): Promise<Report> =>
   })
 
 async function clusterReport(options: StatusOptions): Promise<Report> {
-  const place = await placeOf(options)
+  const place = await selectCluster(options)
   try {
     const gathered = await withCluster(options, (cluster) =>
       gather(cluster, place, { home: options.troupeNamespace ?? "metallb-system" }),
     )
-    if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "there is no speaker")
+    if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "No speaker found.")
     return { statuses: gathered.statuses, ...clusterChecks(gathered) }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
@@ -89,7 +89,7 @@ async function waitUntilHealthy(
       throw thrown
     }
   }
-  if (options.wait === true) await untilFine(options, isHealthy, Boolean)
+  if (options.wait === true) await repeatUntilOk(options, isHealthy, Boolean)
 }
 
 /** Runs `troupe status` and returns the exit code. */
@@ -133,8 +133,8 @@ async function showSpeakers(
 export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
   showSpeakers(
     options,
-    (asked) => {
-      const statuses = asked.map(({ status }) => status)
+    (responses) => {
+      const statuses = responses.map(({ status }) => status)
       if (!isStructured(options.output)) print(describeLayer2(statuses))
       else
         printStructured(
@@ -164,21 +164,21 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
   if (options.objects === true) return statusBgpByObjects(peer, options)
   if (options.routes === true && peer === undefined)
     throw new UserError("--routes needs a peer. Run: troupe status bgp PEER --routes")
-  return showSpeakers(options, async (asked) => {
+  return showSpeakers(options, async (responses) => {
     const views: SessionView[] = []
-    for (const { daemon, status } of asked) {
+    for (const { daemon, status } of responses) {
       for (const view of sessionsIn(status)) {
         if (peer !== undefined && view.session.name !== peer) continue
-        const routes = options.routes === true ? await bgpRoutes(daemon.at, view.session.name) : null
+        const routes = options.routes === true ? await fetchBgpRoutes(daemon.at, view.session.name) : null
         views.push(routes === null ? view : { ...view, routes })
       }
     }
     if (peer !== undefined && views.length === 0) {
-      const nodes = asked.map(({ status }) => status.node).join(", ")
+      const nodes = responses.map(({ status }) => status.node).join(", ")
       throw new UserError(`there is no BGP session with a peer ${peer} on ${nodes}`)
     }
     const nowMs = Date.now()
-    const problems = asked.flatMap(({ status: { node, problem } }) =>
+    const problems = responses.flatMap(({ status: { node, problem } }) =>
       problem === undefined ? [] : [`FRR on ${node} has not applied the configuration: ${problem}`],
     )
     if (isStructured(options.output)) printStructured(options.output, views)
@@ -194,7 +194,7 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
   })
 }
 
-/** What speakers have written down. */
+/** Prints the BGPSessionState objects. */
 function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
   const { troupeNamespace: namespace, node } = options
   if (options.routes === true)

@@ -2,10 +2,10 @@ import { runTop, type TopOptions } from "../../ui/terminal/run.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export async function topCommand(options: TopOptions): Promise<number> {
   if (!process.stdin.isTTY || !process.stdout.isTTY)
-    throw new UserError("this screen needs a terminal; `troupe status` and `troupe history` print lines")
+    throw new UserError("This command needs a terminal. In scripts, use `troupe get` or `troupe status`.")
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
   await runTop(options, stopped.signal)

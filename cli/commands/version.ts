@@ -1,9 +1,9 @@
 import pkg from "../../package.json" with { type: "json" }
 import { UserError } from "../../common/user-error.ts"
-import { actorTree } from "../../admin/connect/debug-client.ts"
+import { fetchActorTree } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { complain, print } from "../../common/output.ts"
-import { placeOf } from "../../admin/connect/cluster.ts"
+import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
 import { table } from "../../admin/status/table.ts"
@@ -22,10 +22,10 @@ interface Running {
   readonly where: readonly string[]
 }
 
-/** Gives the exit code. */
+/** Runs the command and returns its exit code. */
 export async function versionCommand(options: VersionOptions): Promise<number> {
-  const silent: string[] = []
-  const daemons = options.client !== true && (await isSomebodyThere(options)) ? await running(options, silent) : []
+  const errors: string[] = []
+  const daemons = options.client !== true && (await hasTarget(options)) ? await running(options, errors) : []
   if (isStructured(options.output))
     printStructured(options.output, { troupe: pkg.version, node: process.version, daemons })
   else
@@ -35,24 +35,24 @@ export async function versionCommand(options: VersionOptions): Promise<number> {
         ...daemons.map(({ component, version, where }) => [component, version, where.join(", ")]),
       ]),
     )
-  for (const one of silent) complain(`troupe: ${one}`)
-  if (silent.length > 0) return exitCode.unknown
+  for (const one of errors) complain(`troupe: ${one}`)
+  if (errors.length > 0) return exitCode.unknown
   return daemons.every(({ version }) => version === pkg.version) ? exitCode.fine : exitCode.wrong
 }
 
-/** On a machine without a cluster the version is no reason to complain. */
-async function isSomebodyThere(options: VersionOptions): Promise<boolean> {
+/** Returns false if there is no cluster, lab or daemon to query. */
+async function hasTarget(options: VersionOptions): Promise<boolean> {
   if (options.socket !== undefined || options.address !== undefined || findDefaultConfig() !== undefined) return true
-  const { lab, kubeconfig, context } = await placeOf(options)
+  const { lab, kubeconfig, context } = await selectCluster(options)
   return (lab ?? kubeconfig ?? context) !== undefined
 }
 
-/** Before an installation there is nobody to ask: the command still tells its own version. */
-async function running(options: VersionOptions, silent: string[]): Promise<readonly Running[]> {
+/** Reads the daemons' versions. Errors are collected, so that the client's version is still printed. */
+async function running(options: VersionOptions, errors: string[]): Promise<readonly Running[]> {
   try {
     return await withDaemons(options, async ({ daemons, missing }) => {
-      silent.push(...missing)
-      const all = await Promise.all(daemons.map((daemon) => versionOf(daemon, silent)))
+      errors.push(...missing)
+      const all = await Promise.all(daemons.map((daemon) => versionOf(daemon, errors)))
       const groups = Map.groupBy(all.flat(), ({ component, version }) => `${component} ${version}`)
       return [...groups.values()].flatMap((group) => {
         const [first] = group
@@ -61,20 +61,20 @@ async function running(options: VersionOptions, silent: string[]): Promise<reado
     })
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
-    silent.push(thrown.message)
+    errors.push(thrown.message)
     return []
   }
 }
 
-async function versionOf({ name, component, at }: Daemon, silent: string[]): Promise<readonly Running[]> {
+async function versionOf({ name, component, at }: Daemon, errors: string[]): Promise<readonly Running[]> {
   try {
-    const { version = "unknown", tree } = await actorTree(at)
+    const { version = "unknown", tree } = await fetchActorTree(at)
     const own = tree.children.find(({ kind }) => kind === "controller" || kind === "speaker")
     const kind = component ?? own?.kind ?? "daemon"
     return [{ component: kind, version, where: name === "" ? [] : [name] }]
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
-    silent.push(thrown.message)
+    errors.push(thrown.message)
     return []
   }
 }

@@ -11,7 +11,10 @@ export interface Recording {
   readonly entries: readonly (HistoryEntry | RecordedFact)[]
 }
 
-/** A file of `--history-dir`, or `history.json` from an archive of `troupe collect`. */
+/**
+ * Reads a file of `--history-dir`, or a `history.json` of `troupe collect`.
+ * @throws {UserError} if it is unreadable or has no entries.
+ */
 export function readRecording(file: string): Recording {
   let text: string
   try {
@@ -19,11 +22,11 @@ export function readRecording(file: string): Recording {
   } catch (thrown) {
     throw new UserError(`${file} cannot be read: ${reasonOf(thrown)}`)
   }
-  // Each new file repeats the entries that still hold. In two files that somebody has joined, they are there twice.
+  // Rotated files repeat entries, so concatenated files contain duplicates.
   const values = [...new Set(text.split("\n"))].map(parsed)
   const [whole] = values as readonly (Partial<History> | undefined)[]
   const entries = recorded(Array.isArray(whole?.entries) ? whole.entries : values)
-  if (entries.length === 0) throw new UserError(`${file} is no history: no line of it is an entry`)
+  if (entries.length === 0) throw new UserError(`${file} contains no history entries`)
   return { name: whole?.name ?? file, entries }
 }
 

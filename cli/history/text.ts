@@ -2,10 +2,10 @@ import type { SourcedEntry } from "../../actors/history/merge.ts"
 import type { HistoricalState } from "../../actors/history/historical-state.ts"
 import { describeEntry, sourceNameOf } from "../../actors/history/describe.ts"
 import { table } from "../../admin/status/table.ts"
-import { timeText } from "./time.ts"
+import { formatLocalTime } from "./time.ts"
 
-export const describeTold = (told: readonly SourcedEntry[]): string =>
-  table(told.map((entry) => [timeText(entry.atMs), sourceNameOf(entry), describeEntry(entry)]))
+export const formatEntries = (entries: readonly SourcedEntry[]): string =>
+  table(entries.map((entry) => [formatLocalTime(entry.atMs), sourceNameOf(entry), describeEntry(entry)]))
 
 export function describeMoment({ addresses, sessions }: HistoricalState): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>

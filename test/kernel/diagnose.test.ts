@@ -15,7 +15,7 @@ const { router, nodes, directory } = layout
 let lab: Lab
 
 test.before(async () => {
-  lab = await startLab(layout, { said: () => {} })
+  lab = await startLab(layout, { report: () => {} })
   await shell(layout.switch, "modprobe -a 8021q vrf")
   await speakersAgree(lab)
 })

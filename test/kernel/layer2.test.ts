@@ -26,7 +26,7 @@ let lab: Lab
 let web: Service
 
 test.before(async () => {
-  lab = await startLab(layout, { said: () => {} })
+  lab = await startLab(layout, { report: () => {} })
   await shell(layout.switch, "modprobe -a bonding 8021q dummy sch_netem")
   // Linux's defaults. The lab's client would repair a stale neighbor entry within two seconds.
   for (const family of ["ipv4", "ipv6"])

@@ -1,7 +1,7 @@
 import { addressAssigned } from "../../decisions/allocation/condition.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { describeIneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import { ourPods } from "../../admin/connect/pods.ts"
+import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { type ClusterFacts, clusterFacts } from "../../admin/manifests/facts.ts"
 import { objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { type SaidAnnouncements, saidIn } from "../../admin/manifests/said.ts"
@@ -13,7 +13,7 @@ import { parseSilentNodeReport } from "../../kubernetes/client/silent-node-repor
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { bitsOf, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Answering } from "./takeovers.ts"
+import type { Layer2Announcer } from "./takeovers.ts"
 import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
 import { poolModels } from "./pools.ts"
 import { assessHealth } from "./health.ts"
@@ -21,7 +21,7 @@ import { ingressAddresses } from "../../admin/connect/select-services.ts"
 
 export interface ViewModelOptions {
   readonly cluster: string
-  /** Where Troupe's resources live. */
+  /** Troupe's namespace. */
   readonly home: string
   readonly loadBalancerClass: string
   readonly atMs: number
@@ -31,21 +31,25 @@ export interface ViewModelOptions {
   readonly isInScope?: (service: JsonObject) => boolean
   /** A lab's controller has no Pod. */
   readonly isLab?: boolean
-  /** Addresses for which another node answers than their Service's status says. */
-  readonly answering: ReadonlyMap<string, Answering>
+  /** Fail-overs that the status objects do not show yet, by address. */
+  readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** By node, the subnets of its interfaces, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
 }
 
-/** The cluster as its objects show it. */
+/** Builds the view model from the cluster's objects. Unchanged Services and pools keep their identity between calls. */
 export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
-  const { cluster, home, atMs, readErrors = new Map<string, string>(), isInScope } = options
+  const { cluster, home: installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => textOf(kind))
   const of = (kind: string) => kinds.get(kind) ?? []
-  // Without Services and what is written about each: they are many, and the configuration does not depend on them.
-  const configuring = ["Node", "Namespace", ...Object.values(configurationCollections(home)).map(({ kind }) => kind)]
+  // Services and their statuses are left out: they are many, and the configuration does not depend on them.
+  const configuring = [
+    "Node",
+    "Namespace",
+    ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
+  ]
   const configuration = configuring.flatMap(of)
-  const facts = clusterFacts(objectSet(configuration, home), home)
+  const facts = clusterFacts(objectSet(configuration, installNamespace), installNamespace)
   const silent = silentIn(of("SilentNodeReport"), atMs)
   const isMissing = (kind: string) => readErrors.has(kind) && of(kind).length === 0
   const speakers = readinessOf(of("Pod"), "speaker")
@@ -64,12 +68,12 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [sessionName(session)])))
   const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
   const text = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
-  const around: ServiceContext = { answering: options.answering, mayRun, down, hasStatuses, text }
+  const context: ServiceContext = { answering: options.answering, mayRun, down, hasStatuses, text }
   const modelsOf = (some: readonly JsonObject[]) =>
     some
       .map(fieldsOf)
-      .filter((own) => own.isLoadBalancer && own.loadBalancerClass === options.loadBalancerClass)
-      .map((own) => cachedServiceModel(own, announced.get(own.key) ?? nobody, around))
+      .filter((fields) => fields.isLoadBalancer && fields.loadBalancerClass === options.loadBalancerClass)
+      .map((fields) => cachedServiceModel(fields, announced.get(fields.key) ?? noAnnouncements, context))
       .sort(byName(({ key }) => key))
   const all = modelsOf(of("Service"))
   const services = isInScope === undefined ? all : modelsOf(of("Service").filter(isInScope))
@@ -78,7 +82,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     cluster,
     atMs,
     ...parts,
-    pools: filled(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
+    pools: cachedPools(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
       poolModels(facts.configuration, all),
     ),
     health: assessHealth({
@@ -95,16 +99,20 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   }
 }
 
-interface Filled {
+interface CachedPools {
   readonly from: readonly unknown[]
   readonly pools: readonly PoolModel[]
 }
 
-/** The pools of each cluster, as they are in its newest view model. */
-const pools = new WeakMap<ObjectSet, Filled>()
+/** The latest pool models of each cluster. */
+const pools = new WeakMap<ObjectSet, CachedPools>()
 
-/** Gives the same pools as before if nothing has changed that they are made from. */
-function filled(objects: ObjectSet, from: Filled["from"], fill: () => Filled["pools"]): Filled["pools"] {
+/** Returns the previous pool models if their inputs are unchanged. */
+function cachedPools(
+  objects: ObjectSet,
+  from: CachedPools["from"],
+  fill: () => CachedPools["pools"],
+): CachedPools["pools"] {
   const before = pools.get(objects)
   if (before?.from.length === from.length && from.every((one, i) => one === before.from[i])) return before.pools
   const now = { from, pools: fill() }
@@ -123,7 +131,7 @@ const sessionName = ({ node, router }: Pick<SessionModel, "node" | "router">): s
 function readinessOf(pods: readonly JsonObject[], component: "speaker" | "controller"): ReadonlyMap<string, boolean> {
   const nodes = new Map<string, boolean>()
   for (const pod of pods) {
-    const [ours] = ourPods([pod])
+    const [ours] = selectDaemonPods([pod])
     if (ours?.component === component) nodes.set(ours.node, nodes.get(ours.node) === true || isReady(pod))
   }
   return nodes
@@ -137,38 +145,38 @@ function nodeModels(
   const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
   return [...nodes.values()]
     .map(({ name, internalIPs }): NodeModel => {
-      const fault = findIneligibleReason(view, name)
+      const ineligibleReason = findIneligibleReason(view, name)
       return omitUndefined({
         name,
         addresses: internalIPs,
         speaker: stateOf(name),
-        fault: fault && describeIneligibleReason(fault),
+        fault: ineligibleReason && describeIneligibleReason(ineligibleReason),
         segment: segmentOf(internalIPs, subnets.get(name) ?? []),
       })
     })
     .sort(byName(({ name }) => name))
 }
 
-/** A speaker reports at least every 15 s while a node is silent. After a minute Kubernetes knows, too. */
+/** A speaker renews its report at least every 15 s. After a minute, the Node's status shows the failure. */
 const freshMs = 60_000
 
 /**
- * Nodes that do not answer a speaker while others answer it. Kubernetes calls a node that has lost its power ready for another
+ * Returns the nodes that a connected speaker cannot reach. Kubernetes reports a powered-off node as Ready for another
  * 40 s.
  */
 function silentIn(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
-  const heard = reports
+  const freshReports = reports
     .flatMap((report) => parseSilentNodeReport(report) ?? [])
     .filter(({ renewed }) => Math.abs(atMs - Date.parse(renewed)) < freshMs)
   const silent = new Set(
-    heard.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
+    freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
   )
   // The last report of a dead node does not count.
-  const telling = heard.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
-  return new Set(telling.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
+  const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
+  return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
 }
 
-/** The subnet of the node's address, if other hosts fit into it. Nodes in one subnet hear each other's ARP and NDP. */
+/** Returns the subnet of the node's address, unless it is a host route. */
 const segmentOf = (addresses: readonly Ip[], subnets: readonly string[]): string | undefined =>
   subnets.find((text) => {
     const subnet = parsePrefix(text)
@@ -183,7 +191,7 @@ const conditionOf = (object: JsonObject, wanted: string): JsonObject | undefined
 
 const isReady = (pod: JsonObject): boolean => conditionOf(pod, "Ready")?.["status"] === "True"
 
-/** What a Service says of itself. */
+/** The fields read from the Service object itself. */
 interface ServiceFields {
   readonly isLoadBalancer: boolean
   readonly loadBalancerClass: string
@@ -192,19 +200,19 @@ interface ServiceFields {
   readonly pool?: string
   readonly ports: readonly string[]
   readonly createdMs?: number
-  /** Why it has no address, as the controller has written. */
+  /** The controller's reason for assigning no address. */
   readonly pendingReason: string
 }
 
-/** Of ten thousand Services few have changed since the last view model. */
-const known = new WeakMap<JsonObject, ServiceFields>()
+/** Caches the fields, because few Services change between two view models. */
+const fieldCache = new WeakMap<JsonObject, ServiceFields>()
 
 function fieldsOf(object: JsonObject): ServiceFields {
-  const before = known.get(object)
+  const before = fieldCache.get(object)
   if (before !== undefined) return before
   const { namespace, name, annotations, creationTimestamp } = objectAt(object, "metadata")
   const { type, loadBalancerClass, ports } = objectAt(object, "spec")
-  const own = omitUndefined<ServiceFields>({
+  const fields = omitUndefined<ServiceFields>({
     isLoadBalancer: type === "LoadBalancer",
     loadBalancerClass: textOf(loadBalancerClass),
     key: `${textOf(namespace)}/${textOf(name)}`,
@@ -216,55 +224,56 @@ function fieldsOf(object: JsonObject): ServiceFields {
     pool: textOf(objectAt(annotations)[poolAnnotation]) || undefined,
     pendingReason: textOf(conditionOf(object, addressAssigned)?.["message"]) || "no address assigned yet",
   })
-  known.set(object, own)
-  return own
+  fieldCache.set(object, fields)
+  return fields
 }
 
 interface ServiceContext {
-  readonly answering: ReadonlyMap<string, Answering>
+  readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** Returns false if the node's speaker is known to be down. */
   readonly mayRun: (node: string) => boolean
   /** False if the speakers' status objects cannot be read. */
   readonly hasStatuses: boolean
-  /** Names of sessions. */
+  /** The sessions that are down, by `sessionName`. */
   readonly down: ReadonlySet<string>
-  /** The rest as text: two view models compare it to find out whether anything has changed. */
+  /** A cache key for all fields except `answering`. */
   readonly text: string
 }
 
-const nobody: SaidAnnouncements = { layer2: [], bgp: [] }
+const noAnnouncements: SaidAnnouncements = { layer2: [], bgp: [] }
 
-interface Drawn {
-  readonly said: SaidAnnouncements
-  readonly around: string
-  readonly seen: ServiceModel
+interface CachedService {
+  readonly reported: SaidAnnouncements
+  readonly contextKey: string
+  readonly model: ServiceModel
 }
 
-const drawn = new WeakMap<ServiceFields, Drawn>()
+const serviceCache = new WeakMap<ServiceFields, CachedService>()
 
-/** A Service of which nothing has changed is the same object as in the view model before. */
-function cachedServiceModel(own: ServiceFields, said: SaidAnnouncements, around: ServiceContext): ServiceModel {
-  if (own.addresses.some((ip) => around.answering.has(ip))) return serviceModel(own, said, around)
-  const before = drawn.get(own)
-  if (before !== undefined && before.said === said && before.around === around.text) return before.seen
-  const seen = serviceModel(own, said, around)
-  drawn.set(own, { said, around: around.text, seen })
-  return seen
+/** Returns the previous model of a Service if its inputs are unchanged. */
+function cachedServiceModel(fields: ServiceFields, reported: SaidAnnouncements, context: ServiceContext): ServiceModel {
+  if (fields.addresses.some((ip) => context.answering.has(ip))) return serviceModel(fields, reported, context)
+  const before = serviceCache.get(fields)
+  if (before !== undefined && before.reported === reported && before.contextKey === context.text) return before.model
+  const model = serviceModel(fields, reported, context)
+  serviceCache.set(fields, { reported, contextKey: context.text, model })
+  return model
 }
 
 function serviceModel(
-  own: ServiceFields,
+  fields: ServiceFields,
   { layer2: written, bgp }: SaidAnnouncements,
-  around: ServiceContext,
+  context: ServiceContext,
 ): ServiceModel {
-  const { key, addresses, pool, ports, createdMs, pendingReason } = own
-  const { answering, down } = around
-  // The addresses of a Service move together, and are told one by one.
+  const { key, addresses, pool, ports, createdMs, pendingReason } = fields
+  const { answering, down } = context
+  // The addresses of a Service move together, but are reported separately.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
   const takeoverReason = moved[0]?.because
-  const told = bgp.filter(({ node, peers }) => peers.some((router) => !down.has(sessionName({ node, router }))))
-  const problem = addresses.length === 0 ? pendingReason : unreached(layer2, bgp.length, told.length, around)
+  const connected = bgp.filter(({ node, peers }) => peers.some((router) => !down.has(sessionName({ node, router }))))
+  const problem =
+    addresses.length === 0 ? pendingReason : announcementProblem(layer2, bgp.length, connected.length, context)
   return {
     key,
     addresses,
@@ -273,20 +282,20 @@ function serviceModel(
     ...(createdMs !== undefined && { createdMs }),
     layer2,
     ...(takeoverReason !== undefined && { takeoverReason }),
-    bgp: told.map(({ node }) => node).sort(),
-    ...(told.length > 0 && { routers: [...new Set(told.flatMap(({ peers }) => peers))].sort() }),
+    bgp: connected.map(({ node }) => node).sort(),
+    ...(connected.length > 0 && { routers: [...new Set(connected.flatMap(({ peers }) => peers))].sort() }),
     ...(problem !== undefined && { problem }),
   }
 }
 
-/** Why nobody brings traffic to an address. Undefined: somebody does. */
-function unreached(
+/** Returns the reason why an address is not announced, or undefined if it is announced or its state is unknown. */
+function announcementProblem(
   layer2: readonly string[],
   bgp: number,
-  told: number,
+  connected: number,
   { mayRun, hasStatuses }: ServiceContext,
 ): string | undefined {
-  if (!hasStatuses || told > 0 || layer2.some(mayRun)) return undefined
+  if (!hasStatuses || connected > 0 || layer2.some(mayRun)) return undefined
   const [node] = layer2
   if (node !== undefined) return `last announced by ${node}, whose speaker is not ready`
   return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"

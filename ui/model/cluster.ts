@@ -1,11 +1,11 @@
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 import { keyOfId, type ObjectSet } from "../../admin/manifests/objects.ts"
-import type { Place } from "../../admin/connect/cluster.ts"
-import { daemonsIn, type Found } from "../../admin/connect/daemons.ts"
+import type { ClusterSelection } from "../../admin/connect/cluster.ts"
+import { findDaemons, type FoundDaemons } from "../../admin/connect/daemons.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { Takeovers } from "./takeovers.ts"
-import { follow } from "./follow.ts"
+import { watchObjects } from "./follow.ts"
 import { followHistory, type FollowedHistory } from "./history.ts"
 import type { ViewModel } from "./view-model.ts"
 import { buildViewModel } from "./build-view-model.ts"
@@ -13,32 +13,32 @@ import { labTitle } from "../../admin/connect/local-labs.ts"
 import { ingressAddresses, type ServiceScope, scopeFilter } from "../../admin/connect/select-services.ts"
 
 export interface FollowOptions {
-  readonly place: Place
+  readonly place: ClusterSelection
   readonly scope: ServiceScope
-  /** Where Troupe and its resources live. */
+  /** Troupe's namespace. */
   readonly home: string
-  /** The controller's `--lb-class`. Absent: as its Pod says. */
+  /** The controller's `--lb-class`. Default: read from its Pod. */
   readonly lbClass?: string
 }
 
-/** A cluster as it is and as it was. */
+/** The live state and the history of a cluster. */
 export interface FollowedCluster {
   /** The context of the kubeconfig, or the lab. */
   readonly title: string
   readonly objects: ObjectSet
-  /** Everything has been read once, or cannot be. */
+  /** Returns true once every collection has been listed or has failed. */
   readonly complete: () => boolean
   readonly model: () => ViewModel
   readonly past: FollowedHistory
-  /** Its controllers and speakers. */
-  readonly daemons: () => Promise<Found>
+  /** Finds the controllers and speakers. */
+  readonly daemons: () => Promise<FoundDaemons>
   readonly stop: () => Promise<void>
 }
 
-/** Follows a cluster with the rights of whoever asks. `changed` is called after each change. Nothing is written. */
+/** Watches a cluster with the user's rights, and calls `changed` after each change. */
 export function followCluster(
   cluster: Cluster,
-  { place, scope, home, lbClass }: FollowOptions,
+  { place, scope, home: installNamespace, lbClass }: FollowOptions,
   changed: () => void,
 ): FollowedCluster {
   const name = place.lab === undefined ? cluster.context || cluster.server : labTitle(place.lab)
@@ -46,21 +46,21 @@ export function followCluster(
   const title = [name, ...filters].join(" ")
   const fixed = {
     cluster: title,
-    home,
+    home: installNamespace,
     isLab: place.lab !== undefined,
     ...(filters.length > 0 && { isInScope: scopeFilter(scope) }),
   }
-  const moves = new Takeovers(changed)
-  const followed = follow(cluster, home, (object, before) => {
-    if (object?.["kind"] === "ServiceL2Status") moves.written(addressesOf(objects, object))
+  const takeovers = new Takeovers(changed)
+  const followed = watchObjects(cluster, installNamespace, (object, before) => {
+    if (object?.["kind"] === "ServiceL2Status") takeovers.written(addressesOf(objects, object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")
-      moves.deleted(addressesOf(objects, before), textOf(objectAt(before, "status")["node"]))
+      takeovers.deleted(addressesOf(objects, before), textOf(objectAt(before, "status")["node"]))
     changed()
   })
   const { objects, complete } = followed
-  const daemons = () => daemonsIn(cluster, place, { troupeNamespace: home })
-  const past = followHistory(daemons, (news) => {
-    moves.happened(news)
+  const daemons = () => findDaemons(cluster, place, { troupeNamespace: installNamespace })
+  const past = followHistory(daemons, (entries) => {
+    takeovers.record(entries)
     changed()
   })
   return {
@@ -68,9 +68,9 @@ export function followCluster(
     objects,
     complete,
     model() {
-      const loadBalancerClass = lbClass ?? loadBalancerClassIn(objects.values(), home)
+      const loadBalancerClass = lbClass ?? loadBalancerClassIn(objects.values(), installNamespace)
       const facts = { ...fixed, loadBalancerClass, atMs: Date.now(), readErrors: followed.readErrors() }
-      return buildViewModel(objects, { ...facts, answering: moves.answering, subnets: past.subnets })
+      return buildViewModel(objects, { ...facts, answering: takeovers.answering, subnets: past.subnets })
     },
     past,
     daemons,
@@ -81,7 +81,7 @@ export function followCluster(
   }
 }
 
-/** Of the Service that the status is about. */
+/** Returns the addresses of the Service that a status object refers to. */
 function addressesOf(objects: ObjectSet, status: JsonObject): readonly string[] {
   const { serviceNamespace, serviceName } = objectAt(status, "status")
   const id = { kind: "Service", namespace: textOf(serviceNamespace), name: textOf(serviceName) }

@@ -8,7 +8,7 @@ import type { TimelineEvent } from "./view-model.ts"
 const groupWithinMs = 2_000
 const maxDetails = 50
 
-/** Everything else is neither. */
+/** Entry kinds by severity. All other kinds are neutral. */
 const good = new Set<SourcedEntry["what"]>([
   "address-given",
   "announcement-begun",

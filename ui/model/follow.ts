@@ -9,32 +9,32 @@ import { noLog } from "../../kubernetes/client/log.ts"
 import { realTime } from "../../kubernetes/client/time.ts"
 
 /** The objects of a cluster, kept up to date by watches. */
-export interface Followed {
+export interface WatchedObjects {
   readonly objects: ObjectSet
   /** Returns, by kind, why a collection cannot be read at the moment. */
   readonly readErrors: () => ReadonlyMap<string, string>
-  /** Every collection has been read once, or cannot be. */
+  /** Returns true once every collection has been listed or has failed. */
   readonly complete: () => boolean
   readonly stop: () => Promise<void>
 }
 
-/** The page says what could not be read; nobody reads a log. */
+/** Read errors appear on the screen, so no log is needed. */
 /**
- * Follows everything that decisions are made on, and what speakers write down. `changed` is called after each change, with the
- * object as it is and as it was before.
+ * Watches Services, nodes, the configuration and the status objects. Calls `changed` with the new and the old object
+ * after each change.
  */
-export function follow(
+export function watchObjects(
   cluster: Cluster,
-  home: string,
+  installNamespace: string,
   changed: (object?: JsonObject, before?: JsonObject) => void,
-): Followed {
+): WatchedObjects {
   const objects = new Map<string, JsonObject>()
 
-  const { essential, useful } = collectionsFor(home, "everything")
+  const { essential, useful } = collectionsFor(installNamespace, "everything")
   const reports = [
-    ...saidCollections(home),
-    silentNodeCollection(home),
-    metallbCollection(home, "configurationstates", "ConfigurationState"),
+    ...saidCollections(installNamespace),
+    silentNodeCollection(installNamespace),
+    metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
   ]
   const feeds = [...essential, ...useful, ...reports].map((collection) => {
     const { apiVersion, kind } = collection
@@ -59,7 +59,7 @@ export function follow(
       // Only plans use ServiceCIDRs, and clusters before Kubernetes 1.33 have none.
       const needed = feeds.filter(({ collection }) => collection.kind !== "ServiceCIDR")
       const lost = needed.flatMap(({ feed, collection }) =>
-        lossOf(feed).map((error) => [collection.kind, error] as const),
+        readErrorOf(feed).map((error) => [collection.kind, error] as const),
       )
       const shared = lost.length === needed.length ? `the cluster. ${lost[0]?.[1]}` : undefined
       return new Map(lost.map(([kind, error]) => [kind, shared ?? error]))
@@ -71,13 +71,13 @@ export function follow(
   }
 }
 
-/** A watch knows an object as `namespace/name`, or by its name alone. */
+/** Converts a watch key (`namespace/name` or `name`) to the key of an `ObjectSet`. */
 function idOf(kind: string, key: string): string {
   const [name = "", namespace = ""] = key.split("/").reverse()
   return keyOfId({ kind, namespace, name })
 }
 
-function lossOf({ connection, listed }: Feed<JsonObject>): readonly string[] {
+function readErrorOf({ connection, listed }: Feed<JsonObject>): readonly string[] {
   if (connection.kind !== "lost") return []
   return [listed ? `${connection.reason}. The data shown may be out of date` : connection.reason]
 }

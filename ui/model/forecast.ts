@@ -4,34 +4,34 @@ import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 import type { PoolModel, RangeModel } from "./view-model.ts"
 
-/** A shorter past says little about the future. */
-const shortestPastMs = 86_400_000
+/** A shorter history gives no useful forecast. */
+const minHistoryMs = 86_400_000
 
 /**
- * In how many milliseconds one address family of the pool is exhausted, if Services come and go as they did in what is told. Undefined: it does
- * not fill up, or too little is known.
+ * Estimates the milliseconds until one address family of the pool is exhausted. Returns undefined if usage is not
+ * growing or the history is too short.
  */
-export function fullInMs(
+export function estimateFullInMs(
   { ranges }: Pick<PoolModel, "ranges">,
-  told: readonly SourcedEntry[],
+  entries: readonly SourcedEntry[],
   nowMs: number,
 ): number | undefined {
-  const pastMs = nowMs - (told[0]?.atMs ?? nowMs)
-  if (pastMs < shortestPastMs) return undefined
+  const pastMs = nowMs - (entries[0]?.atMs ?? nowMs)
+  if (pastMs < minHistoryMs) return undefined
   const times = [...Map.groupBy(ranges, ({ first }) => first.includes(":")).values()].flatMap((family) => {
-    const growth = family.reduce((sum, range) => sum + growthOf(range, told), 0)
+    const growth = family.reduce((sum, range) => sum + growthOf(range, entries), 0)
     const free = family.reduce((sum, { size, taken }) => sum + size - taken.length, 0)
     return growth > 0 && free > 0 ? [(free * pastMs) / growth] : []
   })
   return times.length === 0 ? undefined : Math.min(...times)
 }
 
-/** How many more addresses are taken than at the beginning. */
-function growthOf({ text }: RangeModel, told: readonly SourcedEntry[]): number {
+/** Returns assignments minus releases in the range. */
+function growthOf({ text }: RangeModel, entries: readonly SourcedEntry[]): number {
   const blocks = blocksOf(text)
   if (!blocks.ok) return 0
   let growth = 0
-  for (const entry of told) {
+  for (const entry of entries) {
     if (entry.what !== "address-given" && entry.what !== "address-freed") continue
     for (const ip of entry.ips.flatMap((one) => parseIp(one) ?? []))
       if (blocks.value.some((block) => prefixContains(block, ip))) growth += entry.what === "address-given" ? 1 : -1

@@ -2,7 +2,10 @@ import type { HistoricalState } from "../../actors/history/historical-state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ViewModel, ServiceModel } from "./view-model.ts"
 
-/** The view model of a moment in the past. Nodes and routers are those of now: nobody writes down how they come and go. */
+/**
+ * Builds the view model of an earlier time. Nodes and routers are the current ones, because the history does not record
+ * them.
+ */
 export function pastViewModel({ addresses, sessions }: HistoricalState, atMs: number, now: ViewModel): ViewModel {
   const services = new Map<string, ServiceModel>()
   const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))

@@ -8,17 +8,17 @@ import { boundsOf } from "../../protocols/ip-range.ts"
 import type { Prefix } from "../../protocols/prefix.ts"
 import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
 
-/** Each pool with the addresses that Services have of it. */
+/** Returns the pools with their assigned addresses, in name order. */
 export function poolModels(configuration: ConfigurationFacts, services: readonly ServiceModel[]): readonly PoolModel[] {
-  const faults: ConfigurationFault[] = []
-  const drafts = [...readPools(configuration.pools, configuration.namespaces, faults).values()]
-  const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => filling(entry, draft)))
+  const errors: ConfigurationFault[] = []
+  const drafts = [...readPools(configuration.pools, configuration.namespaces, errors).values()]
+  const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => emptyUsage(entry, draft)))
   for (const ip of new Set(services.flatMap(({ addresses }) => addresses))) {
     const address = parseIp(ip)
-    if (address !== undefined) take(ranges, address)
+    if (address !== undefined) recordAssignment(ranges, address)
   }
-  const invalid = Map.groupBy(faults, ({ object }) => object.name)
-  const probable = Map.groupBy(
+  const invalid = Map.groupBy(errors, ({ object }) => object.name)
+  const warnings = Map.groupBy(
     [...doubts(configuration)].filter(({ object }) => object.kind === "IPAddressPool"),
     ({ object }) => object.name,
   )
@@ -28,18 +28,18 @@ export function poolModels(configuration: ConfigurationFacts, services: readonly
     autoAssign: drafts.find((draft) => draft.name === name)?.autoAssign ?? true,
     ranges: ranges.filter(({ pool }) => pool === name).map(({ seen }) => seen),
     usage: usageOf(ranges.filter(({ pool }) => pool === name)),
-    notes: [...(invalid.get(name) ?? []), ...(probable.get(name) ?? [])].map(({ text }) => text),
+    notes: [...(invalid.get(name) ?? []), ...(warnings.get(name) ?? [])].map(({ text }) => text),
   }))
 }
 
-const usageOf = (ranges: readonly Filling[]): PoolModel["usage"] =>
+const usageOf = (ranges: readonly RangeUsage[]): PoolModel["usage"] =>
   [...Map.groupBy(ranges, ({ family }) => family)].map(([family, all]) => ({
     family: family === "ipv4" ? "IPv4" : "IPv6",
     size: all.reduce((sum, { seen }) => sum + seen.size, 0),
     assigned: all.reduce((sum, { seen }) => sum + seen.taken.length, 0),
   }))
 
-interface Filling {
+interface RangeUsage {
   readonly pool: string
   readonly first: bigint
   readonly last: bigint
@@ -47,7 +47,7 @@ interface Filling {
   readonly seen: RangeModel & { readonly taken: { ip: string; offset: number }[] }
 }
 
-function filling({ text, blocks }: PoolDraft["entries"][number], { name, avoidBuggyIPs }: PoolDraft): Filling {
+function emptyUsage({ text, blocks }: PoolDraft["entries"][number], { name, avoidBuggyIPs }: PoolDraft): RangeUsage {
   const bounds = blocks.map(boundsOf)
   const [first, last] = [bounds[0]?.first ?? 0n, bounds.at(-1)?.last ?? -1n]
   const capacity = capacityOf({ blocks, avoidBuggyIPs })
@@ -68,7 +68,7 @@ function filling({ text, blocks }: PoolDraft["entries"][number], { name, avoidBu
   }
 }
 
-function take(ranges: readonly Filling[], ip: Ip): void {
+function recordAssignment(ranges: readonly RangeUsage[], ip: Ip): void {
   const number = ipToNumber(ip)
   const family = ip.includes(":") ? "ipv6" : "ipv4"
   const range = ranges.find((one) => one.family === family && one.first <= number && number <= one.last)

@@ -2,43 +2,40 @@ import type { SourcedEntry } from "../../actors/history/merge.ts"
 
 const betweenStatusesMs = 1_000
 
-/** Who answers ARP and NDP for an address. */
-export interface Answering {
+/** The node that answers ARP and NDP for an address. */
+export interface Layer2Announcer {
   readonly node: string
-  /** Why another node did until a moment ago. Absent: nobody says. */
+  /** The reason for the takeover, if one was recorded. */
   readonly because?: string
 }
 
-/**
- * Addresses that have changed hands on the wire. Speakers say so at once. Into the status of a Service they write who leads,
- * and gossip agrees on that some 5 s later.
- */
+/** Tracks fail-overs from the speakers' histories. The status objects follow about 5 s later, when gossip has converged. */
 export class Takeovers {
-  readonly #answering = new Map<string, Answering>()
+  readonly #answering = new Map<string, Layer2Announcer>()
   readonly #changed: () => void
 
   constructor(changed: () => void) {
     this.#changed = changed
   }
 
-  get answering(): ReadonlyMap<string, Answering> {
+  get answering(): ReadonlyMap<string, Layer2Announcer> {
     return this.#answering
   }
 
-  happened(news: readonly SourcedEntry[]): void {
-    for (const entry of news)
+  record(entries: readonly SourcedEntry[]): void {
+    for (const entry of entries)
       if (entry.what === "taken-over")
         this.#set(entry.ips, { node: entry.by, ...(entry.because && { because: entry.because }) })
       else if ((entry.what === "given-back" || entry.what === "handed-over") && entry.to !== undefined)
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** The Service with these addresses has a new status: that is the truth again. */
+  /** Forgets the takeovers of addresses whose status object was updated. */
   written(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }
 
-  /** A status is deleted before the next one is written. In between, nobody has stopped answering. */
+  /** Keeps the last node for a second, because a status object is deleted before its successor is created. */
   deleted(ips: readonly string[], node: string): void {
     const until = { node }
     this.#set(
@@ -51,7 +48,7 @@ export class Takeovers {
     }, betweenStatusesMs).unref()
   }
 
-  #set(ips: readonly string[], answering: Answering): void {
+  #set(ips: readonly string[], answering: Layer2Announcer): void {
     for (const ip of ips) this.#answering.set(ip, answering)
     this.#changed()
   }

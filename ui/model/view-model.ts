@@ -1,4 +1,4 @@
-/** What the page shows, as one value: plain data that crosses to the browser. */
+/** The data that the page and `top` show. It is sent to the browser as JSON. */
 export interface ViewModel {
   /** The context of the kubeconfig, or the lab. */
   readonly cluster: string
@@ -11,7 +11,7 @@ export interface ViewModel {
   readonly routers: readonly RouterModel[]
   readonly sessions: readonly SessionModel[]
   readonly health: Health
-  /** Absent: this is no lab, and nothing can be broken. */
+  /** The faults that can be injected. Only in a lab. */
   readonly experiments?: readonly Experiment[]
 }
 
@@ -38,15 +38,15 @@ export interface HealthItem {
 /** Also the name of a CSS class. */
 export type Severity = "good" | "warn" | "bad" | "plain"
 
-/** What is new in a view model. */
+/** The difference between two versions of the view model. */
 export interface Update {
   readonly version: string
-  /** Everything is in it. Otherwise only what has changed since the version before. */
+  /** True if the update is a complete view model. */
   readonly whole: boolean
   readonly model: Partial<Omit<ViewModel, "services">>
-  /** New ones, and those that have changed. */
+  /** Added and changed Services. */
   readonly services: readonly ServiceModel[]
-  /** Keys of those that are no more. */
+  /** Keys of removed Services. */
   readonly gone: readonly string[]
 }
 
@@ -55,9 +55,9 @@ export interface NodeModel {
   readonly addresses: readonly string[]
   /** `silent`: the node does not answer any other node. `not-known`: in the past, or if Pods cannot be read. */
   readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
-  /** Why it announces nothing, in words. Absent: it may announce. */
+  /** The reason why the node may not announce. Absent if it is eligible. */
   readonly fault?: string
-  /** The subnet that the node shares with its neighbours. Absent: its speaker has not said. */
+  /** The subnet of the node's address. Absent until its speaker reports it. */
   readonly segment?: string
 }
 
@@ -73,13 +73,13 @@ export interface ServiceModel {
   readonly createdMs?: number
   /** Nodes that answer ARP and NDP for it: usually one. */
   readonly layer2: readonly string[]
-  /** Why another node answered for it until a moment ago. Absent: none did. */
+  /** Set after a fail-over, until the status object shows it. */
   readonly takeoverReason?: string
   /** Nodes that announce it to BGP peers, and have a session with one of them. */
   readonly bgp: readonly string[]
-  /** Names of those peers. Absent: it is not known to which. */
+  /** Names of those BGP peers, if known. */
   readonly routers?: readonly string[]
-  /** Why clients do not reach it, as far as the cluster's objects tell. */
+  /** The reason why the Service is pending or not announced. */
   readonly problem?: string
 }
 
@@ -89,7 +89,7 @@ export interface PoolModel {
   readonly ranges: readonly RangeModel[]
   /** Totals over all ranges, for each address family that the pool has. */
   readonly usage: readonly { readonly family: "IPv4" | "IPv6"; readonly size: number; readonly assigned: number }[]
-  /** What is wrong with it, or probably not meant so. */
+  /** Validation errors and warnings. */
   readonly notes: readonly string[]
 }
 
@@ -97,16 +97,16 @@ export interface PoolModel {
 export interface RangeModel {
   readonly text: string
   readonly first: string
-  /** Addresses from the first to the last. */
+  /** Number of addresses in the range. */
   readonly length: number
-  /** Those of them that can be given. */
+  /** Number of assignable addresses. */
   readonly size: number
   readonly taken: readonly TakenAddress[]
 }
 
 export interface TakenAddress {
   readonly ip: string
-  /** How many addresses of the range come before it. */
+  /** Index of the address in its range. */
   readonly offset: number
 }
 
@@ -122,7 +122,7 @@ export interface SessionModel {
   readonly node: string
   readonly router: string
   readonly up: boolean
-  /** As BGPSessionState has it, or that the speaker does not run. */
+  /** The state in BGPSessionState, or "speaker not ready". */
   readonly state: string
   readonly bfd: string
   /** Unix milliseconds. Absent: it is not established. */
@@ -130,7 +130,7 @@ export interface SessionModel {
   readonly lastError?: string
 }
 
-/** Something that happened, in words. */
+/** An entry of the timeline. */
 export interface TimelineEvent {
   /** Unix milliseconds. */
   readonly atMs: number
@@ -139,20 +139,20 @@ export interface TimelineEvent {
   readonly reason?: string
   /** If the event stands for several, the texts of the first of them. */
   readonly details?: readonly string[]
-  /** The Service that it is about. */
+  /** Key of the Service that the event concerns. */
   readonly service?: string
 }
 
 export interface Timeline {
   /** The newest first. */
   readonly events: readonly TimelineEvent[]
-  /** How many there are; not all of them are shown. */
+  /** Total number of events, including those left out. */
   readonly count: number
-  /** Who did not answer, each a sentence. */
+  /** One error for each daemon whose history could not be read. */
   readonly errors: readonly string[]
 }
 
-/** How the BGP session of a node with a router came and went. */
+/** The state changes of one BGP session. */
 export interface SessionHistory {
   readonly node: string
   readonly router: string
@@ -160,7 +160,7 @@ export interface SessionHistory {
   readonly changes: readonly { readonly atMs: number; readonly up: boolean }[]
 }
 
-/** Something in a lab that one can break, to see what happens. */
+/** A fault that can be injected in a lab. */
 export interface Experiment {
   readonly what: "speaker" | "link" | "gossip"
   readonly node: string

@@ -34,12 +34,12 @@ export function fitTable(
   while (total("width") > Math.max(width, total("min")))
     shown.reduce((a, b) => (b.width / b.min >= a.width / a.min ? b : a)).width--
   const texts = shown.map(({ title, cells, width, hasNames }) =>
-    [title, ...(hasNames === true ? abbreviate(cells, width) : cells.map((cell) => cut(cell, width)))].map((text) =>
-      text.padEnd(width),
+    [title, ...(hasNames === true ? abbreviate(cells, width) : cells.map((cell) => truncateLine(cell, width)))].map(
+      (text) => text.padEnd(width),
     ),
   )
   return Array.from({ length: rows.length + 1 }, (_, row) =>
-    cut(
+    truncateLine(
       texts
         .map((column) => column[row])
         .join(gap)
@@ -64,12 +64,12 @@ function abbreviate(names: readonly string[], width: number): readonly string[] 
   })
 }
 
-/** Much of it was written by others: it must neither act on the terminal nor begin another line. */
+/** Escapes control characters and line breaks in untrusted text. */
 const onOneLine = (text: string): string => plainText(text).replaceAll(/[\n\t]/g, " ")
 
-/** At most so long. What is left out begins with a word, unless the word alone is too long. */
-export function cut(given: string, width: number): string {
-  const text = onOneLine(given)
+/** Truncates text to `width` with an ellipsis, at a word boundary where possible. */
+export function truncateLine(input: string, width: number): string {
+  const text = onOneLine(input)
   if (text.length <= width) return text
   if (width <= 1) return text.slice(0, width)
   const words = text.slice(0, width - 1).replace(/\s+\S*$/, "")

@@ -1,14 +1,14 @@
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
-import { type ClusterOptions, placeOf, withCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import type { ServiceScope } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { reasonOf } from "../../common/output.ts"
 import { followCluster } from "../model/cluster.ts"
 import { toEvents } from "../model/events.ts"
-import { render, type ScreenContent } from "./screen.ts"
+import { renderScreen, type ScreenContent } from "./screen.ts"
 import { openTerminal } from "./terminal.ts"
-import { initialState, press } from "./view-state.ts"
+import { initialViewState, applyKey } from "./view-state.ts"
 
 export interface TopOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
@@ -43,7 +43,7 @@ const maxEventAgeMs = 3_600_000
 /** Shows the live screen until the user quits or `stopped` aborts. */
 export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: LabExtension): Promise<void> {
   const { troupeNamespace: home, lbClass } = options
-  const place = await placeOf(options)
+  const place = await selectCluster(options)
   await withCluster(options, async (cluster) => {
     const oldestMs = Date.now() - maxEventAgeMs
     const quit = new AbortController()
@@ -51,7 +51,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
     const { banner = [], hints = [], keys: actions = {} } = lab ?? {}
     const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
     let content: ScreenContent = { model: undefined, events: [], keys, banner, hints }
-    let state = initialState
+    let state = initialViewState
     let isStale = true
     let timer: NodeJS.Timeout | undefined
     let lastAction = Promise.resolve()
@@ -64,7 +64,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
         content = { ...content, model: followed.model(), events }
         isStale = false
       }
-      const { lines, from } = render(content, state, terminal.size())
+      const { lines, from } = renderScreen(content, state, terminal.size())
       state = { ...state, from }
       terminal.draw(lines)
     }
@@ -90,7 +90,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
       key(key) {
         if (key === "interrupt" || (key === "q" && !state.isTyping)) return quit.abort()
         const action = state.isTyping ? undefined : actions[key]
-        if (action === undefined) state = press(state, key) ?? state
+        if (action === undefined) state = applyKey(state, key) ?? state
         else lastAction = lastAction.then(action.act).catch(reasonOf).then(showMessage)
         draw()
       },

@@ -1,9 +1,9 @@
 import { styleText } from "node:util"
 import { filled } from "../../admin/status/table.ts"
 import type { ServiceModel, Severity, TimelineEvent, ViewModel } from "../model/view-model.ts"
-import { type Column, cut, fitTable } from "./columns.ts"
+import { type Column, truncateLine, fitTable } from "./columns.ts"
 import { ageOf, announcersOf, statusOf } from "./service-text.ts"
-import { matches, type ViewState } from "./view-state.ts"
+import { matchesFilter, type ViewState } from "./view-state.ts"
 
 /** Everything that the screen can show. The optional fields come from a lab. */
 export interface ScreenContent {
@@ -43,10 +43,10 @@ const paint = (severity: Severity, text: string) => (severity === "plain" ? text
 const dim = (text: string) => styleText("dim", text)
 
 /** Renders the screen, exactly as high and at most as wide as the terminal. */
-export function render(content: ScreenContent, state: ViewState, size: Size): Frame {
+export function renderScreen(content: ScreenContent, state: ViewState, size: Size): Frame {
   const { model, banner = [] } = content
   const head = [...header(model, size.columns), ""]
-  const foot = [...banner.map((line) => cut(line, size.columns)), footer(content, state, size.columns)]
+  const foot = [...banner.map((line) => truncateLine(line, size.columns)), footer(content, state, size.columns)]
   const rows = Math.max(0, size.rows - head.length - foot.length - (banner.length > 0 ? 1 : 0))
   const { lines, from } = body(content, state, { ...size, rows })
   const padded = Array.from({ length: size.rows - head.length - foot.length }, (_, i) => (i < rows && lines[i]) || "")
@@ -55,7 +55,8 @@ export function render(content: ScreenContent, state: ViewState, size: Size): Fr
 
 function body(content: ScreenContent, state: ViewState, size: Size): Frame {
   const { model } = content
-  if (state.isHelpShown) return { lines: help(content).map((line) => cut(line, size.columns)), from: state.from }
+  if (state.isHelpShown)
+    return { lines: help(content).map((line) => truncateLine(line, size.columns)), from: state.from }
   if (model === undefined) return { lines: [dim("Reading the cluster …")], from: 0 }
   const problems = problemLines(model, state, size.columns)
   if (!state.onlyProblems) return overview(content, model, problems, state, size)
@@ -67,7 +68,7 @@ function header(model: ViewModel | undefined, width: number): readonly string[] 
   if (model === undefined) return [styleText("bold", "troupe top"), ""]
   const { headline, severity, counts } = model.health
   const titleWidth = Math.max(0, width - headline.length - 2)
-  const title = cut(`troupe top  ${model.cluster}`, titleWidth).padEnd(titleWidth)
+  const title = truncateLine(`troupe top  ${model.cluster}`, titleWidth).padEnd(titleWidth)
   const fitting = counts.filter(
     (_, i) =>
       counts
@@ -84,18 +85,18 @@ function header(model: ViewModel | undefined, width: number): readonly string[] 
 /** Problems are wrapped, since the end of a message often names the cause. Drained and excluded nodes follow as notes. */
 function problemLines({ health, nodes }: ViewModel, state: ViewState, width: number): readonly string[] {
   const idle = Map.groupBy(
-    nodes.filter(({ fault }) => fault !== undefined),
-    ({ fault }) => fault,
+    nodes.filter(({ fault: ineligibleReason }) => ineligibleReason !== undefined),
+    ({ fault: ineligibleReason }) => ineligibleReason,
   )
-  const notes = [...idle].map(([fault, all]) => ({
+  const notes = [...idle].map(([ineligibleReason, all]) => ({
     severity: "plain" as const,
-    text: `Not announcing from ${all.map(({ name }) => name).join(", ")}: ${fault}`,
+    text: `Not announcing from ${all.map(({ name }) => name).join(", ")}: ${ineligibleReason}`,
   }))
   const markers = { bad: "! ", warn: "? ", good: "- ", plain: "- " }
   return [...health.problems, ...notes]
-    .filter(({ text }) => matches(state, text))
+    .filter(({ text }) => matchesFilter(state, text))
     .flatMap(({ text, severity }) =>
-      filled(text, width, markers[severity], "  ").map((line) => paint(severity, cut(line, width))),
+      filled(text, width, markers[severity], "  ").map((line) => paint(severity, truncateLine(line, width))),
     )
 }
 
@@ -119,7 +120,7 @@ function overview(
   )
   const below = routes.length === 0 ? [] : ["", dim(routeHeader), ...routeRows]
   const events = content.events.filter(({ text, details = [] }) =>
-    [text, ...details].some((one) => matches(state, one)),
+    [text, ...details].some((one) => matchesFilter(state, one)),
   )
   const reserved = events.length === 0 ? 0 : 1 + Math.min(events.length, Math.ceil(rows / 10))
   const table = serviceTable(content, model, state, { columns, rows: rows - above.length - below.length - reserved })
@@ -134,7 +135,7 @@ function eventLine({ atMs, severity, text, reason }: TimelineEvent, width: numbe
     dim(time) +
     paint(
       severity === "good" ? "plain" : severity,
-      cut(reason === undefined ? text : `${text}: ${reason}`, width - time.length),
+      truncateLine(reason === undefined ? text : `${text}: ${reason}`, width - time.length),
     )
   )
 }
@@ -143,7 +144,7 @@ function eventLine({ atMs, severity, text, reason }: TimelineEvent, width: numbe
 function serviceTable({ client }: ScreenContent, { services, atMs }: ViewModel, state: ViewState, size: Size): Frame {
   const all = services
     .filter(({ key, addresses, layer2, bgp, pool }) =>
-      matches(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
+      matchesFilter(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
     )
     .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
     .flatMap((service) =>
@@ -196,12 +197,12 @@ function scroll<T>(all: readonly T[], wanted: number, count: number) {
 }
 
 function footer({ keys = [] }: ScreenContent, state: ViewState, width: number): string {
-  if (state.isTyping) return cut(`filter: ${state.filter}▏  Enter: keep  Esc: clear`, width)
+  if (state.isTyping) return truncateLine(`filter: ${state.filter}▏  Enter: keep  Esc: clear`, width)
   const optional = [...keys.map((key) => key.join(" ")), "↑↓ scroll", state.onlyProblems ? "p overview" : "p problems"]
   const line = () =>
     [...optional, state.filter === "" ? "/ filter" : `/ filter: ${state.filter}`, "? help", "q quit"].join("  ")
   while (optional.length > 0 && line().length > width) optional.pop()
-  return dim(cut(line(), width))
+  return dim(truncateLine(line(), width))
 }
 
 const help = ({ hints = [] }: ScreenContent): readonly string[] => [

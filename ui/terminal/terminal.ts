@@ -15,8 +15,8 @@ const sequences: Readonly<Record<string, string>> = {
   "\x03": "interrupt",
 }
 
-/** Keys that are pressed fast arrive together. Each is a character, or a name for what sends a sequence. */
-export function keysIn(data: string): readonly string[] {
+/** Splits terminal input into keys: characters, or names such as `page-up`. */
+export function parseKeys(data: string): readonly string[] {
   // eslint-disable-next-line no-control-regex
   const parts = data.match(/\x1b(?:\[[0-9;]*[A-Za-z~]|O[A-Z])|[^]/gu) ?? []
   return parts.flatMap((part) => sequences[part] ?? (part.length === 1 && part >= " " ? part : []))
@@ -25,15 +25,15 @@ export function keysIn(data: string): readonly string[] {
 export interface Terminal {
   readonly size: () => Size
   readonly draw: (lines: readonly string[]) => void
-  /** As it was before, with all that stood there. */
+  /** Restores the previous screen and input mode. */
   readonly close: () => void
 }
 
-/** Takes the terminal: its other screen, without a cursor, each key at once. */
+/** Switches to the alternate screen and raw input, and hides the cursor. */
 export function openTerminal(on: { readonly key: (key: string) => void; readonly resized: () => void }): Terminal {
   const { stdin, stdout } = process
   const pressed = (data: Buffer) => {
-    for (const key of keysIn(data.toString("utf8"))) on.key(key)
+    for (const key of parseKeys(data.toString("utf8"))) on.key(key)
   }
   let isOpen = true
   const close = () => {
@@ -48,12 +48,12 @@ export function openTerminal(on: { readonly key: (key: string) => void; readonly
   stdin.setRawMode(true).resume()
   stdin.on("data", pressed)
   stdout.on("resize", on.resized)
-  // Whatever ends the program, nobody is left with a terminal that shows nothing of what he types.
+  // Restore the terminal even if the process crashes.
   process.on("exit", close)
   stdout.write("\x1b[?1049h\x1b[?25l\x1b[?7l")
   return {
     size: () => ({ rows: stdout.rows || 24, columns: stdout.columns || 80 }),
-    // Line by line, so that nothing flickers. To erase after a line that fills the width would take its last character.
+    // Redraw line by line to avoid flicker. Erase first: erasing after a full line would remove its last character.
     draw: (lines) => void stdout.write(`\x1b[H${lines.map((line) => `\x1b[K${line}`).join("\r\n")}`),
     close,
   }

@@ -1,8 +1,8 @@
 /** The part of the screen's state that keys change. */
 export interface ViewState {
-  /** Empty: everything. */
+  /** An empty filter matches everything. */
   readonly filter: string
-  /** Keys go into the filter. */
+  /** True while the user edits the filter. */
   readonly isTyping: boolean
   readonly onlyProblems: boolean
   readonly isHelpShown: boolean
@@ -10,16 +10,22 @@ export interface ViewState {
   readonly from: number
 }
 
-export const initialState: ViewState = { filter: "", isTyping: false, onlyProblems: false, isHelpShown: false, from: 0 }
+export const initialViewState: ViewState = {
+  filter: "",
+  isTyping: false,
+  onlyProblems: false,
+  isHelpShown: false,
+  from: 0,
+}
 
-export const matches = ({ filter }: ViewState, text: string): boolean =>
+export const matchesFilter = ({ filter }: ViewState, text: string): boolean =>
   text.toLowerCase().includes(filter.toLowerCase())
 
 const page = 10
-const longestFilter = 60
+const maxFilterLength = 60
 
-/** What a key changes. Undefined: it is none of the screen's keys. */
-export function press(state: ViewState, key: string): ViewState | undefined {
+/** Returns the state after a key press, or undefined if the key is not bound. */
+export function applyKey(state: ViewState, key: string): ViewState | undefined {
   if (state.isTyping) return typed(state, key)
   const scroll = (by: number): ViewState => ({ ...state, from: Math.max(0, state.from + by) })
   switch (key) {
@@ -30,7 +36,7 @@ export function press(state: ViewState, key: string): ViewState | undefined {
     case "?":
       return { ...state, isHelpShown: !state.isHelpShown }
     case "escape":
-      return initialState
+      return initialViewState
     case "up":
       return scroll(-1)
     case "down":
@@ -48,6 +54,6 @@ function typed(state: ViewState, key: string): ViewState {
   if (key === "escape") return { ...state, filter: "", isTyping: false, from: 0 }
   if (key === "enter") return { ...state, isTyping: false }
   if (key === "backspace") return { ...state, filter: state.filter.slice(0, -1), from: 0 }
-  if (key.length > 1 || state.filter.length >= longestFilter) return state
+  if (key.length > 1 || state.filter.length >= maxFilterLength) return state
   return { ...state, filter: state.filter + key, from: 0 }
 }

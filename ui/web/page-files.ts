@@ -3,16 +3,16 @@ import fs from "node:fs"
 import { stripTypeScriptTypes } from "node:module"
 import { fileURLToPath } from "node:url"
 
-/** One file as the browser gets it. */
+/** A static file with its content type. */
 export interface PageFile {
   readonly type: string
   readonly text: string
 }
 
-/** All that the browser loads, by path, and what its content security policy has to allow. */
+/** The static files, by URL path. */
 export interface PageFiles {
   readonly files: Readonly<Record<string, PageFile>>
-  /** Of the one script that stands in the page itself: it says where the libraries are. */
+  /** Hash of the inline import map, for the Content-Security-Policy. */
   readonly inlineScript: string
 }
 
@@ -23,7 +23,7 @@ const types: Readonly<Record<string, string>> = {
   svg: "image/svg+xml",
 }
 
-/** By the names under which the page's modules import them. */
+/** Libraries, by import specifier. */
 const libraries = {
   preact: "preact",
   "preact/hooks": "preact/hooks",
@@ -31,13 +31,13 @@ const libraries = {
   "htm/preact": "htm/preact",
 }
 
-/** Where a package of ours has them ready: beside the program. */
+/** A release has the prepared files next to the program. */
 const packed = new URL("./page.json", import.meta.url)
 
 export const pageFiles = (): PageFiles =>
   fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as PageFiles) : pageFilesFromSources()
 
-/** Types are taken out of our own modules; nothing is bundled. */
+/** Reads the page's files and strips the types. Nothing is bundled. */
 export function pageFilesFromSources(): PageFiles {
   const imports = Object.keys(libraries).map((name) => [name, `/libraries/${name}.js`])
   const map = JSON.stringify({ imports: Object.fromEntries(imports) as unknown })
@@ -61,7 +61,7 @@ export function pageFilesFromSources(): PageFiles {
   return { files, inlineScript: `'sha256-${createHash("sha256").update(map).digest("base64")}'` }
 }
 
-/** What Node does with each file of ours; called by hand, it says once in each process that it may change. */
+/** Strips types without Node's ExperimentalWarning. */
 function withoutTypes(source: string): string {
   const emitWarning = process.emitWarning.bind(process)
   process.emitWarning = () => undefined

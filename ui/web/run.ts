@@ -2,30 +2,33 @@ import { once } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import { services } from "../../kubernetes/client/collections.ts"
-import { contentOf, type ContentOptions } from "./content.ts"
+import { startContent, type ContentOptions } from "./content.ts"
 import { serveDashboard } from "./server.ts"
 
-export interface RunOptions extends ContentOptions {
-  /** 0: any that is free. */
+export interface DashboardRunOptions extends ContentOptions {
+  /** 0 selects a free port. */
   readonly port: number
 }
 
-/** Serves the page of a cluster until the signal. `opened` hears its address. */
+/**
+ * Serves the page until `stopped` aborts, and calls `opened` with its URL.
+ * @throws {UserError} if Services cannot be listed or the port is in use.
+ */
 export function runDashboard(
-  { port, ...options }: RunOptions,
+  { port, ...options }: DashboardRunOptions,
   opened: (address: string) => void,
   stopped: AbortSignal,
 ): Promise<void> {
   return withCluster(options, async (cluster) => {
-    // What is known is shown even if the cluster is away later on. At the beginning nothing is known.
-    const asked = await cluster.request({
+    // Fail early if the cluster is unreachable. After a later outage, the page shows the last known state.
+    const listed = await cluster.request({
       verb: "list",
       resource: "services",
       path: services.path,
       query: { limit: 1 },
     })
-    if (!asked.ok) throw new UserError(`cannot list services: ${asked.error.message}`)
-    const content = await contentOf(cluster, options)
+    if (!listed.ok) throw new UserError(`cannot list services: ${listed.error.message}`)
+    const content = await startContent(cluster, options)
     try {
       const dashboard = await serveDashboard(content, port)
       opened(dashboard.address)

@@ -6,45 +6,48 @@ import type { Explanation } from "../../admin/planning/explain.ts"
 import type { Plan } from "../../admin/planning/plan.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { objectAt, parseJson } from "../../kubernetes/client/json.ts"
-import { refusal } from "./guard.ts"
+import { checkRequest } from "./guard.ts"
 import { pageFiles } from "./page-files.ts"
 import type { Experiment, Timeline, ViewModel, SessionHistory } from "../model/view-model.ts"
 
-/** What the page can ask. */
-export interface Content {
-  /** A view model with another version than this one, as JSON. Undefined: there was none for a while. */
+/** The handlers behind the page's API. */
+export interface DashboardContent {
+  /** Waits for a version other than `known`, and returns the update as JSON. Returns undefined on timeout. */
   readonly model: (known: string) => Promise<string | undefined>
-  /** Why a Service has its address, and who announces it. Undefined: there is no such Service. */
+  /** Explains a Service. Returns undefined if it does not exist. */
   readonly explanation: (service: string) => Explanation | undefined
-  /** Whether it works, by a look at the network. `client`: an address that the nodes should be able to answer, or empty. */
+  /** Probes a Service. `client` is an address whose return path is checked, or empty. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
-  /** What happened to an address, a Service, a node or a router; to all of them, if it is empty. */
+  /** Returns the events of an address, Service, node or router. An empty name selects all. */
   readonly past: (about: string) => Timeline
-  /** The cluster as it was, in Unix milliseconds. */
+  /** Returns the view model at an earlier time, in Unix milliseconds. */
   readonly modelAt: (atMs: number) => ViewModel
-  /** How BGP sessions came and went. */
+  /** Returns the state changes of all BGP sessions. */
   readonly sessionHistories: () => readonly SessionHistory[]
-  /** What the speaker says of its session with a router, in lines. */
+  /** Returns the speaker's details of a session, as text. */
   readonly session: (node: string, router: string) => Promise<string>
-  /** In how many milliseconds each pool is full, if it goes on as before; without those that do not fill up. */
+  /** Returns the estimated milliseconds until each growing pool is full. */
   readonly fullInMs: () => Readonly<Record<string, number>>
-  /** Breaks or mends something in a lab; gives a sentence. */
+  /** Injects or repairs a fault in a lab, and describes the result. */
   readonly experiment: (wanted: Experiment) => Promise<string>
-  /** What applying these manifests would change. */
+  /** Computes the effect of applying the manifests. */
   readonly plan: (manifests: string) => Plan | { readonly errors: readonly FileFault[] }
 }
 
 export interface Dashboard {
-  /** With the token. */
+  /** The URL, including the token. */
   readonly address: string
   readonly close: () => Promise<void>
 }
 
-const longestPlanBytes = 8 * 1024 * 1024
+const maxPlanBytes = 8 * 1024 * 1024
 
-/** Serves the page on loopback. `port` 0: any that is free. */
-export async function serveDashboard(content: Content, port: number): Promise<Dashboard> {
-  // Nobody guesses 96 bits, and the whole address fits on the lab's screen of 80 columns.
+/**
+ * Serves the page on loopback. Port 0 selects a free port.
+ * @throws {UserError} if the port cannot be opened.
+ */
+export async function serveDashboard(content: DashboardContent, port: number): Promise<Dashboard> {
+  // 96 bits cannot be guessed, and the URL still fits 80 columns.
   const token = randomBytes(12).toString("base64url")
   const { files, inlineScript } = pageFiles()
   const headers = {
@@ -70,16 +73,18 @@ export async function serveDashboard(content: Content, port: number): Promise<Da
       host: "127.0.0.1",
       port,
       bodies: {
-        limitBytes: longestPlanBytes,
-        budgetBytes: 2 * longestPlanBytes,
-        refuse: (head) => refusal(head, listening, token),
+        limitBytes: maxPlanBytes,
+        budgetBytes: 2 * maxPlanBytes,
+        refuse: (head) => checkRequest(head, listening, token),
       },
     },
     [
-      async (asked) => {
-        const file = files[asked.path]
+      async (request) => {
+        const file = files[request.path]
         const answer: HandlerResponse | undefined =
-          file === undefined ? await answerOf(content, asked) : { status: 200, type: file.type, body: file.text }
+          file === undefined
+            ? await handleApiRequest(content, request)
+            : { status: 200, type: file.type, body: file.text }
         return answer && { ...answer, headers }
       },
     ],
@@ -89,8 +94,8 @@ export async function serveDashboard(content: Content, port: number): Promise<Da
   return { address: `http://127.0.0.1:${listening}/#token=${token}`, close: server.value.close }
 }
 
-async function answerOf(
-  content: Content,
+async function handleApiRequest(
+  content: DashboardContent,
   { method, path, query, body }: HandlerRequest,
 ): Promise<HandlerResponse | undefined> {
   const service = query.get("service") ?? ""
@@ -134,6 +139,6 @@ function experimentIn(body: string): Experiment {
     typeof node !== "string" ||
     typeof broken !== "boolean"
   )
-    throw new UserError("name what to break, as speaker, link or gossip, and the node")
+    throw new UserError("Expected a node, and one of speaker, link or gossip.")
   return { what, node, broken }
 }

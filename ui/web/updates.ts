@@ -1,40 +1,40 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ViewModel, ServiceModel, Update } from "../model/view-model.ts"
 
-/** The newest view model, for those who wait for a newer one than they have. */
+/** Publishes versions of the view model to long-polling clients. */
 export interface Updates {
-  /** Something may have changed. */
+  /** Schedules a rebuild. */
   readonly touch: () => void
   /**
-   * What is new since the version that somebody has, as JSON of an `Update`. Who has the newest waits for the next one, and
-   * after a while gets undefined.
+   * Returns the `Update` since a version, as JSON. If that version is current, waits for the next, and returns
+   * undefined after 20 s.
    */
   readonly after: (version: string) => Promise<string | undefined>
   readonly stop: () => void
 }
 
-/** Changes come in crowds. One view model for all that come within this time. */
-const gatherMs = 20
-const patienceMs = 20_000
+/** Changes within this time share one rebuild. */
+const debounceMs = 20
+const pollTimeoutMs = 20_000
 
-export function startUpdates(draw: () => ViewModel): Updates {
+export function startUpdates(build: () => ViewModel): Updates {
   const waiting = new Set<() => void>()
   let version = 0
-  let newest: Drawn | undefined
-  /** From the version before the newest. */
+  let newest: Snapshot | undefined
+  /** The update from the previous version to the current one. */
   let update = ""
   let timer: NodeJS.Timeout | undefined
   let isTouched = false
 
   function renew(): void {
     const beganMs = performance.now()
-    const drawn = drawnFrom(draw())
-    const changes = changesSince(newest, drawn)
-    // A large cluster may change all the time: no more than a third of it is spent on drawing.
-    timer = setTimeout(rest, Math.max(gatherMs, 2 * (performance.now() - beganMs)))
+    const snapshot = toSnapshot(build())
+    const changes = changesSince(newest, snapshot)
+    // Spend at most a third of the time on rebuilds.
+    timer = setTimeout(rest, Math.max(debounceMs, 2 * (performance.now() - beganMs)))
     if (changes === undefined) return
     version++
-    newest = drawn
+    newest = snapshot
     update = JSON.stringify({ version: String(version), whole: version === 1, ...changes } satisfies Update)
     for (const wake of waiting) wake()
   }
@@ -46,12 +46,12 @@ export function startUpdates(draw: () => ViewModel): Updates {
 
   function later(): void {
     isTouched = false
-    timer = setTimeout(renew, gatherMs)
+    timer = setTimeout(renew, debounceMs)
   }
 
-  /** For who has another version than the one before the newest, as a page that has just been opened. */
-  const whole = (drawn: Drawn): string =>
-    JSON.stringify({ version: String(version), whole: true, ...everythingIn(drawn) } satisfies Update)
+  /** Returns a complete update, for clients that are more than one version behind. */
+  const whole = (snapshot: Snapshot): string =>
+    JSON.stringify({ version: String(version), whole: true, ...everythingIn(snapshot) } satisfies Update)
 
   return {
     touch() {
@@ -68,7 +68,7 @@ export function startUpdates(draw: () => ViewModel): Updates {
           resolve(changed)
         }
         const wake = () => done(true)
-        const late = setTimeout(() => done(false), patienceMs)
+        const late = setTimeout(() => done(false), pollTimeoutMs)
         waiting.add(wake)
       })
       return isWoken ? update : undefined
@@ -81,27 +81,27 @@ export function startUpdates(draw: () => ViewModel): Updates {
 }
 
 /** A view model in parts that can be compared. */
-interface Drawn {
+interface Snapshot {
   readonly atMs: number
   readonly services: ReadonlyMap<string, ServiceModel>
-  /** All else, by the name of the part. */
+  /** The other fields, by name. */
   readonly parts: ReadonlyMap<string, unknown>
 }
 
-function drawnFrom({ atMs, services, ...rest }: ViewModel): Drawn {
+function toSnapshot({ atMs, services, ...rest }: ViewModel): Snapshot {
   return { atMs, services: new Map(services.map((one) => [one.key, one])), parts: new Map(Object.entries(rest)) }
 }
 
 type Changes = Pick<Update, "model" | "services" | "gone">
 
-const everythingIn = ({ atMs, services, parts }: Drawn): Changes => ({
+const everythingIn = ({ atMs, services, parts }: Snapshot): Changes => ({
   model: { atMs, ...Object.fromEntries(parts) },
   services: [...services.values()],
   gone: [],
 })
 
-/** Undefined: nothing but the time. */
-function changesSince(before: Drawn | undefined, now: Drawn): Changes | undefined {
+/** Returns undefined if only the time has changed. */
+function changesSince(before: Snapshot | undefined, now: Snapshot): Changes | undefined {
   if (before === undefined) return everythingIn(now)
   const services = [...now.services.values()].filter((one) => !isSame(one, before.services.get(one.key)))
   const gone = [...before.services.keys()].filter((key) => !now.services.has(key))

@@ -24,7 +24,7 @@ const troupe = <T>(...args: readonly string[]): Promise<T> =>
 
 test("real speakers and a real router behave as explain and plan predict", async (t) => {
   t.timeout(300_000)
-  const lab = await startLab(layout(`plan${process.pid}`, 3), { said: (line) => t.log(line) })
+  const lab = await startLab(layout(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
     await actions.speakersAgree(lab)

@@ -10,7 +10,7 @@ const live = labTest("tcpdump", "tshark")
 
 live("request and reply of an exchange by ARP, from the node that answers; BGP with a peer", async (t) => {
   t.timeout(180_000)
-  const lab = await startLab(layout(`capture-${process.pid}`, 2), { said: () => undefined })
+  const lab = await startLab(layout(`capture-${process.pid}`, 2), { report: () => undefined })
   t.teardown(() => lab.stop())
   await applyConfiguration(lab)
   const ip = await addService(lab, "web")

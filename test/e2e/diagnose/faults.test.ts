@@ -18,7 +18,7 @@ const only = process.env["FAULTS"]
 
 test("each fault of a lab is named", async (t) => {
   t.timeout(300_000)
-  const lab = await startLab(layout(`diagnose${process.pid}`, 3), { said: (line) => t.log(line) })
+  const lab = await startLab(layout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
     await actions.speakersAgree(lab)

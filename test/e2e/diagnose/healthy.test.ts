@@ -23,7 +23,7 @@ const test = labTest("bird", "birdc")
 
 test("one node", async (t) => {
   t.timeout(60_000)
-  const lab = await startLab(layout(`alone${process.pid}`, 1), { said: (line) => t.log(line) })
+  const lab = await startLab(layout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
     await actions.arpAnswerer(lab, await actions.addService(lab, "web"))
@@ -36,7 +36,7 @@ test("one node", async (t) => {
 
 test("three nodes, and Services of many shapes: before and after a fail-over, from anywhere, and the last of 43 dead", async (t) => {
   t.timeout(180_000)
-  const lab = await startLab(layout(`healthy${process.pid}`, 3), { said: (line) => t.log(line) })
+  const lab = await startLab(layout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
     await actions.speakersAgree(lab)

@@ -17,7 +17,7 @@ const verdictOf = (found: Diagnosis | undefined) =>
 
 test("each reported fault gets the right verdict in the first run", async (t) => {
   t.timeout(240_000)
-  const lab = await startLab(layout(`reported${process.pid}`, 3), { said: () => undefined })
+  const lab = await startLab(layout(`reported${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
   await actions.applyConfiguration(lab)
   await actions.speakersAgree(lab)

@@ -17,7 +17,7 @@ live(
   "after three fail-overs the history names who answered, to the moment, also after all speakers were killed",
   async (t) => {
     t.timeout(300_000)
-    const lab = await startLab(layout(`history-${process.pid}`, 3), { said: () => undefined })
+    const lab = await startLab(layout(`history-${process.pid}`, 3), { report: () => undefined })
     t.teardown(() => lab.stop())
     await applyConfiguration(lab)
     const ip = await addService(lab, "web")

@@ -9,7 +9,7 @@ const test = labTest("arping")
 
 test("arping gets exactly one MAC for each address; after kill -9 of the leader's speaker it gets the successor's", async (t) => {
   t.timeout(180_000)
-  const lab = await startLab(layout(`arping${process.pid}`, 3), { said: () => undefined })
+  const lab = await startLab(layout(`arping${process.pid}`, 3), { report: () => undefined })
   try {
     await actions.applyConfiguration(lab)
     await actions.speakersAgree(lab)

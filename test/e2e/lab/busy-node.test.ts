@@ -24,11 +24,11 @@ function realTimeNs(pids: readonly (number | undefined)[]): number {
   return sum
 }
 
-test("three speakers and two busy programs on one processor: everybody gets on", async (t) => {
+test("three speakers and two busy programs share one CPU without starvation", async (t) => {
   // Everything that this process starts from now on stays there as well.
   execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", "0", `${process.pid}`], { stdio: "ignore" })
   const hogs: ChildProcess[] = []
-  const lab = await startLab(layout(`busy-${process.pid}`, 3), { said: () => undefined })
+  const lab = await startLab(layout(`busy-${process.pid}`, 3), { report: () => undefined })
   try {
     await applyConfiguration(lab)
     const ip = await addService(lab, "web")

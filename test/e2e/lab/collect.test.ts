@@ -10,12 +10,12 @@ import { labTest, troupe } from "../../support/lab/support.ts"
 
 const test = labTest("bird", "birdc")
 
-test("the archive of a lab: what its daemons say, their logs, and this host", async (t) => {
+test("a lab's archive has the daemons' status, their logs, and the host's state", async (t) => {
   t.timeout(240_000)
   const name = `collect${process.pid}`
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-collect-"))
   t.teardown(() => fs.rmSync(directory, { recursive: true }))
-  const lab = await startLab(layout(name, 1), { said: (line) => t.log(line) })
+  const lab = await startLab(layout(name, 1), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
     const web = await actions.addService(lab, "web")

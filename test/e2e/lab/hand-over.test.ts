@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises"
 import { load } from "../../support/lab/load.ts"
-import { askDrain, speakerStatus } from "../../../admin/connect/debug-client.ts"
+import { requestDrain, fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import { addService, applyConfiguration, arpAnswerer, routedVia, speakersAgree } from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
 import { debugSocket } from "../../../admin/connect/local-labs.ts"
@@ -12,7 +12,7 @@ const test = labTest()
 
 test("the leader is drained, and its successor stopped, under load: every new request is answered", async (t) => {
   t.timeout(240_000)
-  const lab = await startLab(layout(`handover${process.pid}`, 3), { said: () => undefined })
+  const lab = await startLab(layout(`handover${process.pid}`, 3), { report: () => undefined })
   try {
     await applyConfiguration(lab)
     const [ip, routed] = [await addService(lab, "web"), `${await addService(lab, "routed", "routed")}/32`]
@@ -20,13 +20,13 @@ test("the leader is drained, and its successor stopped, under load: every new re
     const leader = await arpAnswerer(lab, ip)
     const others = lab.layout.nodes.map(({ name }) => name).filter((name) => name !== leader)
     if (lab.hasRouter) await routedVia(lab, routed, [leader, ...others])
-    const statusOf = (node: string) => askDrain(debugSocket(lab.layout, node), "status", false)
+    const statusOf = (node: string) => requestDrain(debugSocket(lab.layout, node), "status", false)
     // The client's kernel is made to ask by ARP all the time. A machine that is busy may be slow: late is not failed.
     const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
     await until("the first answer", 30_000, async () => requests.isAnswered())
     await setTimeout(500)
 
-    await askDrain(debugSocket(lab.layout, leader), "drain", false)
+    await requestDrain(debugSocket(lab.layout, leader), "drain", false)
     const drained = await until("the drain", 20_000, async () => {
       const status = await statusOf(leader)
       return status.done ? status : undefined
@@ -36,7 +36,7 @@ test("the leader is drained, and its successor stopped, under load: every new re
     t.is(await arpAnswerer(lab, ip), next)
     if (lab.hasRouter) {
       await routedVia(lab, routed, others)
-      const status = await speakerStatus(debugSocket(lab.layout, leader))
+      const status = await fetchSpeakerStatus(debugSocket(lab.layout, leader))
       t.deepEqual(
         status?.sessions.map(({ state, prefixesSent, downs }) => [state, prefixesSent, downs]),
         [["established", 0, 0]],

@@ -1,4 +1,4 @@
-import { speakerStatus } from "../../../admin/connect/debug-client.ts"
+import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { debugSocket } from "../../../admin/connect/local-labs.ts"
@@ -28,7 +28,7 @@ const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
 const beside = metallb === undefined ? "" : ", beside MetalLB's speakers"
 test(`whoever takes an address over answers on the interfaces of its advertisement, and nobody on others${beside}`, async (t) => {
   t.timeout(420_000)
-  const lab = await startLab(layout(`interfaces${process.pid}`, 4), { said: () => undefined })
+  const lab = await startLab(layout(`interfaces${process.pid}`, 4), { report: () => undefined })
   try {
     await addSecondSegment(lab)
     const ours = lab.layout.nodes.slice(0, metallb === undefined ? 4 : 2)
@@ -91,7 +91,7 @@ test(`whoever takes an address over answers on the interfaces of its advertiseme
 
 /** The speakers that the elections of that node count with. */
 async function ringOf({ layout }: Lab, node: string): Promise<readonly string[]> {
-  const status = await speakerStatus(debugSocket(layout, node)).catch(() => undefined)
+  const status = await fetchSpeakerStatus(debugSocket(layout, node)).catch(() => undefined)
   return !status || typeof status.gossip === "string" ? [] : status.gossip.speakers
 }
 

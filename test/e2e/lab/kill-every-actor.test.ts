@@ -1,5 +1,5 @@
 import { UserError } from "../../../common/user-error.ts"
-import { actorTree, killActor } from "../../../admin/connect/debug-client.ts"
+import { fetchActorTree, killActor } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { pathsOf } from "../../../lab/interact.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
@@ -13,7 +13,7 @@ const test = labTest("bird", "birdc")
 
 test("killing any actor or thread leaves every address where it was and traffic working, and the router notices nothing", async (t) => {
   t.timeout(400_000)
-  const lab = await startLab(layout(`kill${process.pid}`, 3), { said: (line) => t.log(line) })
+  const lab = await startLab(layout(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
     await actions.speakersAgree(lab)
@@ -67,5 +67,5 @@ async function kill(lab: Lab, process: string, path: string): Promise<true | und
 }
 
 async function paths(lab: Lab, process: string): Promise<string[]> {
-  return pathsOf((await actorTree(debugSocket(lab.layout, process))).tree)
+  return pathsOf((await fetchActorTree(debugSocket(lab.layout, process))).tree)
 }

@@ -28,8 +28,8 @@ async function everySpeakerReady(t: ExecutionContext, count: number): Promise<vo
 test("a second lab of the same name is refused with a sentence; Ctrl-C ends the first and leaves nothing", async (t) => {
   t.timeout(120_000)
   const first = troupe(["lab", "--name", name])
-  for (let i = 0; i < 600 && !first.output().includes("look around, "); i++) await setTimeout(100)
-  t.regex(first.output(), /look around, /)
+  for (let i = 0; i < 600 && !first.output().includes("Inspect the lab"); i++) await setTimeout(100)
+  t.regex(first.output(), /Inspect the lab/)
   await everySpeakerReady(t, 3)
   const second = await troupe(["lab", "--name", name]).ended
   t.is(second.code, 1)
@@ -40,10 +40,10 @@ test("a second lab of the same name is refused with a sentence; Ctrl-C ends the 
   t.deepEqual(leftovers(name), [])
 })
 
-test("what a lab that was killed has left is cleared away by the next", async (t) => {
+test("the next lab cleans up after a killed one", async (t) => {
   t.timeout(120_000)
   const first = troupe(["lab", "--name", name, "--nodes", "1"], { under: ["setsid", "--wait"] })
-  for (let i = 0; i < 600 && !first.output().includes("look around, "); i++) await setTimeout(100)
+  for (let i = 0; i < 600 && !first.output().includes("Inspect the lab"); i++) await setTimeout(100)
   const group = first.child.pid
   t.truthy(group)
   // The launcher and the lab itself; its children notice that their standard input has ended.
@@ -53,7 +53,7 @@ test("what a lab that was killed has left is cleared away by the next", async (t
   await first.ended
   t.not(leftovers(name).length, 0, "something was left")
   const next = troupe(["lab", "--name", name, "--nodes", "1"])
-  for (let i = 0; i < 600 && !next.output().includes("look around, "); i++) await setTimeout(100)
+  for (let i = 0; i < 600 && !next.output().includes("Inspect the lab"); i++) await setTimeout(100)
   next.child.kill("SIGTERM")
   t.is((await next.ended).code, 0)
   t.deepEqual(leftovers(name), [])
@@ -78,11 +78,11 @@ test("without CAP_NET_ADMIN the lab uses a user namespace, and its page and API 
   t.deepEqual(leftovers(name), [])
 })
 
-test("wrong options: a sentence each", async (t) => {
+test("invalid options are reported", async (t) => {
   for (const [args, sentence] of [
     [["--script", "tragedy"], /Unknown script "tragedy". Available: demo./],
     [["--nodes", "many"], /--nodes takes a number from 1 to 9/],
-    [["--name", "../x"], /use small letters, digits and dashes/],
+    [["--name", "../x"], /use lowercase letters, digits and dashes/],
   ] as const) {
     const { code, out } = await troupe(["lab", ...args]).ended
     t.regex(out, sentence)

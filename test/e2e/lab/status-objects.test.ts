@@ -7,9 +7,9 @@ import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("bird", "birdc")
 
-test("what operators read in the API is what the network does, also when the leader is gone", async (t) => {
+test("status objects match the network, also after the leader is killed", async (t) => {
   t.timeout(240_000)
-  const lab = await startLab(layout(`status${process.pid}`, 3), { said: (line) => t.log(line) })
+  const lab = await startLab(layout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
     await actions.speakersAgree(lab)

@@ -33,7 +33,7 @@ async function calm(): Promise<void> {
 
 async function begin(): Promise<void> {
   if (lab !== undefined) return calm()
-  lab = await startLab(layout(`liveness-${process.pid}`, 3), { said: () => undefined })
+  lab = await startLab(layout(`liveness-${process.pid}`, 3), { report: () => undefined })
   await applyConfiguration(lab)
   prober = probe(lab, await addService(lab, "web"))
   await calm()

@@ -11,7 +11,7 @@ export async function startBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath: out.trim(), args: ["--no-sandbox"] })
 }
 
-/** Opens the page; what it writes to the console is a fault, such as a request that its security policy refuses. */
+/** Opens the page, and records console messages and exceptions as errors. */
 export async function open(
   browser: Browser,
   address: string,
@@ -37,10 +37,7 @@ interface Work {
   readonly all: number
 }
 
-/**
- * How long page and server have worked so far. On a machine with nothing else to do, that is how long somebody waits; on a busy
- * one it stays nearly the same.
- */
+/** Measures the CPU time of page and server, which varies less with load than wall time. */
 export async function workMeter(page: Page): Promise<() => Promise<Work>> {
   const session = await page.context().newCDPSession(page)
   await session.send("Performance.enable", { timeDomain: "threadTicks" })

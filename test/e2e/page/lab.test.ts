@@ -1,7 +1,7 @@
 import type { Page } from "playwright-core"
 import { stringify } from "yaml"
 import * as actions from "../../../lab/actions.ts"
-import { experimentsIn } from "../../../lab/experiments.ts"
+import { createExperiments } from "../../../lab/experiments.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { layout } from "../../../lab/layout.ts"
 import { layer2Pool, systemNamespace } from "../../../lab/objects.ts"
@@ -19,7 +19,10 @@ test("the page follows a lab: an address moves and was elsewhere before, a Servi
   const name = writing ? "lab" : `page${process.pid}`
   const closed = new AbortController()
   // Each takes some seconds.
-  const [lab, browser] = await Promise.all([startLab(layout(name, 3), { said: (line) => t.log(line) }), startBrowser()])
+  const [lab, browser] = await Promise.all([
+    startLab(layout(name, 3), { report: (line) => t.log(line) }),
+    startBrowser(),
+  ])
   try {
     await actions.applyConfiguration(lab)
     await actions.speakersAgree(lab)
@@ -29,7 +32,7 @@ test("the page follows a lab: an address moves and was elsewhere before, a Servi
     const leader = await actions.arpAnswerer(lab, ipv4)
 
     const address = await new Promise<string>((resolve, reject) => {
-      const options = { lab: name, troupeNamespace: systemNamespace, port: 0, experiments: experimentsIn(lab) }
+      const options = { lab: name, troupeNamespace: systemNamespace, port: 0, experiments: createExperiments(lab) }
       runDashboard(options, resolve, closed.signal).catch(reject)
     })
     const faults: string[] = []

@@ -54,7 +54,7 @@ const answeredBy = (service: number, node: string): JsonObject => ({
 
 const changes = 5
 const frames = 20
-/** As somebody does who is in a hurry. */
+/** Fast scrolling. */
 const pixelsAFrame = 800
 
 test("10,000 Services on 100 nodes are seen within 2 s, a change within 200 ms, and scrolling does not stutter", async (t) => {

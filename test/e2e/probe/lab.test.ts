@@ -2,7 +2,7 @@
 // with one fault at a time.
 import fs from "node:fs"
 import type { Answers, Question } from "../../../diagnosis/observations.ts"
-import { probe } from "../../../admin/connect/debug-client.ts"
+import { requestProbe } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { debugSocket } from "../../../admin/connect/local-labs.ts"
@@ -19,7 +19,7 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
   t.timeout(240_000)
   // A speaker that takes over for a silent leader would mend what is broken here.
   const options = { speakerFlags: ["--layer2-liveness=false"] }
-  const lab = await startLab(layout(`probe${process.pid}`, 3), { said: () => undefined }, options)
+  const lab = await startLab(layout(`probe${process.pid}`, 3), { report: () => undefined }, options)
   try {
     await actions.applyConfiguration(lab)
     await actions.speakersAgree(lab)
@@ -167,7 +167,7 @@ const neighbourByIpv6 = `protocol bgp six {
 
 /** What that node sees; an answer that says that it could not look fails the test with its reason. */
 async function see<Name extends Question>(lab: Lab, node: string, service: string, name: Name): Promise<Answers[Name]> {
-  const { answers } = await probe(debugSocket(lab.layout, node), service, [name])
+  const { answers } = await requestProbe(debugSocket(lab.layout, node), service, [name])
   const looked = answers[name]
   if (looked !== undefined && "seen" in looked) return looked.seen
   throw new Error(`${node}, ${name}: ${JSON.stringify(looked)}`)

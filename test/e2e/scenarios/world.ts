@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url"
 import type { ApiRequest, Cluster } from "../../../kubernetes/client/cluster.ts"
 import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
 import { loadCluster } from "../../../kubernetes/client/load.ts"
-import { type Ran, run } from "../../../lab/run.ts"
+import { type RunResult, run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Account, Daemons, patienceMs } from "./daemons.ts"
@@ -73,7 +73,7 @@ export class World {
     this.#ours = true
   }
 
-  readonly kubectl = (line: string | readonly string[], input?: string): Promise<Ran> => {
+  readonly kubectl = (line: string | readonly string[], input?: string): Promise<RunResult> => {
     const words = typeof line === "string" ? line.split(" ") : line
     const own = ["--kubeconfig", this.server.kubeconfig, "--cache-dir", path.join(this.directory, "kubectl-cache")]
     const options = omitUndefined({ timeoutMs: patienceMs, input })
@@ -174,7 +174,7 @@ export class World {
     until(`the Event ${text}`, patienceMs, async () => (await this.events(name, namespace)).includes(text))
 
   /** Runs `troupe` as a person does. */
-  readonly troupe = (...args: readonly string[]): Promise<Ran> =>
+  readonly troupe = (...args: readonly string[]): Promise<RunResult> =>
     new Promise((resolve) => {
       const line = [main, ...args, "--kubeconfig", this.server.kubeconfig]
       execFile(process.execPath, line, { timeout: patienceMs }, (error, out, said) =>

@@ -44,7 +44,7 @@ live("cut in two, both nodes announce: Events name them, and when it is whole on
   fs.writeFileSync(password, "for-this-test\n")
   await redis.start()
   const speakerFlags = [`--witness=${redis.url}`, `--witness-password-file=${password}`, "--witness-prefix=lab:"]
-  const it = await startLab(layout(`witness-${process.pid}`, 3), { said: () => undefined }, { speakerFlags })
+  const it = await startLab(layout(`witness-${process.pid}`, 3), { report: () => undefined }, { speakerFlags })
   lab = it
   await applyConfiguration(it)
   const address = await addService(it, "web")

@@ -1,7 +1,7 @@
-import type { Content } from "../../../ui/web/server.ts"
+import type { DashboardContent } from "../../../ui/web/server.ts"
 
 /** Of a cluster of which nothing is known. */
-export const noContent: Content = {
+export const noContent: DashboardContent = {
   model: async () => undefined,
   explanation: () => undefined,
   diagnosis: async () => undefined,

@@ -1,5 +1,5 @@
 import test from "ava"
-import { beforeInstall } from "../../../cli/check/before-install.ts"
+import { checkBeforeInstall } from "../../../cli/check/before-install.ts"
 import { describeFindings } from "../../../cli/commands/check.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { installedMetalLB } from "../../support/cli/installed-metallb.ts"
@@ -15,7 +15,7 @@ const named = (kind: string, name: string, more: JsonObject = {}) => ({
   ...more,
 })
 const check = (objects: readonly JsonObject[], minor = 34, forbidden: readonly string[] = []) => [
-  ...beforeInstall({ objects, version: { major: 1, minor }, forbidden }),
+  ...checkBeforeInstall({ objects, version: { major: 1, minor }, forbidden }),
 ]
 const told = (...objects: readonly JsonObject[]) => check(objects).map(({ fate, what }) => `${fate} ${what}`)
 

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import { UserError } from "../../../common/user-error.ts"
-import { type ClusterOptions, placeOf } from "../../../admin/connect/cluster.ts"
+import { type ClusterOptions, selectCluster } from "../../../admin/connect/cluster.ts"
 import { withDaemons } from "../../../admin/connect/daemons.ts"
 import { lock, unlock } from "../../../lab/lock.ts"
 import { layout } from "../../../lab/layout.ts"
@@ -50,7 +50,7 @@ test.serial("another context is never replaced by the lab whose kubeconfig is in
   t.is(await drain({ context: "" }), "--context needs a value.")
   write("staging")
   t.regex(await drain({}), /of staging/)
-  t.like(await placeOf({ lab: "mine" }), { lab: "mine", context: "lab" })
+  t.like(await selectCluster({ lab: "mine" }), { lab: "mine", context: "lab" })
 })
 
 test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their node", async (t) => {
@@ -65,22 +65,25 @@ test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their
   ])
   process.env["KUBECONFIG"] = `${directories[1]}/kubeconfig`
   t.teardown(() => delete process.env["KUBECONFIG"])
-  t.is((await placeOf({})).lab, two)
-  t.is((await placeOf({ lab: one })).lab, one)
+  t.is((await selectCluster({})).lab, two)
+  t.is((await selectCluster({ lab: one })).lab, one)
   t.is(
     await refused(names({ lab: one, node: "node-9" })),
-    `there is no speaker on a node node-9 in lab ${one}; there is node-1, node-2`,
+    `No speaker found on node node-9 in lab ${one}. Available: node-1, node-2.`,
   )
   // A real cluster on this machine has the same places, and no sockets.
   fs.rmSync(`${directories[1]}/api.sock`)
-  t.deepEqual(await placeOf({ lab: two }), { kubeconfig: `${directories[1]}/kubeconfig` })
-  t.deepEqual(await placeOf({}), { kubeconfig: `${directories[1]}/kubeconfig` })
-  t.regex(await refused(placeOf({ lab: "none-such" })), /^--lab none-such: no lab of that name runs on this machine; /)
-  t.regex(await refused(placeOf({ lab: one, context: "x" })), /give one of them$/)
+  t.deepEqual(await selectCluster({ lab: two }), { kubeconfig: `${directories[1]}/kubeconfig` })
+  t.deepEqual(await selectCluster({}), { kubeconfig: `${directories[1]}/kubeconfig` })
+  t.regex(await refused(selectCluster({ lab: "none-such" })), /^--lab none-such: lab not found. /)
+  t.regex(await refused(selectCluster({ lab: one, context: "x" })), /cannot be combined/)
 
   // Both run, and nobody says which is meant: the wrong one is not drained.
   delete process.env["KUBECONFIG"]
-  t.regex(await refused(names({ node: "node-2" })), new RegExp(`^which lab\\? Name one with --lab: .*${one}.*${two}`))
+  t.regex(
+    await refused(names({ node: "node-2" })),
+    new RegExp(`^Several labs are running. Select one with --lab: .*${one}.*${two}`),
+  )
 })
 
 test.serial("a health port is named by its host and port, also by an IPv6 address", async (t) => {
@@ -90,14 +93,11 @@ test.serial("a health port is named by its host and port, also by an IPv6 addres
   t.like(await at("[2001:db8::1]:17472"), { host: "2001:db8::1", port: 17472 })
   t.like(await at("2001:db8::1:17472"), { host: "2001:db8::1", port: 17472 })
   for (const wrong of ["192.0.2.1", "192.0.2.1:0", "192.0.2.1:99999"])
-    t.is(await refused(at(wrong)), `--address ${wrong}: give host:port`)
+    t.is(await refused(at(wrong)), `--address ${wrong}: expected HOST:PORT`)
 })
 
 test.serial("a kubeconfig that is no lab's names a cluster", async (t) => {
   const file = path.join(temporaryDirectory(), "kubeconfig")
-  t.deepEqual(await placeOf({ kubeconfig: file, context: "prod" }), { kubeconfig: file, context: "prod" })
-  t.regex(
-    await refused(withDaemons({ socket: "/x", node: "a" }, async () => undefined)),
-    /they name a speaker already$/,
-  )
+  t.deepEqual(await selectCluster({ kubeconfig: file, context: "prod" }), { kubeconfig: file, context: "prod" })
+  t.regex(await refused(withDaemons({ socket: "/x", node: "a" }, async () => undefined)), /cannot be combined/)
 })

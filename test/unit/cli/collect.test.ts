@@ -83,7 +83,7 @@ async function environment(t: ExecutionContext) {
   return { ...set, gateway, kubeconfig, pod, collect }
 }
 
-test.serial("one archive: objects, logs, explanations, and what the daemons say of themselves", async (t) => {
+test.serial("the archive has objects, logs, explanations and the daemons' status", async (t) => {
   const { api, directory, controller, gateway, kubeconfig, pod, collect } = await environment(t)
   api.objects.put({ apiVersion: "v1", kind: "Node", metadata: { name: "node-1" } })
   api.objects.put(pool("p", "10.0.0.0/31", "fc00::/64"))
@@ -154,7 +154,7 @@ test.serial("one archive: objects, logs, explanations, and what the daemons say 
   t.notRegex(second.get("errors.txt") ?? "", /controller-1/, "one way is enough")
 })
 
-test.serial("secrets are nowhere in it, wherever they stand", async (t) => {
+test.serial("the archive contains no secret", async (t) => {
   const { api, gateway, pod, collect } = await environment(t)
   const planted: string[] = [token]
   const plant = (where: string): string => {
@@ -276,7 +276,7 @@ test.serial("secrets are nowhere in it, wherever they stand", async (t) => {
     t.true(whole.includes(kept), kept)
 })
 
-test.serial("logs keep their newest part, the archive its limit, and the rest is said", async (t) => {
+test.serial("size limits keep the newest logs and report omissions", async (t) => {
   const { api, gateway, pod, collect } = await environment(t)
   pod("speaker-1", "speaker")
   pod("speaker-2", "speaker")
@@ -319,8 +319,8 @@ requires(linux).serial("without a cluster: this host and a daemon's socket, or o
   for (const [args, sentence] of [
     [["--kubeconfig", "/nowhere"], /^troupe: kubeconfig \/nowhere does not exist\n$/],
     [["--kubeconfig", gone, "--out", "/nowhere/x.tar.gz"], /^troupe: \/nowhere\/x\.tar\.gz cannot be written: /],
-    [["--since", "soon"], /^troupe: --since soon: give a duration/],
-    [["--max-size", "0"], /^troupe: --max-size 0: give a number of MiB\nSee 'troupe collect --help'.\n$/],
+    [["--since", "soon"], /^troupe: --since soon: expected a duration/],
+    [["--max-size", "0"], /^troupe: --max-size 0: expected a number of MiB\nSee 'troupe collect --help'.\n$/],
   ] as const) {
     const refused = await collected(args, directory)
     t.is(refused.code, 1)

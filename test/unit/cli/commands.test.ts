@@ -67,7 +67,7 @@ test("config check: exit codes, text and JSON, standard input and directories", 
   t.like(json, { valid: false, mode: "native", resources: 1 })
 })
 
-test("what cannot be done is one sentence and exit code 1", async (t) => {
+test("an error is one line with exit code 1", async (t) => {
   for (const [args, sentence] of [
     [["config", "check", "-f", "/nowhere"], "troupe: /nowhere cannot be read: no such file or directory\n"],
     [["plan", "-f", "-", "--kubeconfig", "/nowhere"], "troupe: kubeconfig /nowhere does not exist\n"],
@@ -78,7 +78,7 @@ test("what cannot be done is one sentence and exit code 1", async (t) => {
     t.deepEqual(await troupe(args, yaml(pool("a", ["10.0.0.0/24"]))), { code: 1, out: "", err: sentence })
 })
 
-test("a file without anything to check is said, so that nobody takes it for checked", async (t) => {
+test("a file with nothing to check is an error", async (t) => {
   const wrong = await troupe(["config", "check", "-f", "-"], yaml(web))
   t.deepEqual(wrong, {
     code: 1,
@@ -150,7 +150,7 @@ test("a cluster instead of files: the same answers", async (t) => {
 const withContainers = ({ kind }: JsonObject, spec: JsonObject): JsonObject =>
   kind === "Pod" ? { ...spec, containers: [{ name: "speaker", image: "troupe" }] } : spec
 
-test("every command says its options and exit codes", async (t) => {
+test("the help lists exit codes", async (t) => {
   for (const command of [["config", "check"], ["plan"], ["explain", "service"], ["migrate", "configmap"]]) {
     const { code, out } = await troupe([...command, "--help"])
     t.is(code, 0)

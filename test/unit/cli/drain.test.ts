@@ -29,7 +29,7 @@ function speaker(status: DrainStatus | undefined) {
   return { ask, drained }
 }
 
-test("asking changes nothing; POST drains, DELETE takes it back; both answer with the status", async (t) => {
+test("GET reads the drain status, POST drains, and DELETE undrains", async (t) => {
   const status = statusOf(service())
   const { ask, drained } = speaker(status)
   t.is(await ask("GET", "", "/debug/other"), undefined)
@@ -41,7 +41,7 @@ test("asking changes nothing; POST drains, DELETE takes it back; both answer wit
   t.is((await ask("PUT"))?.status, 405)
 })
 
-test("what nobody else can announce stays, unless it is forced", async (t) => {
+test("draining the only eligible node needs force", async (t) => {
   const { ask, drained } = speaker(
     statusOf(service(), lonely, service({ service: "a/b", protocol: "bgp", alone: true })),
   )
@@ -56,7 +56,7 @@ test("what nobody else can announce stays, unless it is forced", async (t) => {
   t.regex((await many.ask("POST"))?.body ?? "", /a\/s-4 \(layer2\) and 25 more;/)
 })
 
-test("what is gone already needs no force: it can be drained twice", async (t) => {
+test("a second drain needs no force", async (t) => {
   const { ask, drained } = speaker({ ...statusOf({ ...lonely, state: "nobody" }), command: true })
   t.is((await ask("POST"))?.status, 200)
   t.deepEqual(drained, [true])

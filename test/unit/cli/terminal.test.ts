@@ -31,7 +31,7 @@ spec: {addresses: [192.0.2.0/24]}
 status: {}
 `
 
-test("standard input comes when its writer gets to it", async (t) => {
+test("slow standard input is read completely", async (t) => {
   const child = start(["config", "check", "-f", "-"])
   const end = ended(child)
   // More than a pipe holds: it is written once the program has begun to read, and has read all of it but a rest.
@@ -46,14 +46,14 @@ test("standard input comes when its writer gets to it", async (t) => {
 const converted = ["migrate", "configmap", "--only-data", "-f", "-"]
 const old = "address-pools: [{name: a, protocol: layer2, addresses: [192.0.2.0/24]}]"
 
-test("a reader that has left, as `head` does, is no fault", async (t) => {
+test("a closed pipe is not an error", async (t) => {
   const child = start(converted)
   child.stdout?.destroy()
   child.stdin?.end(old)
   t.deepEqual(await ended(child), { code: 0, out: "", error: "" })
 })
 
-requires(linux)("a full disk is said, and nothing counts as done", async (t) => {
+requires(linux)("a full disk is an error", async (t) => {
   const full = fs.openSync("/dev/full", "w")
   const child = start(converted, full)
   fs.closeSync(full)
@@ -98,7 +98,7 @@ test("every help fits a terminal of 80 columns, and every command of ours says i
 /** `lab` is told how many nodes to build, `capture` which ones to ask. */
 const twofold: readonly unknown[] = ["--nodes"]
 
-test("the same thing has the same name in every command", (t) => {
+test("a flag means the same in every command", (t) => {
   const meanings = new Map<string, string>()
   for (const { options } of all(program))
     for (const { long, short, flags } of options) {
@@ -112,7 +112,7 @@ test("the same thing has the same name in every command", (t) => {
     }
 })
 
-test("what the Tab key offers", async (t) => {
+test("completion offers commands, flags and choices", async (t) => {
   const offered = async (line: string) => (await completions(program, line.split(" "))).join(" ")
   t.is(await offered("st"), "status")
   t.is(await offered("status "), "layer2 bgp")

@@ -1,5 +1,5 @@
 import test from "ava"
-import { untilFine } from "../../../cli/waiting.ts"
+import { repeatUntilOk } from "../../../cli/waiting.ts"
 
 const answering = (...answers: readonly string[]) => {
   const left = [...answers]
@@ -7,16 +7,18 @@ const answering = (...answers: readonly string[]) => {
 }
 const isFine = (answer: string) => answer === "fine"
 
-test("--wait: until the answer is fine, or the time is over", async (t) => {
-  t.is(await untilFine({ wait: true, timeout: "1m" }, answering("bad", "fine", "bad"), isFine), "fine")
-  t.is(await untilFine({ wait: true, timeout: "100ms" }, answering("bad", "worse"), isFine), "worse")
+test("--wait repeats until success or timeout", async (t) => {
+  t.is(await repeatUntilOk({ wait: true, timeout: "1m" }, answering("bad", "fine", "bad"), isFine), "fine")
+  t.is(await repeatUntilOk({ wait: true, timeout: "100ms" }, answering("bad", "worse"), isFine), "worse")
 })
 
-test("without it one answer is enough", async (t) => {
-  t.is(await untilFine({ timeout: "1m" }, answering("bad", "fine"), isFine), "bad")
+test("without --wait there is one attempt", async (t) => {
+  t.is(await repeatUntilOk({ timeout: "1m" }, answering("bad", "fine"), isFine), "bad")
 })
 
-test("a time that is none is refused", async (t) => {
+test("an invalid timeout is rejected", async (t) => {
   const ask = async () => ""
-  await t.throwsAsync(untilFine({ wait: true, timeout: "soon" }, ask, isFine), { message: /^--timeout soon: give 30s/ })
+  await t.throwsAsync(repeatUntilOk({ wait: true, timeout: "soon" }, ask, isFine), {
+    message: /^--timeout soon: expected a duration/,
+  })
 })

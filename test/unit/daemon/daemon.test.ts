@@ -6,7 +6,7 @@ import os from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test from "ava"
-import { actorTree } from "../../../admin/connect/debug-client.ts"
+import { fetchActorTree } from "../../../admin/connect/debug-client.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import { kube } from "../../../lab/kube.ts"
@@ -113,7 +113,7 @@ for (const [what, args, sentence] of [
     /^troupe: unable to parse ml-bindport: "x" is no port\n$/,
   ],
   ["an unknown command", ["juggle"], /unknown command 'juggle'/],
-  ["nobody to ask", ["actors", "--socket=/nowhere.sock"], /^troupe: nobody answers at \/nowhere.sock: /],
+  ["nobody to ask", ["actors", "--socket=/nowhere.sock"], /^troupe: no response from \/nowhere.sock: /],
 ] as const) {
   test.serial(`${what}: one sentence on standard error, exit code 1, no stack`, async (t) => {
     const { code, error } = await daemon(...args).ended
@@ -230,7 +230,7 @@ test.serial("an API server that is down at start is waited for; SIGTERM ends it 
     "metallb_k8s_client_config_stale_bool 0",
   ])
     t.true(body.includes(line), line)
-  const { tree } = await actorTree(socket)
+  const { tree } = await fetchActorTree(socket)
   t.true(JSON.stringify(tree).includes('"/controller/allocator/pools/p"'))
 
   controller.child.kill("SIGTERM")

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { SourcedEntry } from "../../../actors/history/merge.ts"
-import { fullInMs } from "../../../ui/model/forecast.ts"
+import { estimateFullInMs } from "../../../ui/model/forecast.ts"
 
 const dayMs = 86_400_000
 
@@ -37,13 +37,13 @@ test("a pool that has lost one address and got three in four days is full after 
     told(3, "address-given", "192.0.2.4"),
   ]
   // Two more in four days, and twelve are free.
-  t.is(fullInMs(pool, past, 4 * dayMs), 24 * dayMs)
+  t.is(estimateFullInMs(pool, past, 4 * dayMs), 24 * dayMs)
 })
 
 test("a pool that does not grow has no such day, and a short past tells nothing", (t) => {
   t.is(
-    fullInMs(pool, [told(0, "address-given", "192.0.2.2"), told(1, "address-freed", "192.0.2.9")], 4 * dayMs),
+    estimateFullInMs(pool, [told(0, "address-given", "192.0.2.2"), told(1, "address-freed", "192.0.2.9")], 4 * dayMs),
     undefined,
   )
-  t.is(fullInMs(pool, [told(0, "address-given", "192.0.2.2")], dayMs / 2), undefined)
+  t.is(estimateFullInMs(pool, [told(0, "address-given", "192.0.2.2")], dayMs / 2), undefined)
 })

@@ -5,7 +5,7 @@ import test from "ava"
 import { followHistory } from "../../../ui/model/history.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
-test("who has seen enough does not wait for speakers that have nothing to say", async (t) => {
+test("stopping aborts pending long polls", async (t) => {
   const waiting = Promise.withResolvers<http.IncomingMessage>()
   const speaker = http.createServer((request, response) => {
     if (request.url?.includes("wait=") === true) waiting.resolve(request)
@@ -19,7 +19,7 @@ test("who has seen enough does not wait for speakers that have nothing to say", 
   const stoppedMs = performance.now()
   past.stop()
   await once(socket, "close")
-  // A question that stays open waits for 20 s. Then `troupe top` does not end at once when somebody presses q.
+  // A pending poll would delay the exit of `troupe top` by 20 s.
   t.true(performance.now() - stoppedMs < 10_000)
   speaker.close()
 })

@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from "node:util"
 import test from "ava"
 import type { ViewModel, ServiceModel } from "../../../ui/model/view-model.ts"
-import { initialState, type ViewState, press } from "../../../ui/terminal/view-state.ts"
-import { render, type ScreenContent } from "../../../ui/terminal/screen.ts"
-import { keysIn } from "../../../ui/terminal/terminal.ts"
+import { initialViewState, type ViewState, applyKey } from "../../../ui/terminal/view-state.ts"
+import { renderScreen, type ScreenContent } from "../../../ui/terminal/screen.ts"
+import { parseKeys } from "../../../ui/terminal/terminal.ts"
 import { toEvents } from "../../../ui/model/events.ts"
 import { assessHealth } from "../../../ui/model/health.ts"
 import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
@@ -26,23 +26,23 @@ function model(
     health: assessHealth({ hasReadyController: true, configurationErrors: [], readErrors: [], ...parts }),
   }
 }
-const screen = (...args: Parameters<typeof render>) => render(...args).lines
+const screen = (...args: Parameters<typeof renderScreen>) => renderScreen(...args).lines
 const events = Array.from({ length: 40 }, (_, i) => ({
   atMs: i * 1000,
   severity: "plain" as const,
   text: `event ${i}, told at such length that no terminal of eighty columns has room for all of it`,
 }))
 const usual = { rows: 24, columns: 80 }
-const drawn = (shown: Partial<ScreenContent>, state: ViewState = initialState, size = usual): readonly string[] =>
+const drawn = (shown: Partial<ScreenContent>, state: ViewState = initialViewState, size = usual): readonly string[] =>
   screen({ model: model([service("web")]), events, ...shown }, state, size).map(stripVTControlCharacters)
 const after = (...keys: readonly string[]) =>
-  keys.reduce((state: ViewState, key) => press(state, key) ?? state, initialState)
+  keys.reduce((state: ViewState, key) => applyKey(state, key) ?? state, initialViewState)
 
-test("what others wrote stays in its place: it neither moves the cursor nor begins a line", (t) => {
+test("untrusted text cannot move the cursor or add lines", (t) => {
   const wrong = service("web", { layer2: ["\x1b[2Jnode-1"], problem: "no address:\nthe pool\tis full" })
   const lines = screen(
     { model: model([wrong], { readErrors: ["services:\nforbidden"], cluster: "\x1b]0;x\x07prod" }), events },
-    initialState,
+    initialViewState,
     usual,
   ).map(stripColours)
   t.is(lines.length, usual.rows)
@@ -59,13 +59,13 @@ test("at the end of the list nothing scrolls on: one key leads back", (t) => {
   const many = model(Array.from({ length: 60 }, (_, i) => service(`web-${i + 10}`)))
   const first = (state: ViewState) => drawn({ model: many }, state).find((line) => line.includes("web-"))
   const end = after(...Array.from({ length: 30 }, () => "page-down"))
-  const within = { ...end, from: render({ model: many, events }, end, usual).from }
+  const within = { ...end, from: renderScreen({ model: many, events }, end, usual).from }
   t.is(first(within), first(end))
-  t.not(first(press(within, "up") ?? within), first(end))
-  t.is(render({ model: model([service("web")]), events }, end, usual).from, 0)
+  t.not(first(applyKey(within, "up") ?? within), first(end))
+  t.is(renderScreen({ model: model([service("web")]), events }, end, usual).from, 0)
 })
 
-test("it fills the terminal and no more, whatever there is to see", (t) => {
+test("the screen fits the terminal with any content", (t) => {
   const many = Array.from({ length: 500 }, (_, i) =>
     service(`a-service-with-quite-a-long-name-${i}`, {
       addresses: ["2001:db8:1234:5678:9abc:def0:1234:5678", "192.0.2.1"],
@@ -83,7 +83,7 @@ test("it fills the terminal and no more, whatever there is to see", (t) => {
   const models = [undefined, model([]), model(many, { nodes, readErrors: ["cannot list pods: forbidden"] })]
   for (const size of sizes)
     for (const one of models)
-      for (const state of [initialState, after("?"), after("page-down", "down"), after("/", "w", "e", "b")]) {
+      for (const state of [initialViewState, after("?"), after("page-down", "down"), after("/", "w", "e", "b")]) {
         const lines = drawn({ model: one }, state, size)
         t.is(lines.length, size.rows)
         t.deepEqual(
@@ -101,7 +101,7 @@ test("the newest event is the last line, with its time; no word is cut in two", 
   t.true(events.at(-1)?.text.startsWith(`${text} `))
 })
 
-test("who answers, what is wrong, and a filter", (t) => {
+test("announcing nodes and problems are shown and can be filtered", (t) => {
   const services = [service("web"), service("shop", { layer2: [], problem: "no node announces it" })]
   const shown = { model: model(services), events: [] }
   t.regex(drawn(shown)[0] ?? "", /^troupe top {2}production +1 problem$/)
@@ -119,21 +119,21 @@ test("one can scroll to the last Service, and no further", (t) => {
   const services = Array.from({ length: 100 }, (_, i) => service(`web-${i}`))
   const shown = { model: model(services) }
   t.true(drawn(shown)[3]?.includes("NAME (1-"))
-  const end = drawn(shown, { ...initialState, from: 10_000 })
+  const end = drawn(shown, { ...initialViewState, from: 10_000 })
   t.regex(end[3] ?? "", /NAME \(\d+-100\/100\) /)
   t.true(end.some((line) => line.includes("web-99 ")))
 })
 
 test("what tenants write cannot act on the terminal", (t) => {
   const problem = "\x1b[2Jgone"
-  const lines = screen({ model: model([service("web", { problem })]), events: [] }, initialState, usual)
+  const lines = screen({ model: model([service("web", { problem })]), events: [] }, initialViewState, usual)
   t.false(lines.join("").includes("\x1b[2J"))
 })
 
 test("keys that arrive together all count; those that send a sequence have a name", (t) => {
-  t.deepEqual(keysIn("ks?"), ["k", "s", "?"])
-  t.deepEqual(keysIn("\x1b[Aq\x1b[6~\x1b"), ["up", "q", "page-down", "escape"])
-  t.deepEqual(keysIn("\x1b[17~é\r"), ["é", "enter"])
+  t.deepEqual(parseKeys("ks?"), ["k", "s", "?"])
+  t.deepEqual(parseKeys("\x1b[Aq\x1b[6~\x1b"), ["up", "q", "page-down", "escape"])
+  t.deepEqual(parseKeys("\x1b[17~é\r"), ["é", "enter"])
 })
 
 test("with 150 Services at 80 columns, problems come first and whole, and a fail-over is one line", (t) => {
@@ -160,6 +160,6 @@ test("data that cannot be read is never reported as free of problems", (t) => {
 })
 
 test("the lab's banner is whole at 80 columns, also in the help", (t) => {
-  const banner = ["in a browser: http://127.0.0.1:39437/#token=0123456789abcdef"]
-  for (const state of [initialState, after("?")]) t.is(drawn({ banner }, state).at(-2), banner[0])
+  const banner = ["Web page: http://127.0.0.1:39437/#token=0123456789abcdef"]
+  for (const state of [initialViewState, after("?")]) t.is(drawn({ banner }, state).at(-2), banner[0])
 })

@@ -1,6 +1,6 @@
 import http from "node:http"
 import test from "ava"
-import { refusal } from "../../../ui/web/guard.ts"
+import { checkRequest } from "../../../ui/web/guard.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
 import { noContent } from "../../support/dashboard/no-content.ts"
 
@@ -17,7 +17,7 @@ test("on port 80 browsers leave the port out of the host's name", (t) => {
   const status = (port: number, host: string, origin = "") => {
     const header = (name: string) => ({ host, origin, authorization: "Bearer x" })[name] ?? ""
     const head = { method: "GET", path: "/api/model", query: new URLSearchParams(), local: true, header }
-    return refusal(head, port, "x")?.status
+    return checkRequest(head, port, "x")?.status
   }
   t.is(status(80, "127.0.0.1"), undefined)
   t.is(status(80, "127.0.0.1", "http://127.0.0.1"), undefined)
@@ -25,7 +25,7 @@ test("on port 80 browsers leave the port out of the host's name", (t) => {
   t.is(status(8080, "127.0.0.1"), 403)
 })
 
-test("only who has the printed address is answered, and no other page", async (t) => {
+test("requests need the token, the right host and the same origin", async (t) => {
   const dashboard = await serveDashboard({ ...noContent, model: async () => `{"version":"1"}` }, 0)
   try {
     const [, port = "", token] = /^http:\/\/127\.0\.0\.1:(\d+)\/#token=(.+)$/.exec(dashboard.address) ?? []

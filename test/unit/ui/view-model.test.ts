@@ -1,7 +1,7 @@
 import test from "ava"
 import { objectSet } from "../../../admin/manifests/objects.ts"
 import { Takeovers } from "../../../ui/model/takeovers.ts"
-import type { Answering } from "../../../ui/model/takeovers.ts"
+import type { Layer2Announcer } from "../../../ui/model/takeovers.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
@@ -38,7 +38,7 @@ const session = (bgpStatus: string): JsonObject => ({
 
 const rules = { cluster: "test", home, loadBalancerClass: "", atMs: 0, subnets: new Map() }
 
-function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Answering> = new Map()) {
+function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2Announcer> = new Map()) {
   const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
   return buildViewModel(objectSet(all, home), { ...rules, answering }).services[0]
 }
@@ -63,9 +63,9 @@ test("an address that was taken over is seen there before that is written down",
   const moves = new Takeovers(() => undefined)
   const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
   const by = { component: "speaker", by: "node-2" } as const
-  moves.happened([{ ...by, atMs: 1, what: "taken-over", ips: ["192.0.2.200"], from: "node-1", because: "it died" }])
+  moves.record([{ ...by, atMs: 1, what: "taken-over", ips: ["192.0.2.200"], from: "node-1", because: "it died" }])
   t.like(seen(objects, moves.answering), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
-  moves.happened([{ ...by, atMs: 2, what: "given-back", ips: ["192.0.2.200"], to: "node-1" }])
+  moves.record([{ ...by, atMs: 2, what: "given-back", ips: ["192.0.2.200"], to: "node-1" }])
   t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])
   moves.written(["192.0.2.200"])
   t.is(moves.answering.size, 0)

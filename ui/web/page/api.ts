@@ -1,8 +1,8 @@
-/** The token of the first address. It stays in this tab: a reload needs it again. */
+/** Reads the token from the URL, and keeps it in sessionStorage for reloads. */
 function readToken(): string {
-  const given = /^#token=(.+)$/.exec(location.hash)?.[1]
-  if (given !== undefined) {
-    sessionStorage.setItem("token", given)
+  const fromUrl = /^#token=(.+)$/.exec(location.hash)?.[1]
+  if (fromUrl !== undefined) {
+    sessionStorage.setItem("token", fromUrl)
     history.replaceState(null, "", "/#/map")
   }
   return sessionStorage.getItem("token") ?? ""
@@ -10,9 +10,9 @@ function readToken(): string {
 
 const token = readToken()
 
-/** Why there is no answer, as a sentence. */
+/** A failed request, with a message for the user. */
 export class RequestError extends Error {
-  /** Another token is needed: to ask again is of no use. */
+  /** True if a retry cannot succeed because the token is invalid. */
   readonly final: boolean
 
   constructor(message: string, final = false) {
@@ -21,20 +21,23 @@ export class RequestError extends Error {
   }
 }
 
-/** Undefined: there is nothing new. */
+/**
+ * Calls the dashboard's API. Returns undefined for 204 No Content.
+ * @throws {RequestError} if the request fails.
+ */
 export async function request<T>(path: string, body?: string): Promise<T | undefined> {
-  let answer: Response
+  let response: Response
   try {
-    answer = await fetch(`/api/${path}`, {
+    response = await fetch(`/api/${path}`, {
       headers: { authorization: `Bearer ${token}` },
       ...(body !== undefined && { method: "POST", body }),
     })
   } catch {
-    throw new RequestError("troupe dashboard does not run any more")
+    throw new RequestError("Disconnected. Is troupe dashboard still running?")
   }
-  if (answer.status === 204) return undefined
-  if (answer.ok) return (await answer.json()) as T
-  if (answer.status === 401)
-    throw new RequestError("this address is an older one: open the one that troupe dashboard has printed last", true)
-  throw new RequestError((await answer.text()).trim() || `HTTP ${answer.status}`)
+  if (response.status === 204) return undefined
+  if (response.ok) return (await response.json()) as T
+  if (response.status === 401)
+    throw new RequestError("This URL has expired. Open the latest URL that troupe dashboard printed.", true)
+  throw new RequestError((await response.text()).trim() || `HTTP ${response.status}`)
 }

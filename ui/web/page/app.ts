@@ -23,7 +23,7 @@ const views = [
 ] as const
 
 export function App() {
-  const { model, changes, lost, say } = useCluster()
+  const { model, changes, lost, report } = useCluster()
   const place = useRoute()
   const { service } = place
   const view = views.find(({ id }) => id === place.view)?.id ?? "map"
@@ -39,7 +39,7 @@ export function App() {
     switch (view) {
       case "map":
         return html`
-          <${MapView} ...${{ model, say, view }} selected=${service} order=${explanation?.order} />
+          <${MapView} ...${{ model, report, view }} selected=${service} order=${explanation?.order} />
           <${RecentEvents} changes=${changes} />
         `
       case "services":
@@ -86,7 +86,7 @@ function countOf(view: string, { services, pools, sessions }: ViewModel): string
   return ""
 }
 
-/** Digits go to a view, / to the search, Escape closes what is open. */
+/** Binds the shortcuts: digits select a view, / the search, and Escape closes the details. */
 function useKeys(view: string): void {
   useEffect(() => {
     const pressed = (event: KeyboardEvent) => {

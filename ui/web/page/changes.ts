@@ -7,7 +7,7 @@ export interface Change extends TimelineEvent {
   readonly count?: number
 }
 
-type What = Omit<Change, "atMs" | "service">
+type ChangeText = Omit<Change, "atMs" | "service">
 
 const mergeWithinMs = 10_000
 const maxChanges = 200
@@ -31,11 +31,11 @@ export function mergeChanges(known: readonly Change[], added: readonly Change[])
   return merged.slice(0, maxChanges)
 }
 
-/** What is different between two view models of one cluster, in words; the newest first. */
+/** Describes the differences between two view models, newest first. */
 export function changesBetween(before: ViewModel, after: ViewModel): readonly Change[] {
   const { atMs } = after
   const changes: Change[] = []
-  // What has not changed is the same object.
+  // Unchanged Services keep their identity.
   const [known, now] = [new Set(before.services), new Set(after.services)]
   const services = new Map(before.services.flatMap((one) => (now.has(one) ? [] : [[one.key, one] as const])))
   for (const service of after.services) {
@@ -53,15 +53,15 @@ export function changesBetween(before: ViewModel, after: ViewModel): readonly Ch
 function* serviceChanges(
   old: ServiceModel | undefined,
   { key, addresses, layer2, takeoverReason: reason, problem }: ServiceModel,
-): Iterable<What> {
+): Iterable<ChangeText> {
   const had = old?.addresses ?? []
-  const given = addresses.filter((ip) => !had.includes(ip))
+  const assigned = addresses.filter((ip) => !had.includes(ip))
   const freed = had.filter((ip) => !addresses.includes(ip))
-  if (given.length > 0)
+  if (assigned.length > 0)
     yield {
       severity: "good",
       group: "Services were assigned addresses",
-      text: `${key} was assigned ${given.join(", ")}`,
+      text: `${key} was assigned ${assigned.join(", ")}`,
     }
   if (freed.length > 0)
     yield { severity: "plain", group: "Services released addresses", text: `${key} released ${freed.join(", ")}` }
@@ -76,12 +76,12 @@ function* serviceChanges(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // While an address moves, the node that had it is silent for a moment: the next line says where the address is.
+  // Skip the brief gap during a fail-over. The move itself is reported next.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }
 
-function* nodeChanges(before: ViewModel, after: ViewModel): Iterable<What> {
+function* nodeChanges(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
   const speakers = new Map(before.nodes.map(({ name, speaker }) => [name, speaker]))
   for (const { name, speaker } of after.nodes) {
     const old = speakers.get(name)
@@ -92,7 +92,7 @@ function* nodeChanges(before: ViewModel, after: ViewModel): Iterable<What> {
   }
 }
 
-function* sessionChanges(before: ViewModel, after: ViewModel): Iterable<What> {
+function* sessionChanges(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
   const sessions = new Map(before.sessions.map(({ node, router, up }) => [`${node} ${router}`, up]))
   for (const { node, router, up, lastError: reason } of after.sessions) {
     if (sessions.get(`${node} ${router}`) === up) continue

@@ -9,11 +9,11 @@ import { hrefOf } from "./route.ts"
 import { EventItem } from "./events.ts"
 
 type Explained = Explanation & {
-  /** Nodes that could answer for it, the one that does first. */
+  /** The eligible nodes, starting with the announcing one. */
   readonly order: readonly string[]
 }
 
-/** Why the Service is as it is; asked again when it changes. */
+/** Fetches the explanation of a Service, and again whenever the Service changes. */
 export function useExplanation(seen: ServiceModel | undefined): Explained | undefined {
   const path = seen && `explanation?service=${encodeURIComponent(seen.key)}`
   const { answer: explained } = useRequest<Explanation | null>(path, { state: JSON.stringify(seen) })
@@ -24,13 +24,13 @@ export function useExplanation(seen: ServiceModel | undefined): Explained | unde
 
 interface DetailsProps {
   readonly service: string
-  /** Absent: there is no such Service, or none any more. */
+  /** Absent if the Service does not exist. */
   readonly seen?: ServiceModel
   readonly view: string
   readonly explanation?: Explained
 }
 
-/** One Service: its address and why, who announces it, and whether it works. */
+/** Shows the addresses, explanation, diagnosis and events of one Service. */
 export function Details({ service, seen, view, explanation }: DetailsProps) {
   return html`
     <aside class="details" aria-label=${`Service ${service}`}>
@@ -38,9 +38,9 @@ export function Details({ service, seen, view, explanation }: DetailsProps) {
       <h2>${service}</h2>
       ${seen === undefined && html`<p class="muted">There is no Service of this name and of type LoadBalancer.</p>`}
       ${seen && html`<${Facts} seen=${seen} next=${explanation?.order.slice(seen.layer2.length)} />`}
-      ${explanation && html`<${Why} explanation=${explanation} />`}
-      ${seen && html`<${Works} service=${service} />`}
-      <${Before} service=${service} />
+      ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
+      ${seen && html`<${DiagnosisPanel} service=${service} />`}
+      <${ServiceEvents} service=${service} />
     </aside>
   `
 }
@@ -69,7 +69,7 @@ function Facts({ seen, next }: { readonly seen: ServiceModel; readonly next?: re
   `
 }
 
-function Why({ explanation }: { readonly explanation: Explained }) {
+function ExplanationPanel({ explanation }: { readonly explanation: Explained }) {
   const { addresses, allocation, announcements, sharesWith } = explanation
   return html`
     <details open>
@@ -98,8 +98,8 @@ function Why({ explanation }: { readonly explanation: Explained }) {
   `
 }
 
-/** What happened to it. */
-function Before({ service }: { readonly service: string }) {
+/** Lists the latest events of a Service. */
+function ServiceEvents({ service }: { readonly service: string }) {
   const { answer: past } = useRequest<Timeline>(`past?about=${encodeURIComponent(service)}`, { everyMs: 2_000 })
   if (past === undefined || past.events.length === 0) return null
   return html`
@@ -112,27 +112,27 @@ function Before({ service }: { readonly service: string }) {
   `
 }
 
-const marks = { passed: "good", failed: "bad", unknown: "idle", "not-applicable": "idle" } as const
+const resultClasses = { passed: "good", failed: "bad", unknown: "idle", "not-applicable": "idle" } as const
 
-/** The speakers look at the network: that takes a moment. */
-function Works({ service }: { readonly service: string }) {
-  const [turn, setTurn] = useState(1)
+/** Runs the diagnosis of a Service and shows its result. */
+function DiagnosisPanel({ service }: { readonly service: string }) {
+  const [attempt, setAttempt] = useState(1)
   const [from, setFrom] = useState("")
-  const [asked, setAsked] = useState("")
-  const query = new URLSearchParams({ service, from: asked, turn: String(turn) })
+  const [client, setClient] = useState("")
+  const query = new URLSearchParams({ service, from: client, turn: String(attempt) })
   const { answer: found, failure } = useRequest<Diagnosis | null>(`diagnosis?${query}`)
   const isBusy = found === undefined && failure === undefined
-  const look = (event: Event) => {
+  const submit = (event: Event) => {
     event.preventDefault()
-    setAsked(from.trim())
-    setTurn(turn + 1)
+    setClient(from.trim())
+    setAttempt(attempt + 1)
   }
   return html`
     <section class="works" aria-busy=${isBusy}>
       <h3>Does it work?</h3>
       ${isBusy && html`<p class="muted busy">Probing the network …</p>`}
-      ${failure && html`<p class="warning">${failure}</p>`} ${found && html`<${Found} diagnosis=${found} />`}
-      <form class="search" onSubmit=${look}>
+      ${failure && html`<p class="warning">${failure}</p>`} ${found && html`<${DiagnosisResult} diagnosis=${found} />`}
+      <form class="search" onSubmit=${submit}>
         <input
           type="search"
           placeholder="A client's IP address"
@@ -154,7 +154,7 @@ const adviceList = (title: string, items: readonly Advice[]) => html`
   )}
 `
 
-function Found({
+function DiagnosisResult({
   diagnosis: { state, line, steps, why, candidates, fix, warnings },
 }: {
   readonly diagnosis: Diagnosis
@@ -165,7 +165,7 @@ function Found({
       ${steps.map(
         ({ step, result, text }: Step) => html`
           <li>
-            <i class=${`mark ${marks[result]}`} role="img" aria-label=${result}></i>
+            <i class=${`mark ${resultClasses[result]}`} role="img" aria-label=${result}></i>
             <b>${step}</b><span>${text}</span>
           </li>
         `,

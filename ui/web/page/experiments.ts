@@ -5,23 +5,23 @@ import { request, type RequestError } from "./api.ts"
 
 const names = {
   speaker: { break: "Kill speaker", mend: "Start speaker" },
-  link: { break: "Cut link", mend: "Mend link" },
-  gossip: { break: "Cut gossip", mend: "Mend gossip" },
+  link: { break: "Cut link", mend: "Restore link" },
+  gossip: { break: "Cut gossip", mend: "Restore gossip" },
 } as const
 
 interface ExperimentsProps {
-  /** Of one node. */
+  /** The experiments of one node. */
   readonly experiments: readonly Experiment[]
-  readonly say: (text: string) => void
+  readonly report: (text: string) => void
 }
 
-/** In a lab: what one can break, to see what happens. */
-export function Experiments({ experiments, say }: ExperimentsProps) {
+/** Shows the buttons that inject and repair faults in a lab. */
+export function Experiments({ experiments, report }: ExperimentsProps) {
   const [busy, setBusy] = useState(false)
   const change = async (experiment: Experiment) => {
     setBusy(true)
     const wanted = JSON.stringify({ ...experiment, broken: !experiment.broken })
-    say(await request<string>("experiment", wanted).then(String, (thrown) => (thrown as RequestError).message))
+    report(await request<string>("experiment", wanted).then(String, (thrown) => (thrown as RequestError).message))
     setBusy(false)
   }
   return html`

@@ -3,36 +3,36 @@ import type { ViewModel, Update } from "../../model/view-model.ts"
 import { request, RequestError } from "./api.ts"
 import { type Change, changesBetween, mergeChanges } from "./changes.ts"
 
-export interface Followed {
+export interface ClusterState {
   readonly model?: ViewModel
-  /** What has changed since the page was opened, the newest first. */
+  /** Changes since the page was opened, newest first. */
   readonly changes: readonly Change[]
-  /** Why nothing comes any more. Absent: it does. */
+  /** The connection error, while disconnected. */
   readonly lost?: string
 }
 
-export interface Cluster extends Followed {
-  /** Adds something to what has changed. */
-  readonly say: (text: string) => void
+export interface LiveCluster extends ClusterState {
+  /** Adds a message to the changes. */
+  readonly report: (text: string) => void
 }
 
 const retryMs = 1_000
 
-/** The cluster as it is, for as long as the page is open. */
-export function useCluster(): Cluster {
-  const [followed, setFollowed] = useState<Followed>({ changes: [] })
+/** Keeps the view model up to date by long polling. */
+export function useCluster(): LiveCluster {
+  const [followed, setFollowed] = useState<ClusterState>({ changes: [] })
   useEffect(() => {
     void run(setFollowed)
   }, [])
-  const say = (text: string) =>
+  const report = (text: string) =>
     setFollowed(({ changes, ...rest }) => ({
       ...rest,
       changes: [{ atMs: Date.now(), severity: "plain", text }, ...changes],
     }))
-  return { ...followed, say }
+  return { ...followed, report }
 }
 
-async function run(set: (change: (before: Followed) => Followed) => void): Promise<void> {
+async function run(set: (change: (before: ClusterState) => ClusterState) => void): Promise<void> {
   let known = ""
   for (;;) {
     try {
@@ -40,23 +40,23 @@ async function run(set: (change: (before: Followed) => Followed) => void): Promi
       if (update !== undefined) known = update.version
       set(({ model: before, changes }) => {
         if (update === undefined) return { changes, ...(before && { model: before }) }
-        const model = updated(before, update)
+        const model = applyUpdate(before, update)
         const news = before === undefined ? [] : changesBetween(before, model)
         return { model, changes: mergeChanges(changes, news) }
       })
     } catch (thrown) {
-      const lost = thrown instanceof RequestError ? thrown.message : "the answer could not be read"
+      const lost = thrown instanceof RequestError ? thrown.message : "The response could not be read."
       set((before) => ({ ...before, lost }))
       if (thrown instanceof RequestError && thrown.final) return
-      // A dashboard that was started again has other versions.
+      // A restarted server numbers its versions anew.
       known = ""
       await new Promise((resolve) => setTimeout(resolve, retryMs))
     }
   }
 }
 
-/** The next view model. What has not changed in it is the same object as before. */
-function updated(before: ViewModel | undefined, { whole, model, services, gone }: Update): ViewModel {
+/** Applies an update. Unchanged parts keep their identity. */
+function applyUpdate(before: ViewModel | undefined, { whole, model, services, gone }: Update): ViewModel {
   if (whole || before === undefined) return { ...(model as ViewModel), services }
   if (services.length + gone.length === 0) return { ...before, ...model }
   const changed = new Map(services.map((one) => [one.key, one]))

@@ -1,13 +1,13 @@
-/** `1 node`, `3 nodes`, `10,000 Services`. */
-export const counted = (count: number, one: string): string =>
+/** Formats a count with its noun: `1 node`, `10,000 Services`. */
+export const formatCount = (count: number, one: string): string =>
   `${count.toLocaleString("en")} ${one}${count === 1 ? "" : "s"}`
 
-export const clock = (ms: number): string => new Date(ms).toLocaleTimeString("en-GB")
+export const formatClock = (ms: number): string => new Date(ms).toLocaleTimeString("en-GB")
 
-export const date = (ms: number): string => new Date(ms).toLocaleDateString("en-CA")
+export const formatDate = (ms: number): string => new Date(ms).toLocaleDateString("en-CA")
 
-/** `3 d 4 h`, `5 min 10 s`: two units at most. */
-export function duration(ms: number): string {
+/** Formats milliseconds with at most two units: `3 d 4 h`. */
+export function formatTimeSpan(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))
   const units = [
     [Math.floor(seconds / 86_400), "d"],
@@ -23,5 +23,5 @@ export function duration(ms: number): string {
     .join(" ")
 }
 
-/** `web` for `default/web`: the namespace is said where it is another one. */
+/** Omits the namespace `default` from a Service's key. */
 export const shortName = (key: string): string => key.replace(/^default\//, "")

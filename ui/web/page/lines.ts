@@ -4,10 +4,10 @@ import type { ServiceModel, SessionModel } from "../../model/view-model.ts"
 
 interface Line {
   readonly path: string
-  readonly look: string
+  readonly className: string
 }
 
-/** The BGP sessions between routers and nodes. Those that carry the selected Service stand out. */
+/** Draws the BGP sessions, and highlights those that carry the selected Service. */
 export function Lines({
   sessions,
   selected,
@@ -31,7 +31,7 @@ export function Lines({
     return () => resized.disconnect()
   }, [sessions, selected])
   return html`<svg class="lines" ref=${own} aria-hidden="true">
-    ${lines.map(({ path, look }) => html`<path d=${path} class=${look} />`)}
+    ${lines.map(({ path, className }) => html`<path d=${path} class=${className} />`)}
   </svg>`
 }
 
@@ -50,6 +50,6 @@ function lineOf(map: HTMLElement, { router, node, up }: SessionModel, selected?:
   const carries = selected?.bgp.includes(node) === true
   return {
     path: `M${x1} ${y1}C${x1} ${middle} ${x2} ${middle} ${x2} ${y2}`,
-    look: `${up ? "up" : "down"}${carries ? " carries" : ""}`,
+    className: `${up ? "up" : "down"}${carries ? " carries" : ""}`,
   }
 }

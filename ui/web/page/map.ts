@@ -9,19 +9,19 @@ import { RouterCard } from "./router.ts"
 
 interface MapProps extends Omit<Focus, "isCompact"> {
   readonly model: ViewModel
-  /** Nodes that could answer for the selected Service, the one that does first. */
+  /** The eligible nodes of the selected Service, starting with the announcing one. */
   readonly order?: readonly string[]
-  /** Hears what came of an experiment. Absent: there are none. */
-  readonly say?: (text: string) => void
+  /** Receives the result of an experiment. Without it, no experiments are offered. */
+  readonly report?: (text: string) => void
 }
 
-/** Beyond these a node is a tile that says how many Services it has. */
+/** With more nodes, small tiles replace the cards. */
 const maxCards = 36
 /** Beyond these, cards show counts instead of addresses, and sessions are not drawn as lines. */
 const maxDetailed = { nodes: 4, services: 12 }
 
-/** Who answers for which address: routers above, nodes below, and the BGP sessions between them. */
-export function MapView({ model, order = [], say, view, selected, marked }: MapProps) {
+/** Shows routers, nodes, their addresses, and the BGP sessions between them. */
+export function MapView({ model, order = [], report, view, selected, marked }: MapProps) {
   const { nodes, services, routers, sessions, experiments = [] } = model
   const isCompact = nodes.length > maxDetailed.nodes || services.length > maxDetailed.services
   const focus: Focus = { view, isCompact, ...(selected && { selected }), ...(marked && { marked }) }
@@ -37,10 +37,10 @@ export function MapView({ model, order = [], say, view, selected, marked }: MapP
     const own = (held.get(name) ?? []).map(({ service }) => service)
     const props = { node, own, sessions: sessions.filter((one) => one.node === name), rank: order.indexOf(name) }
     if (areMany) return html`<${NodeTile} key=${name} ...${props} />`
-    const breakable = say === undefined ? [] : experiments.filter((one) => one.node === name)
+    const breakable = report === undefined ? [] : experiments.filter((one) => one.node === name)
     return html`
       <${NodeCard} key=${name} ...${props} focus=${focus}>
-        ${breakable.length > 0 && html`<${Experiments} experiments=${breakable} say=${say} />`}
+        ${breakable.length > 0 && html`<${Experiments} experiments=${breakable} report=${report} />`}
       <//>
     `
   }

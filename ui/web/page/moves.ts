@@ -9,7 +9,7 @@ interface Spot {
 
 const moveMs = 450
 
-/** An address that is at another node than before is seen to go there. Gives what to put as `ref` around the chips. */
+/** Animates addresses that move to another node. Returns the ref for the map's root element. */
 export function useMoves(services: readonly ServiceModel[]) {
   const root = useRef<HTMLElement>(null)
   const before = useRef(new Map<string, Spot>())

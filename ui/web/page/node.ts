@@ -3,23 +3,28 @@ import type { ComponentChildren } from "preact"
 import type { NodeModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
 import { Addresses, type Focus } from "./chip.ts"
 import { hrefOf } from "./route.ts"
-import { counted } from "./format.ts"
+import { formatCount } from "./format.ts"
 
 interface NodeProps {
   readonly node: NodeModel
-  /** Services that it answers for. */
+  /** The Services that the node announces by layer 2. */
   readonly own: readonly ServiceModel[]
   readonly sessions: readonly SessionModel[]
-  /** Its place in the order of who answers for the selected Service; -1: it cannot. */
+  /** The node's rank for the selected Service, or -1 if it is not eligible. */
   readonly rank: number
 }
 
-function stateOf({ speaker, fault }: NodeModel): { readonly severity: string; readonly text?: string } {
+function stateOf({ speaker, fault: ineligibleReason }: NodeModel): {
+  readonly severity: string
+  readonly text?: string
+} {
   if (speaker === "not-known") return { severity: "plain" }
   if (speaker === "none") return { severity: "idle", text: "No speaker" }
   if (speaker === "silent") return { severity: "bad", text: "Unreachable" }
   if (speaker === "not-ready") return { severity: "bad", text: "Speaker not ready" }
-  return fault === undefined ? { severity: "good" } : { severity: "idle", text: `Not announcing: ${fault}` }
+  return ineligibleReason === undefined
+    ? { severity: "good" }
+    : { severity: "idle", text: `Not announcing: ${ineligibleReason}` }
 }
 
 interface CardProps extends NodeProps {
@@ -27,7 +32,7 @@ interface CardProps extends NodeProps {
   readonly children?: ComponentChildren
 }
 
-/** A node with the addresses that it answers for. */
+/** Shows a node with its sessions and addresses. */
 export function NodeCard({ node, own, sessions, rank, focus, children }: CardProps) {
   const state = stateOf(node)
   const severity = state.severity === "good" && sessions.some(({ up }) => !up) ? "warn" : state.severity
@@ -49,12 +54,12 @@ export function NodeCard({ node, own, sessions, rank, focus, children }: CardPro
   `
 }
 
-/** A node among many. */
+/** Shows a node as a small tile, for large clusters. */
 export function NodeTile({ node, own, sessions, rank }: NodeProps) {
   const state = stateOf(node)
   const down = sessions.filter(({ up }) => !up).length
   const severity = down > 0 ? "bad" : state.severity
-  const text = state.text ?? (down > 0 ? `${counted(down, "BGP session")} down` : rank === 1 ? "Standby" : "")
+  const text = state.text ?? (down > 0 ? `${formatCount(down, "BGP session")} down` : rank === 1 ? "Standby" : "")
   return html`
     <a
       class=${`card tile ${severity} ${rank === 0 ? "selected" : ""}`}

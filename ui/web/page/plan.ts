@@ -5,11 +5,11 @@ import type { Plan, ServiceChange } from "../../../admin/planning/plan.ts"
 import type { ViewModel } from "../../model/view-model.ts"
 import { request, RequestError } from "./api.ts"
 import { MapView } from "./map.ts"
-import { counted } from "./format.ts"
+import { formatCount } from "./format.ts"
 
 type Answer = Plan | { readonly errors: readonly FileFault[] }
 
-/** What applying a manifest would change, before anybody applies it. */
+/** Previews the effect of applying manifests. */
 export function PlanView({ model }: { readonly model: ViewModel }) {
   const [text, setText] = useState("")
   const [answer, setAnswer] = useState<Answer | string | undefined>(undefined)
@@ -21,7 +21,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
     try {
       setAnswer(await request<Answer>("plan", manifests))
     } catch (thrown) {
-      setAnswer(thrown instanceof RequestError ? thrown.message : "the answer could not be read")
+      setAnswer(thrown instanceof RequestError ? thrown.message : "The response could not be read.")
     }
   }
   const dropped = async (event: DragEvent) => {
@@ -56,7 +56,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
       <section class="answer" aria-live="polite">
         ${typeof answer === "string" && html`<p class="warning">${answer}</p>`}
         ${typeof answer === "object" && html`<${Planned} answer=${answer} />`}
-        ${answer === undefined && html`<p class="muted">${counted(model.services.length, "Service")} would be looked at.</p>`}
+        ${answer === undefined && html`<p class="muted">${formatCount(model.services.length, "Service")} will be checked.</p>`}
       </section>
     </div>
     ${
@@ -75,7 +75,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
   `
 }
 
-const signs = { create: "new", change: "changed", none: "as it is", refused: "refused by the API server" } as const
+const signs = { create: "new", change: "changed", none: "unchanged", refused: "refused by the API server" } as const
 
 function Planned({ answer }: { readonly answer: Answer }) {
   if (!("valid" in answer))
@@ -85,10 +85,10 @@ function Planned({ answer }: { readonly answer: Answer }) {
     <h3 class=${valid ? "" : "bad"}>
       ${
         !valid
-          ? "Not valid: the cluster would keep what it has"
+          ? "Invalid. The last valid configuration stays active."
           : services.length === 0
             ? "No Service would change"
-            : `${counted(services.length, "Service")} would change`
+            : `${formatCount(services.length, "Service")} would change`
       }
     </h3>
     ${errors.map(({ object, field, text }) => html`<p class="warning">${object}${field && `, ${field}`}: ${text}</p>`)}
@@ -96,7 +96,7 @@ function Planned({ answer }: { readonly answer: Answer }) {
       ${objects.map(({ object, change }) => html`<li><b>${object}</b> ${signs[change]}</li>`)}
     </ul>
     ${services.map((change) => html`<${Changed} key=${change.service} change=${change} />`)}
-    <p class="muted">${counted(unchanged, services.length > 0 ? "other Service" : "Service")} would stay as they are.</p>
+    <p class="muted">${formatCount(unchanged, services.length > 0 ? "other Service" : "Service")} would not change.</p>
     ${notes.map((text) => html`<p class="muted">Note: ${text}</p>`)}
   `
 }
@@ -111,7 +111,7 @@ function modelAfter(model: ViewModel, { services: changes }: Plan): ViewModel {
       ...(services.get(key)?.bgp ?? []).filter((node) => !stops.has(node)),
       ...bgp.starts.flatMap((one) => one.nodes),
     ]
-    // If it is not in the plan who answers, that stays.
+    // Keep the current node if the plan does not change it.
     const answering =
       layer2.before === layer2.after ? (services.get(key)?.layer2 ?? []) : layer2.after ? [layer2.after] : []
     services.set(key, {
@@ -134,7 +134,7 @@ function Changed({ change: { service, addresses, pool, announcements, notes } }:
     <article class="card change" data-service=${service}>
       <h4>${service}</h4>
       ${moves && html`<p>Address <${Arrow} from=${before.join(", ") || "none"} to=${after.join(", ") || "none"} />${pool !== undefined && after.length > 0 && ` from pool ${pool}`}</p>`}
-      ${layer2.before !== layer2.after && html`<p>Answered by <${Arrow} from=${layer2.before ?? "nobody"} to=${layer2.after ?? "nobody"} /></p>`}
+      ${layer2.before !== layer2.after && html`<p>Answered by <${Arrow} from=${layer2.before ?? "none"} to=${layer2.after ?? "none"} /></p>`}
       ${bgp.stops.map(({ prefix, peers, nodes }) => html`<p><b class="bad">−</b> <span class="mono">${prefix}</span> to ${peers.join(", ")} from ${nodes.join(", ")}</p>`)}
       ${bgp.starts.map(({ prefix, peers, nodes }) => html`<p><b class="good">+</b> <span class="mono">${prefix}</span> to ${peers.join(", ")} from ${nodes.join(", ")}</p>`)}
       <details>

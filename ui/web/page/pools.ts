@@ -3,9 +3,9 @@ import type { ViewModel, PoolModel, RangeModel } from "../../model/view-model.ts
 
 import { useRequest } from "./use-request.ts"
 import { hrefOf } from "./route.ts"
-import { duration, shortName } from "./format.ts"
+import { formatTimeSpan, shortName } from "./format.ts"
 
-/** How full each pool is, and who has which address. */
+/** Shows the usage and the assigned addresses of each pool. */
 export function PoolsView({ model }: { readonly model: ViewModel }) {
   const { pools, services } = model
   const { answer: full } = useRequest<Readonly<Record<string, number>>>("full-in-ms")
@@ -21,7 +21,7 @@ type Owners = ReadonlyMap<string, readonly string[]>
 interface PoolProps {
   readonly pool: PoolModel
   readonly owners: Owners
-  /** Absent: it does not fill up, or nobody knows. */
+  /** Absent if there is no forecast. */
   readonly fullInMs?: number
 }
 
@@ -29,10 +29,10 @@ function Pool({ pool: { name, autoAssign, ranges, usage, notes }, owners, fullIn
   return html`
     <article class="card pool">
       <h3>${name}</h3>
-      ${!autoAssign && html`<p class="muted">Only for Services that ask for it (autoAssign: false)</p>`}
+      ${!autoAssign && html`<p class="muted">Only for Services that request it (autoAssign: false)</p>`}
       ${notes.map((text) => html`<p class="warning">${text}</p>`)}
       ${usage.map((family) => html`<${Usage} pool=${name} ...${family} />`)}
-      ${fullInMs !== undefined && html`<p>At the current rate, the pool is full in about <b>${duration(fullInMs)}</b>.</p>`}
+      ${fullInMs !== undefined && html`<p>At the current rate, the pool is full in about <b>${formatTimeSpan(fullInMs)}</b>.</p>`}
       ${ranges.map((range) => html`<${Range} key=${range.text} range=${range} owners=${owners} />`)}
     </article>
   `
@@ -72,7 +72,7 @@ function Range({ range, owners }: { readonly range: RangeModel; readonly owners:
   `
 }
 
-/** `254`, `2·10^19`. */
+/** Formats a number of addresses: `254`, `2·10^19`. */
 export const sizeText = (size: number): string =>
   size < 1e9 ? size.toLocaleString("en") : size.toExponential(0).replace("e+", "·10^").replace(/^1·/, "")
 
@@ -96,7 +96,7 @@ function Cells({ range: { first, length, taken }, owners }: { readonly range: Ra
   `
 }
 
-/** What tells the addresses of a small range apart: `.203`, `:21f`. */
+/** Returns the last group of an address: `.203`, `:21f`. */
 function lastPart(first: string, offset: number): string {
   const sign = first.includes(":") ? ":" : "."
   const [end = ""] = first.split(sign).slice(-1)

@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks"
 
-/** Where one is on the page: `#/services/default/web`, `#/services?node-1`. */
+/** The parsed URL fragment, such as `#/services/default/web` or `#/services?node-1`. */
 export interface Route {
   readonly view: string
   /** `namespace/name` of the Service that is open. */

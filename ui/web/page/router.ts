@@ -1,11 +1,11 @@
 import { html } from "htm/preact"
 import type { RouterModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
 import { Addresses, type Focus } from "./chip.ts"
-import { counted } from "./format.ts"
+import { formatCount } from "./format.ts"
 
 interface RouterProps {
   readonly router: RouterModel
-  /** Of all routers. */
+  /** The sessions of all routers. */
   readonly sessions: readonly SessionModel[]
   readonly services: readonly ServiceModel[]
   readonly focus: Focus
@@ -20,7 +20,7 @@ export function RouterCard({ router: { name, address, asn }, sessions, services,
   return html`
     <article class=${`card router ${severity}`} data-router=${name}>
       <h3><i class=${`mark ${severity}`}></i>${name} <small><span class="mono">${address}</span> · AS ${asn}</small></h3>
-      <p class=${`session ${severity}`}>${up} of ${counted(own.length, "BGP session")} up</p>
+      <p class=${`session ${severity}`}>${up} of ${formatCount(own.length, "BGP session")} up</p>
       <${Addresses} services=${routed} focus=${focus} protocol="BGP" owner=${name} />
     </article>
   `

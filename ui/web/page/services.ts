@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
 import type { ViewModel, ServiceModel } from "../../model/view-model.ts"
 import { hrefOf } from "./route.ts"
-import { counted, duration } from "./format.ts"
+import { formatCount, formatTimeSpan } from "./format.ts"
 
 interface ServicesProps {
   readonly model: ViewModel
@@ -10,16 +10,16 @@ interface ServicesProps {
   readonly search?: string
 }
 
-/** In the search, it finds what is not reachable. */
+/** The search term for Services with a problem. */
 export const problems = "is:problem"
 
-/** All Services; of ten thousand only those that fit the screen are in the page. */
+/** Lists the Services. Only the visible rows are rendered. */
 export function ServicesView({ model: { services }, selected, search = "" }: ServicesProps) {
   const found = services
     .filter((service) => matches(service, search.trim().toLowerCase()))
     .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
   const find = (text: string) => {
-    // Without an entry in the history for each letter.
+    // Avoid a browser history entry for each letter.
     history.replaceState(null, "", hrefOf({ view: "services", search: text }))
     dispatchEvent(new HashChangeEvent("hashchange"))
   }
@@ -36,7 +36,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
       <button type="button" aria-pressed=${search === problems} onClick=${() => find(search === problems ? "" : problems)}>
         Only problems
       </button>
-      <span class="muted">${counted(found.length, "Service")}</span>
+      <span class="muted">${formatCount(found.length, "Service")}</span>
     </form>
     ${found.length === 0 ? html`<p class="empty">No Service matches.</p>` : html`<${Rows} services=${found} selected=${selected} search=${search} onKeyDown=${keys} />`}
   `
@@ -53,7 +53,7 @@ function matches(
   )
 }
 
-/** As in style.css. */
+/** Row height in pixels. Must match style.css. */
 const rowHeight = () => (matchMedia("(max-width: 700px)").matches ? 76 : 40)
 
 interface RowsProps {
@@ -66,7 +66,7 @@ interface RowsProps {
 function Rows({ services, selected, search, onKeyDown }: RowsProps) {
   const box = useRef<HTMLDivElement>(null)
   const [seen, setSeen] = useState({ from: 0, count: 60 })
-  const look = () => {
+  const updateVisibleRows = () => {
     const { scrollTop = 0, clientHeight = 0 } = box.current ?? {}
     const height = rowHeight()
     const next = {
@@ -75,9 +75,9 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
     }
     setSeen((before) => (before.from === next.from && before.count === next.count ? before : next))
   }
-  useLayoutEffect(look, [services.length])
+  useLayoutEffect(updateVisibleRows, [services.length])
   useEffect(() => {
-    const resized = new ResizeObserver(look)
+    const resized = new ResizeObserver(updateVisibleRows)
     if (box.current) resized.observe(box.current)
     return () => resized.disconnect()
   }, [])
@@ -91,7 +91,7 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
   }, [selected])
   const { from, count } = seen
   return html`
-    <div class="rows" ref=${box} tabindex="0" role="table" aria-label="Services" aria-rowcount=${services.length} onScroll=${look} onKeyDown=${onKeyDown}>
+    <div class="rows" ref=${box} tabindex="0" role="table" aria-label="Services" aria-rowcount=${services.length} onScroll=${updateVisibleRows} onKeyDown=${onKeyDown}>
       <div class="row head" role="row">
         ${["Namespace", "Name", "Address", "Ports", "Pool", "Announced by", "Age"].map((text) => html`<span role="columnheader">${text}</span>`)}
       </div>
@@ -120,13 +120,13 @@ function Row({
   selected,
   search,
 }: RowProps) {
-  const by = [...layer2, ...(bgp.length > 0 ? [`BGP from ${counted(bgp.length, "node")}`] : [])].join(", ")
+  const by = [...layer2, ...(bgp.length > 0 ? [`BGP from ${formatCount(bgp.length, "node")}`] : [])].join(", ")
   const [namespace, name] = key.split("/")
   const severity = problem !== undefined ? "bad" : by === "" ? "plain" : "good"
   const age =
     createdMs === undefined
       ? "–"
-      : duration(Date.now() - createdMs)
+      : formatTimeSpan(Date.now() - createdMs)
           .split(" ", 2)
           .join(" ")
   return html`
@@ -142,7 +142,7 @@ function Row({
   `
 }
 
-/** Up and down go from one Service to the next. */
+/** Returns a handler that moves the selection with the arrow keys. */
 export function arrowKeys(services: readonly ServiceModel[], selected: string | undefined, search: string) {
   return (event: KeyboardEvent) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]

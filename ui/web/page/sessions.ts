@@ -3,11 +3,11 @@ import { useEffect, useState } from "preact/hooks"
 import type { ViewModel, SessionModel, SessionHistory } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
-import { duration } from "./format.ts"
+import { formatTimeSpan } from "./format.ts"
 
 const shownMs = 86_400_000
 
-/** BGP and BFD, by router; what is down comes first. */
+/** Lists BGP and BFD sessions by router. Sessions that are down come first. */
 export function SessionsView({ model: { sessions, routers } }: { readonly model: ViewModel }) {
   const nowMs = useNow()
   const { answer: pasts } = useRequest<readonly SessionHistory[]>("sessions-past", { everyMs: 5_000 })
@@ -59,12 +59,12 @@ function Session({ session, past, nowMs }: SessionProps) {
         </button>
       </td>
       <td class=${up ? "" : "problem"}>${up ? state : `Down (${state})`}</td>
-      <td>${sinceMs === undefined ? "–" : duration(nowMs - sinceMs)}</td>
+      <td>${sinceMs === undefined ? "–" : formatTimeSpan(nowMs - sinceMs)}</td>
       <td>${bfd || "–"}</td>
       <td>${past && html`<${Flaps} ...${{ past, nowMs, isUp: up }} />`}</td>
       <td class=${lastError === undefined ? "nothing" : ""}>${lastError === undefined ? "–" : `${up ? "before: " : ""}${lastError}`}</td>
     </tr>
-    ${isOpen && html`<${Agreed} node=${node} router=${router} />`}
+    ${isOpen && html`<${SessionDetails} node=${node} router=${router} />`}
   `
 }
 
@@ -74,7 +74,7 @@ interface FlapsProps {
   readonly isUp: boolean
 }
 
-/** When it was up, and how often it was lost. A node without power cannot tell that its session is lost. */
+/** Draws a session's last 24 hours. A powered-off node records no session loss. */
 function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
   const fromMs = nowMs - shownMs
   const parts = changes.flatMap(({ atMs, up }, i) => {
@@ -82,27 +82,28 @@ function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
     return end <= fromMs ? [] : [{ x: (begin - fromMs) / shownMs, width: (end - begin) / shownMs, up }]
   })
   const losses = changes.filter(({ atMs, up }) => !up && atMs >= fromMs).length
-  const said = losses === 0 ? (isUp ? "never lost" : "lost now") : `lost ${losses === 1 ? "once" : `${losses} times`}`
+  const summary =
+    losses === 0 ? (isUp ? "never lost" : "lost now") : `lost ${losses === 1 ? "once" : `${losses} times`}`
   return html`
     <svg class="flaps" viewBox="0 0 1 1" preserveAspectRatio="none" aria-hidden="true">
       ${parts.map(({ x, width, up }) => html`<rect x=${x} y=${up ? 0.3 : 0} width=${Math.max(width, 0.006)} height=${up ? 0.4 : 1} class=${up ? "up" : "down"} />`)}
     </svg>
-    <small>${said}</small>
+    <small>${summary}</small>
   `
 }
 
-/** What the speaker itself says of the session. */
-function Agreed({ node, router }: Pick<SessionModel, "node" | "router">) {
+/** Shows the session details that the speaker reports. */
+function SessionDetails({ node, router }: Pick<SessionModel, "node" | "router">) {
   const query = new URLSearchParams({ node, router })
   const { answer, failure } = useRequest<string>(`session?${query}`)
   return html`
     <tr>
-      <td colspan="6"><pre>${answer ?? failure ?? "Asking the speaker …"}</pre></td>
+      <td colspan="6"><pre>${answer ?? failure ?? "Loading …"}</pre></td>
     </tr>
   `
 }
 
-/** The time of day, each second. */
+/** Returns the current time, and updates it every second. */
 function useNow(): number {
   const [nowMs, setNowMs] = useState(Date.now)
   useEffect(() => {

@@ -4,7 +4,7 @@ import type { TimelineEvent, Timeline, ViewModel } from "../../model/view-model.
 
 import { useRequest } from "./use-request.ts"
 import { MapView } from "./map.ts"
-import { clock, date, duration } from "./format.ts"
+import { formatClock, formatDate, formatTimeSpan } from "./format.ts"
 import { EventItem } from "./events.ts"
 
 interface TimelineProps {
@@ -19,7 +19,7 @@ const spans = [
   { name: "7 d", ms: 604_800_000 },
 ] as const
 
-/** What happened, and the map as it was at any moment. */
+/** Shows past events, and the map at the selected time. */
 export function TimelineView({ model, selected }: TimelineProps) {
   const [about, setAbout] = useState("")
   const [spanMs, setSpanMs] = useState<number>(spans[0].ms)
@@ -57,7 +57,7 @@ export function TimelineView({ model, selected }: TimelineProps) {
   `
 }
 
-/** Where one does not answer, often none does, and for the same reason. */
+/** Shows only the first error, since all usually share one cause. */
 function HistoryErrors({ errors: [first, ...others] }: { readonly errors: readonly string[] }) {
   const more = others.length === 0 ? "" : `, and ${others.length} more do not answer`
   return html`<p class="warning" title=${others.join("\n")}>${first}${more}</p>`
@@ -67,14 +67,14 @@ interface SliderProps {
   readonly events: readonly TimelineEvent[]
   readonly fromMs: number
   readonly nowMs: number
-  /** Absent: now. */
+  /** The selected time in Unix milliseconds. Absent for the present. */
   readonly atMs?: number
   readonly setAtMs: (atMs: number | undefined) => void
 }
 
 const bars = 120
 
-/** How much happened when; the handle goes to a moment. */
+/** Draws a histogram of events, with a slider that selects a time. */
 function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
   const counts = Array.from({ length: bars }, () => ({ all: 0, bad: 0 }))
   for (const { atMs, severity } of events) {
@@ -83,7 +83,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
     count.all++
     if (severity === "bad") count.bad++
   }
-  const most = Math.max(4, ...counts.map(({ all }) => all))
+  const maxCount = Math.max(4, ...counts.map(({ all }) => all))
   const moved = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => {
     const wanted = currentTarget.valueAsNumber
     setAtMs(wanted >= nowMs ? undefined : wanted)
@@ -91,13 +91,13 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
   return html`
     <section class="card slider">
       <p>
-        <b>${atMs === undefined ? "Now" : `${date(atMs)} ${clock(atMs)}`}</b>
-        ${atMs !== undefined && html`<span class="muted">${duration(nowMs - atMs)} ago</span>`}
+        <b>${atMs === undefined ? "Now" : `${formatDate(atMs)} ${formatClock(atMs)}`}</b>
+        ${atMs !== undefined && html`<span class="muted">${formatTimeSpan(nowMs - atMs)} ago</span>`}
         ${atMs !== undefined && html`<button type="button" onClick=${() => setAtMs(undefined)}>Back to now</button>`}
       </p>
       <svg viewBox=${`0 0 ${bars} 40`} preserveAspectRatio="none" aria-hidden="true">
         ${counts.map(({ all, bad }, i) => {
-          const [high, red] = [(36 * all) / most, (36 * bad) / most]
+          const [high, red] = [(36 * all) / maxCount, (36 * bad) / maxCount]
           return html`
             <rect x=${i + 0.1} width="0.8" y=${40 - high} height=${high} class="plain" />
             <rect x=${i + 0.1} width="0.8" y=${40 - red} height=${red} class="bad" />
@@ -105,7 +105,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
         })}
       </svg>
       <input type="range" aria-label="Moment" min=${fromMs} max=${nowMs} value=${atMs ?? nowMs} step="1" onInput=${moved} />
-      <p class="muted ends"><span>${date(fromMs)} ${clock(fromMs)}</span><span>now</span></p>
+      <p class="muted ends"><span>${formatDate(fromMs)} ${formatClock(fromMs)}</span><span>now</span></p>
     </section>
   `
 }

@@ -2,24 +2,24 @@ import { useEffect, useState } from "preact/hooks"
 import { request, RequestError } from "./api.ts"
 
 interface Options {
-  /** Asks again and again while the answer is shown. */
+  /** Polling interval. Default: one request. */
   readonly everyMs?: number
-  /** Asks again when this text changes. */
+  /** A change of this value repeats the request. */
   readonly state?: string
-  /** Until there is an answer to a new question, the one to the last question stays. */
+  /** Keeps the previous response until the new path has loaded. */
   readonly isSteady?: boolean
 }
 
-/** Both absent: there is no answer yet, or no question. */
+/** Both fields are absent while the request is pending. */
 interface RequestState<T> {
   readonly answer?: T
-  /** Why there is no answer. */
+  /** The error message. */
   readonly failure?: string
 }
 
 const nothing = {}
 
-/** What the dashboard answers to a question. */
+/** Fetches an API path. An undefined path sends no request. */
 export function useRequest<T>(path: string | undefined, options: Options = {}): RequestState<T> {
   const { everyMs, state, isSteady = false } = options
   const [known, setKnown] = useState<RequestState<T> & { readonly path?: string }>(nothing)
@@ -28,9 +28,9 @@ export function useRequest<T>(path: string | undefined, options: Options = {}): 
     let timer: number | undefined
     let isCurrent = true
     const read = async () => {
-      const asked = await answerTo<T>(path)
+      const result = await fetchState<T>(path)
       if (!isCurrent) return
-      setKnown({ path, ...asked })
+      setKnown({ path, ...result })
       if (everyMs !== undefined) timer = window.setTimeout(() => void read(), everyMs)
     }
     void read()
@@ -42,11 +42,11 @@ export function useRequest<T>(path: string | undefined, options: Options = {}): 
   return path !== undefined && (isSteady || known.path === path) ? known : nothing
 }
 
-async function answerTo<T>(path: string): Promise<RequestState<T>> {
+async function fetchState<T>(path: string): Promise<RequestState<T>> {
   try {
     const answer = await request<T>(path)
     return answer === undefined ? {} : { answer }
   } catch (thrown) {
-    return { failure: thrown instanceof RequestError ? thrown.message : "the answer could not be read" }
+    return { failure: thrown instanceof RequestError ? thrown.message : "The response could not be read." }
   }
 }

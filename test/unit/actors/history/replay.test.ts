@@ -55,7 +55,7 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
   write(lines)
   const same = await run(file)
   t.is(same.code, 0, same.out)
-  t.regex(same.out, /^(\d+) of \1 decisions come out as they did\n$/)
+  t.regex(same.out, /^(\d+) of \1 decisions were reproduced\n$/)
 
   // Adding the exclude label to the facts changes the decision, as a different version might.
   const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
@@ -68,6 +68,6 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
 
   t.deepEqual(await run("package.json"), {
     code: 1,
-    out: "troupe: package.json is no history: no line of it is an entry\n",
+    out: "troupe: package.json contains no history entries\n",
   })
 })

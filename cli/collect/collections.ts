@@ -1,13 +1,19 @@
 import type { Collection } from "../../kubernetes/client/collections.ts"
 
-export interface Wanted extends Collection {
-  /** In the archive. */
+export interface ArchivedCollection extends Collection {
+  /** File name in the archive. */
   readonly file: string
 }
 
-/** What is read of a cluster. A kind that is not installed is no failure. */
-export function wantedObjects(namespace: string): readonly Wanted[] {
-  const at = (apiVersion: string, resource: string, kind: string, own: boolean, rest: Partial<Wanted> = {}): Wanted => {
+/** Returns the collections that go into the archive. */
+export function archivedCollections(namespace: string): readonly ArchivedCollection[] {
+  const at = (
+    apiVersion: string,
+    resource: string,
+    kind: string,
+    own: boolean,
+    rest: Partial<ArchivedCollection> = {},
+  ): ArchivedCollection => {
     const root = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`
     const path = `${root}${own ? `/namespaces/${namespace}` : ""}/${resource}`
     return { path, resource, kind, apiVersion, file: resource, ...rest }
