@@ -20,7 +20,7 @@ import type { BgpThread, ThreadDemand, PeersCommand, PeersStatus } from "./peers
 import { peersActor } from "./peers/peers.ts"
 import type { HistoryCommand } from "./history/messages.ts"
 import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
-import type { Look, ProbeCommand } from "./probe/messages.ts"
+import type { ObserverRequest, ProbeCommand } from "./probe/messages.ts"
 import { probeActor } from "./probe/probe.ts"
 import type { SecretAccess } from "./peers/sessions.ts"
 import type { ReportsCommand } from "./reports/messages.ts"
@@ -40,7 +40,7 @@ export interface SpeakerConfig {
     /** Runs while a peer uses BFD. Absent if BFD is not available. */
     readonly bfd?: ThreadEntry<BfdCommand>
     /** Runs while `troupe diagnose` probes a Service. Absent if probing is not available. */
-    readonly observer?: ThreadEntry<Look>
+    readonly observer?: ThreadEntry<ObserverRequest>
   }
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: SecretAccess }

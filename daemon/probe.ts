@@ -1,10 +1,14 @@
-import type { Probed } from "../actors/probe/messages.ts"
+import type { ProbeReply } from "../actors/probe/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ProbeTargets, Question } from "../diagnosis/observations.ts"
+import type { ProbeTargets, ProbeName } from "../diagnosis/observations.ts"
 import type { Exporter } from "./metrics/exporter.ts"
 import { type HttpHandler, json, text } from "./http/serve.ts"
 
-type RunProbes = (service: string, questions: readonly Question[], targets: ProbeTargets) => Promise<Probed | undefined>
+type RunProbes = (
+  service: string,
+  questions: readonly ProbeName[],
+  targets: ProbeTargets,
+) => Promise<ProbeReply | undefined>
 
 const maxPerSecond = 10
 
@@ -20,8 +24,8 @@ const probeNames = Object.keys({
   returnPath: 0,
   endpoints: 0,
   sessions: 0,
-} satisfies Record<Question, 0>) as readonly Question[]
-const isProbeName = (name: string): name is Question => probeNames.some((known) => known === name)
+} satisfies Record<ProbeName, 0>) as readonly ProbeName[]
+const isProbeName = (name: string): name is ProbeName => probeNames.some((known) => known === name)
 
 type Outcome = "answered" | "late" | "malformed" | "too-many" | "unknown-service"
 

@@ -2,7 +2,7 @@ import { minPacketsPerSecond } from "../actors/layer2/node-resources.ts"
 import { compilePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../actors/announcer/messages.ts"
-import type { Probed } from "../actors/probe/messages.ts"
+import type { ProbeReply } from "../actors/probe/messages.ts"
 import type { RoutesReport } from "../actors/session/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors/speaker.ts"
 import type { GossipCounters } from "../cluster/messages.ts"
@@ -153,11 +153,11 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
   }
   const frrSessions = frr && awaitFrrSessions(realTime)
   const drainStatus = () => askSpeaker<DrainStatus>(system, speaker, (replyTo) => ({ kind: "drain-status", replyTo }))
-  const probing = new ProbeEndpoint((service, questions, targets) =>
-    askSpeaker<Probed>(
+  const probing = new ProbeEndpoint((service, probeNames, targets) =>
+    askSpeaker<ProbeReply>(
       system,
       speaker,
-      (replyTo) => ({ kind: "ask", service, questions, targets, replyTo }),
+      (replyTo) => ({ kind: "ask", service, probeNames, targets, replyTo }),
       probedWithinMs,
     ),
   )

@@ -1,7 +1,7 @@
 import { elapsed } from "../common/elapsed.ts"
-import type { Known } from "./known.ts"
-import type { ClientSeen } from "./observations.ts"
-import { seenBy } from "./seen.ts"
+import type { DiagnosisInput } from "./input.ts"
+import type { ObservedClient } from "./observations.ts"
+import { getObservation } from "./checks.ts"
 
 /** The client whose return path is checked. */
 export interface Client {
@@ -14,14 +14,16 @@ export interface Client {
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
-export const recentClients = (known: Known): readonly ClientSeen[] =>
-  (seenBy(known, known.announced.layer2?.node ?? "", "clients") ?? []).filter(({ lastAgoMs }) => lastAgoMs < maxAgeMs)
+export const recentClients = (input: DiagnosisInput): readonly ObservedClient[] =>
+  (getObservation(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
+    ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
+  )
 
 /** Returns the client that the user named, or else the last IPv4 host that resolved the address and is not a router. */
-export function clientOf(known: Known): Client | undefined {
-  if (known.client !== undefined) return { address: known.client, origin: "" }
-  const arriving = seenBy(known, known.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
+export function clientOf(input: DiagnosisInput): Client | undefined {
+  if (input.client !== undefined) return { address: input.client, origin: "" }
+  const arriving = getObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
-  const last = recentClients(known).find(({ client }) => !client.includes(":") && !routers.has(client))
+  const last = recentClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   return last && { address: last.client, origin: ` (it sent an ARP request ${elapsed(last.lastAgoMs)} ago)` }
 }

@@ -14,8 +14,8 @@ export interface Diagnosis {
   /** `probable` means that another cause would give the same observations. */
   readonly certainty?: "certain" | "probable"
   /** The checks, summarized along the path of a client's packet. */
-  readonly steps: readonly Step[]
-  readonly checks: readonly (Check & Subject & { readonly step: StepName })[]
+  readonly steps: readonly DiagnosisStep[]
+  readonly checks: readonly (Check & CheckSubject & { readonly step: StepName })[]
   /** Further evidence, as sentences. */
   readonly why: readonly string[]
   /** Explanations that the probes cannot tell apart, with the commands that can. */
@@ -35,7 +35,7 @@ export interface Advice {
   readonly run?: string
 }
 
-export interface Step {
+export interface DiagnosisStep {
   readonly step: StepName
   readonly result: CheckResult
   readonly text: string
@@ -45,7 +45,7 @@ export const stepNames = ["address", "announced", "found", "ingress", "endpoints
 export type StepName = (typeof stepNames)[number]
 
 /** The part of a Service that a check covers. An absent field means all of them. */
-export interface Subject {
+export interface CheckSubject {
   readonly address?: string
   readonly protocol?: string
   readonly port?: number
@@ -53,7 +53,7 @@ export interface Subject {
   readonly node?: string
 }
 
-export interface ServiceCheck extends Check, Subject {
+export interface ServiceCheck extends Check, CheckSubject {
   /** Set if the check failed. */
   readonly finding?: Finding
 }
@@ -71,7 +71,7 @@ export interface Finding
   readonly measured: string
 }
 
-/** Stable: scripts and alerts may go by them. `docs/diagnose.md` has them all. */
+/** A stable identifier for scripts and alerts. `docs/diagnose.md` lists all of them. */
 export type Cause = (typeof causes)[number]
 
 export const causes = [

@@ -1,30 +1,31 @@
-/*
- * First lines that speakers say by themselves as well: as an Event, and as a condition of the Service.
- */
+/** Summary lines that `troupe diagnose` shares with the speakers' Events and Service conditions. */
 
-/** The end of a first line: what clients notice, and the cause in one clause. */
-export interface Said {
+/** The two parts of a summary line: the effect on clients, and its cause. */
+export interface FailureSummary {
   readonly effect: string
   readonly because: string
 }
 
-/** Requests for the address get no answer. `isCertain`: the node that leads has said that it got them and replied. */
-export const repliesLost = (address: string, leader: string, isCertain: boolean): Said => ({
+/** Describes lost ARP or NDP replies. `isCertain` means that the announcing node has confirmed sending them. */
+export const repliesLost = (address: string, leader: string, isCertain: boolean): FailureSummary => ({
   effect: `does not answer at ${address}`,
   because: `the ${protocolOf(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
 })
 
-/** The node that leads has got none of the requests. */
-export const requestsLost = (address: string, leader: string): Said => ({
+/** Describes ARP or NDP requests that do not reach the announcing node. */
+export const requestsLost = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
   because: `the ${protocolOf(address)} requests to ${leader} are lost on the way`,
 })
 
-export const notAnswering = (address: string, leader: string): Said => ({
+/** Describes an announcing node that receives requests and sends no replies. */
+export const notAnswering = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
   because: `${leader} gets the ${protocolOf(address)} requests and does not answer them`,
 })
 
 export const protocolOf = (address: string): "ARP" | "NDP" => (address.includes(":") ? "NDP" : "ARP")
 
-export const firstLine = (service: string, { effect, because }: Said): string => `${service} ${effect}: ${because}`
+/** Formats the summary line of a broken Service. */
+export const firstLine = (service: string, { effect, because }: FailureSummary): string =>
+  `${service} ${effect}: ${because}`

@@ -1,8 +1,8 @@
 import { elapsed } from "../common/elapsed.ts"
 import { quoted } from "../common/plain-text.ts"
 import type { Finding, ServiceCheck } from "./diagnosis.ts"
-import type { Disruption, Known } from "./known.ts"
-import { failed } from "./seen.ts"
+import type { Disruption, DiagnosisInput } from "./input.ts"
+import { failed } from "./checks.ts"
 import { addressesOf, list, plural } from "./words.ts"
 
 /** How far back disruptions count. */
@@ -19,7 +19,7 @@ interface Series extends Disruption {
   readonly isOngoing: boolean
 }
 
-function seriesOf({ disruptions }: Known): readonly Series[] {
+function seriesOf({ disruptions }: DiagnosisInput): readonly Series[] {
   const recent = disruptions.filter(({ agoMs }) => agoMs < recentMs).toSorted((a, b) => a.agoMs - b.agoMs)
   return [...Map.groupBy(recent, ({ kind, by, reason }) => `${kind} ${by} ${reason}`).values()].flatMap((all) => {
     const [last, earlier] = [all[0], all[minRepeats - 1]]
@@ -45,17 +45,17 @@ function describe({ kind, by, reason, count, agoMs }: Series): string {
 }
 
 /** Finds another controller that keeps writing `status.loadBalancer`. */
-export function statusConflict(known: Known): Finding | undefined {
-  const { service, pool } = known
-  const series = seriesOf(known).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
+export function statusConflict(input: DiagnosisInput): Finding | undefined {
+  const { service, pool } = input
+  const series = seriesOf(input).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
   const manager =
-    series?.by ?? (pool === undefined && addressesOf(known).length > 0 ? service.foreignStatusWriter : undefined)
+    series?.by ?? (pool === undefined && addressesOf(input).length > 0 ? service.foreignStatusWriter : undefined)
   if (manager === undefined) return undefined
   return {
     cause: "other-load-balancer",
     effect: "has no stable address",
     because: `${programOf(manager)} also writes status.loadBalancer`,
-    measured: series === undefined ? `${list(addressesOf(known))} is in no pool` : describe(series),
+    measured: series === undefined ? `${list(addressesOf(input))} is in no pool` : describe(series),
     fix: [
       { text: "Disable the other load balancer. For k3s, start the servers with --disable=servicelb" },
       { text: "Or separate the two with spec.loadBalancerClass" },
@@ -65,8 +65,8 @@ export function statusConflict(known: Known): Finding | undefined {
 }
 
 /** Fails while the announcement keeps being withdrawn or moved, even if it is in place at this moment. */
-export const flappingChecks = (known: Known): readonly ServiceCheck[] =>
-  seriesOf(known)
+export const flappingChecks = (input: DiagnosisInput): readonly ServiceCheck[] =>
+  seriesOf(input)
     .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
     .map((series) =>
       failed(
@@ -74,28 +74,28 @@ export const flappingChecks = (known: Known): readonly ServiceCheck[] =>
         {
           cause: "announcement-flaps",
           certainty: "probable",
-          effect: `is unstable at ${list(addressesOf(known))}`,
+          effect: `is unstable at ${list(addressesOf(input))}`,
           because: "the announcement is flapping",
           measured: describe(series),
           candidates: [
             {
               text: "Pods restart or fail their readiness probe",
-              run: `kubectl -n ${known.service.namespace} get pods -o wide`,
+              run: `kubectl -n ${input.service.namespace} get pods -o wide`,
             },
             {
               text: "A speaker restarts, or its node loses the network",
-              run: `kubectl -n ${known.home} get pods -o wide`,
+              run: `kubectl -n ${input.home} get pods -o wide`,
             },
           ],
           fix: [],
-          see: [{ run: `troupe history ${known.service.key}` }],
+          see: [{ run: `troupe history ${input.service.key}` }],
         },
       ),
     )
 
 /** Describes the recent disruptions that do not fail a check. A single fail-over is normal operation. */
-export const disruptionWarnings = (known: Known): readonly string[] =>
-  seriesOf(known)
+export const disruptionWarnings = (input: DiagnosisInput): readonly string[] =>
+  seriesOf(input)
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
     .slice(0, 3)
     .map(describe)

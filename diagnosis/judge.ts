@@ -5,15 +5,15 @@ import {
   type Diagnosis,
   type Finding,
   type ServiceCheck,
-  type Step,
+  type DiagnosisStep,
   type StepName,
   stepNames,
 } from "./diagnosis.ts"
 import { firstLine } from "./first-line.ts"
 import { flappingChecks } from "./flapping.ts"
-import type { Known } from "./known.ts"
+import type { DiagnosisInput } from "./input.ts"
 import { planProbes, type ProbePlan } from "./plan.ts"
-import { isInapplicable, seenBy, unknown } from "./seen.ts"
+import { isInapplicable, getObservation, unknown } from "./checks.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
@@ -30,8 +30,8 @@ type StepCheck = ServiceCheck & { readonly step: StepName }
 const nothing = { steps: [], checks: [], why: [], candidates: [], fix: [], see: [], warnings: [] }
 
 /** Checks one Service and finds the cause of the first failure. No text of the result contains a line break. */
-export function diagnose(known: Known): Diagnosis {
-  const { service, allocation, network } = known
+export function diagnose(input: DiagnosisInput): Diagnosis {
+  const { service, allocation, network } = input
   const unmanaged = (field: string, value: string): Diagnosis => ({
     ...nothing,
     service: service.key,
@@ -42,8 +42,8 @@ export function diagnose(known: Known): Diagnosis {
   if (allocation.kind === "other-class")
     return unmanaged("loadBalancerClass", allocation.theirs === "" ? "not set" : quoted(allocation.theirs))
 
-  const plan = planProbes(known)
-  const checks = runChecks(known, plan).map((check) => ({ ...check, message: singleLine(check.message) }))
+  const plan = planProbes(input)
+  const checks = runChecks(input, plan).map((check) => ({ ...check, message: singleLine(check.message) }))
   const summary = summarize(checks)
   const common = {
     ...nothing,
@@ -51,53 +51,53 @@ export function diagnose(known: Known): Diagnosis {
     state: summary.state,
     steps: stepNames.map((step) => stepOf(step, checks)),
     checks: checks.map((check): StepCheck => omitUndefined({ ...check, finding: undefined })),
-    warnings: warningsFor(known).map(singleLine),
+    warnings: warningsFor(input).map(singleLine),
   }
   const failedAt = checks.findIndex(({ result }) => result === "failed")
   const finding = checks[failedAt]?.finding
   if (finding !== undefined) {
-    const isComplete = summarize(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(known, plan)
+    const isComplete = summarize(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
     return { ...common, ...causeOf(service.key, finding, isComplete) }
   }
   return omitUndefined({
     ...common,
-    line: summaryLine(known, plan, checks, summary, common.warnings.length),
-    skippedReason: network.kind === "not-asked" ? network.because : undefined,
+    line: summaryLine(input, plan, checks, summary, common.warnings.length),
+    skippedReason: network.kind === "skipped" ? network.because : undefined,
   })
 }
 
 /** Returns the checks with causes before their symptoms: a dead endpoint or a wrong return path also fails the ingress probes. */
-function runChecks(known: Known, plan: ProbePlan): readonly StepCheck[] {
+function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[] {
   const checks: StepCheck[] = []
   const add = (step: StepName, more: readonly ServiceCheck[]) => checks.push(...more.map((one) => ({ step, ...one })))
   const hasFailed = () => checks.some(({ result }) => result === "failed")
-  add("address", checkAddress(known))
+  add("address", checkAddress(input))
   if (hasFailed()) return checks
-  add("announced", [...checkAnnounced(known, plan), ...flappingChecks(known)])
+  add("announced", [...checkAnnounced(input, plan), ...flappingChecks(input)])
   if (hasFailed()) return checks
-  add("ingress", checkSourceRanges(known))
-  if (known.network.kind === "not-asked") {
-    add("found", reportedBySpeakers(known))
-    const skipped = unknown({}, `the network was not probed (${known.network.because})`)
+  add("ingress", checkSourceRanges(input))
+  if (input.network.kind === "skipped") {
+    add("found", reportedBySpeakers(input))
+    const skipped = unknown({}, `the network was not probed (${input.network.because})`)
     for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
     return checks
   }
-  add("found", [...checkFound(known, plan), ...checkRoutes(known, plan)])
+  add("found", [...checkFound(input, plan), ...checkRoutes(input, plan)])
   const isFound = !hasFailed()
-  if (isFound) add("return-path", checkReturnPath(known, plan))
-  add("endpoints", checkEndpoints(known, plan))
-  if (isFound) add("ingress", checkIngress(known, plan))
+  if (isFound) add("return-path", checkReturnPath(input, plan))
+  add("endpoints", checkEndpoints(input, plan))
+  if (isFound) add("ingress", checkIngress(input, plan))
   add(
     "announced",
-    known.missingHistories.map((name) => unknown({}, `the history of ${name} could not be read`)),
+    input.missingHistories.map((name) => unknown({}, `the history of ${name} could not be read`)),
   )
   return checks
 }
 
-const hasAllAnswers = (known: Known, { questions }: ProbePlan): boolean =>
-  known.network.kind === "not-asked" ||
-  [...questions].every(([node, names]) =>
-    names.every((name) => seenBy(known, node, name) !== undefined || isInapplicable(known, node, name)),
+const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolean =>
+  input.network.kind === "skipped" ||
+  [...probeNames].every(([node, names]) =>
+    names.every((name) => getObservation(input, node, name) !== undefined || isInapplicable(input, node, name)),
   )
 
 /** A cause is certain only if the evidence is complete: a missing result may hide the real one. */
@@ -120,7 +120,7 @@ function causeOf(service: string, finding: Finding, isComplete: boolean) {
 
 const maxMessages = 4
 
-function stepOf(step: StepName, all: readonly StepCheck[]): Step {
+function stepOf(step: StepName, all: readonly StepCheck[]): DiagnosisStep {
   const checks = all.filter((check) => check.step === step)
   if (checks.length === 0) return { step, result: "unknown", text: "skipped: an earlier check failed" }
   const { state, failed, unknown } = summarize(checks)
@@ -133,15 +133,15 @@ function stepOf(step: StepName, all: readonly StepCheck[]): Step {
 }
 
 function summaryLine(
-  known: Known,
+  input: DiagnosisInput,
   { announcers }: ProbePlan,
   checks: readonly StepCheck[],
   summary: Summary,
   warnings: number,
 ): string {
-  const { key, ports } = known.service
+  const { key, ports } = input.service
   if (summary.state !== "works") return `${key} was not fully tested: ${list(summary.unknown, 2)}`
-  const announces = `${list(announcers)} ${verb(announcers, "announces", "announce")} ${list(addressesOf(known))}`
+  const announces = `${list(announcers)} ${verb(announcers, "announces", "announce")} ${list(addressesOf(input))}`
   const open = ports.filter(({ protocol, port }) =>
     checks.some(
       (one) => one.step === "ingress" && one.result === "passed" && one.protocol === protocol && one.port === port,

@@ -1,9 +1,9 @@
 import type { Finding } from "./diagnosis.ts"
-import type { Known } from "./known.ts"
+import type { DiagnosisInput } from "./input.ts"
 
 /** Finds a missing resource in another namespace. Without a `name`, any resource of these kinds is a probable match. */
 export function misplacedResource(
-  { misplaced, home }: Known,
+  { misplaced, home }: DiagnosisInput,
   kinds: readonly string[],
   name?: string,
 ): Omit<Finding, "effect" | "measured"> | undefined {

@@ -1,22 +1,19 @@
-/*
- * What a speaker can be asked about one Service, and what it answers. Plain data, as it travels in JSON.
- *
- *     POST /debug/probe?service=default/web&ask=answerers,ingress      on the health port of a speaker
- *
- * One request asks any number of questions about one Service; the speaker looks for all answers at the same time. A
- * request names no address: a speaker looks only at addresses, endpoints and peers that it knows itself.
+/**
+ * The JSON results of `POST /debug/probe?service=default/web&ask=answerers,ingress` on a speaker.
+ * The probes of one request run concurrently. A request cannot name an address: the speaker probes only the addresses,
+ * endpoints, nodes and peers that it knows.
  */
 
-/** What one speaker saw. */
+/** The results of one request to one speaker. */
 export interface Observations {
   readonly service: string
-  /** The speaker's own. */
+  /** The node that ran the probes. */
   readonly node: string
-  /** Unix milliseconds, when it began to look. */
+  /** The start time, in Unix milliseconds. */
   readonly atMs: number
   readonly tookMs: number
-  /** One entry for each question that was asked. */
-  readonly answers: { readonly [Name in Question]?: Looked<Answers[Name]> }
+  /** One result for each requested probe. */
+  readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ProbeValues[Name]> }
 }
 
 /** The nodes that a request is about. The speaker resolves these names itself. */
@@ -35,63 +32,64 @@ export interface ServicePort {
   readonly port: number
 }
 
-export type Question = keyof Answers
+export type ProbeName = keyof ProbeValues
 
-/** What was seen, or why the speaker could not look. */
-export type Looked<Seen> = { readonly seen: Seen } | { readonly couldNotLook: Hindrance }
+/** The observation of a probe, or the error that prevented it. */
+export type ProbeResult<Seen> = { readonly seen: Seen } | { readonly error: ProbeError }
 
-export interface Hindrance {
-  readonly reason: HindranceReason
-  /** The end of the sentence "could not look, because …". */
+export interface ProbeError {
+  readonly reason: ProbeErrorReason
+  /** A clause for users. */
   readonly because: string
 }
 
 /**
- * `not-applicable`: the question makes no sense for this Service, or on this node. `not-known`: the speaker lacks something,
- * such as who leads, or the MAC of that node. `not-permitted`: the kernel refused. `failed`: something in the speaker did.
- * `no-route`, `no-neighbour`: the kernel has no route to the target, or the next hop does not answer ARP or NDP.
+ * `not-applicable`: the probe does not apply to this Service or node. `not-known`: an input is missing.
+ * `not-permitted`: the kernel denied access. `failed`: an internal error or timeout. `no-route`, `no-neighbour`: there
+ * is no route to the target, or the next hop does not answer ARP or NDP.
  */
-export type HindranceReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbour"
+export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbour"
 
-export interface Answers {
-  /** How the kernel of this node is set up where the Service's traffic arrives. */
-  readonly interfaces: InterfacesSeen
-  /** Who answers ARP or NDP for the Service's addresses. */
-  readonly answerers: readonly AnswerersSeen[]
-  /** Which of these questions arrived here. To be asked of the node that leads, after the others have asked. */
-  readonly requestsHeard: readonly RequestsHeard[]
-  /** Hosts that have asked for the Service's addresses lately. Ask the node that leads: only this node remembers them. */
-  readonly clients: readonly ClientSeen[]
-  /** Whether the node that leads accepts connections to the Service. */
-  readonly ingress: readonly IngressSeen[]
+/** The observation of each probe, by its name. */
+export interface ProbeValues {
+  /** The settings of the interfaces that may carry the Service's traffic. */
+  readonly interfaces: InterfacesObservation
+  /** The hosts that answer ARP or NDP for the Service's addresses. */
+  readonly answerers: readonly ResolutionObservation[]
+  /** The ARP and NDP request counters of the announcing node. */
+  readonly requestsHeard: readonly RequestCounters[]
+  /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
+  readonly clients: readonly ObservedClient[]
+  /** Port probes through each MAC that answers ARP or NDP. */
+  readonly ingress: readonly PortObservation[]
   /** Whether one node that announces by BGP accepts connections to the Service. */
-  readonly nextHop: readonly IngressSeen[]
-  /** Whether routers bring packets for the Service to a node that accepts them. */
-  readonly routers: readonly RouterSeen[]
-  /** Whether this node's kernel would drop what clients send, by their addresses. */
-  readonly returnPath: ReturnPathSeen
+  readonly nextHop: readonly PortObservation[]
+  /** Port probes through each BGP peer. */
+  readonly routers: readonly RouterObservation[]
+  /** The return route and the reverse path filter's result, by source prefix. */
+  readonly returnPath: ReturnPathObservation
   /** Whether the Service's endpoints accept connections from this node. */
-  readonly endpoints: EndpointsSeen
-  /** Why there is no session to a BGP peer. */
-  readonly sessions: SessionsSeen
+  readonly endpoints: EndpointsObservation
+  /** The BGP sessions, with probes of the peers that are down. */
+  readonly sessions: SessionsObservation
 }
 
-export interface InterfacesSeen {
+export interface InterfacesObservation {
   /** Those on which this speaker can announce, those that are named, and those in the subnet of a Service address. */
-  readonly interfaces: readonly InterfaceSeen[]
-  /** Whom the kernel knows on these interfaces. */
-  readonly neighbours: readonly NeighbourSeen[]
-  /** Neighbours that found no room in the answer. */
+  readonly interfaces: readonly ObservedInterface[]
+  /** The neighbor entries on these interfaces. */
+  readonly neighbours: readonly ObservedNeighbor[]
+  /** The number of entries beyond the limit. */
   readonly neighboursLeftOut: number
 }
 
-export interface InterfaceSeen {
+export interface ObservedInterface {
   readonly name: string
-  /** Empty: it has none, as `lo`. */
+  /** Empty for an interface without a MAC, such as `lo`. */
   readonly mac: string
   /** Administratively up and with carrier. */
   readonly up: boolean
-  /** This speaker announces on it, where an advertisement asks for that. */
+  /** The speaker can answer ARP or NDP on it. */
   readonly canAnnounce: boolean
   /** The first rule that keeps the speaker from answering ARP or NDP on it. */
   readonly restriction?: "excluded" | "down" | "has-master" | "no-arp" | "no-broadcast" | "no-link-local"
@@ -99,9 +97,9 @@ export interface InterfaceSeen {
   readonly master?: string
   /** `192.0.2.12/24`; at most 32 of them. */
   readonly addresses: readonly string[]
-  /** Those of the Service that the interface has. */
+  /** The Service addresses that are assigned to the interface. */
   readonly serviceAddresses: readonly string[]
-  /** What is in force: the larger of `conf.all` and the interface's own. */
+  /** The effective sysctl values: the maximum of `conf.all` and the interface's setting. */
   readonly arpIgnore: number
   readonly arpAnnounce: number
   readonly rpFilter: number
@@ -109,55 +107,58 @@ export interface InterfaceSeen {
   readonly proxyArp: boolean
 }
 
-export interface NeighbourSeen {
+export interface ObservedNeighbor {
   readonly address: string
   readonly interface: string
-  /** Empty: nobody has answered. */
+  /** Empty if unresolved. */
   readonly mac: string
   readonly state: "reachable" | "stale" | "delay" | "probe" | "incomplete" | "failed" | "permanent" | "noarp"
 }
 
-/** One address of the Service, asked for on one interface. */
-export interface AnswerersSeen {
+/** The result of resolving one Service address on one interface. */
+export interface ResolutionObservation {
   readonly address: string
   readonly interface: string
-  /** Of this node, where it asked from. */
+  /** The MAC of the probing interface. */
   readonly ownMac: string
   /** The interface has an address in the subnet of the Service address. */
   readonly isInSubnet: boolean
-  /** Also the replies of those who answer only when a request says who asks, as a kernel with `proxy_arp`. */
-  readonly byBroadcast: Asked
-  /** Sent to the leader's MAC alone. Absent: the first broadcast was answered, or the leader's MAC is not known. */
-  readonly toLeaderAlone?: Asked
-  /** By broadcast for the leader node's own address, which its kernel answers. Absent: likewise, or of another subnet. */
-  readonly forLeadersOwnAddress?: Asked & { readonly address: string }
+  /** Broadcast requests. The replies include those of ARP proxies. */
+  readonly byBroadcast: NeighborExchange
+  /** A unicast request to the announcing node. Sent only if broadcasts got no reply and its MAC is known. */
+  readonly byUnicast?: NeighborExchange
+  /**
+   * A broadcast request for the announcing node's own address. Sent only if there was no reply and that address is on
+   * this link.
+   */
+  readonly forNodeAddress?: NeighborExchange & { readonly address: string }
 }
 
-export interface Asked {
+export interface NeighborExchange {
   readonly requestsSent: number
-  /** All that came, in order. */
-  readonly replies: readonly ReplySeen[]
+  /** In order of arrival. */
+  readonly replies: readonly ObservedReply[]
 }
 
-export interface ReplySeen {
+export interface ObservedReply {
   readonly mac: string
-  /** The node that has this MAC. Absent: no member of the gossip ring that this speaker knows. */
+  /** The node that has this MAC, if gossip knows it. */
   readonly node?: string
-  /** After the last request before it. */
+  /** The time since the request. */
   readonly afterMs: number
 }
 
-/** The requests for one address of the Service that this node has got since its layer 2 thread began. */
-export interface RequestsHeard {
+/** The request counters of one address since the layer 2 thread started. */
+export interface RequestCounters {
   readonly address: string
   readonly requestsReceived: number
   readonly repliesSent: number
-  /** The requests among them that other speakers sent for `answerers`. To count those of one test, ask before and after it. */
-  readonly probes: readonly ProbesHeard[]
+  /** The counters of other speakers' probes. Read them before and after a test. */
+  readonly probes: readonly ProbeCounters[]
 }
 
-export interface ProbesHeard {
-  /** Of the node that asked. */
+export interface ProbeCounters {
+  /** The MAC of the probing node. */
   readonly mac: string
   readonly interface: string
   readonly byBroadcast: number
@@ -166,31 +167,31 @@ export interface ProbesHeard {
   readonly lastAgoMs: number
 }
 
-/** A host on the segment that has asked for an address of the Service by ARP or NDP. A router asks for clients behind it. */
-export interface ClientSeen {
-  /** Of the Service. */
+/** A host that sent an ARP or NDP request for a Service address. It may be a router. */
+export interface ObservedClient {
+  /** The Service address. */
   readonly address: string
   readonly client: string
   readonly lastAgoMs: number
 }
 
-/** What became of one attempt to connect. */
-export interface Attempt {
+/** The result of one connection attempt. */
+export interface ConnectionAttempt {
   readonly outcome:
     | "accepted"
     | "refused"
     /** Nothing came back in time. */
     | "silent"
-    /** A router or a host said by ICMP that it does not go on from there. */
+    /** An ICMP error was received. */
     | "unreachable"
-  /** Until the answer; for `silent` how long was waited. */
+  /** The time until the response or the timeout. */
   readonly afterMs: number
-  /** For `unreachable`: who said so, and in words why. */
+  /** The sender and meaning of the ICMP error. */
   readonly unreachable?: { readonly by: string; readonly why: string }
 }
 
 /** One SYN or empty UDP datagram for a port of the Service. A TCP connection is never completed. */
-export interface IngressSeen extends Omit<Attempt, "outcome">, ServicePort {
+export interface PortObservation extends Omit<ConnectionAttempt, "outcome">, ServicePort {
   readonly address: string
   readonly source?: string
   readonly interface: string
@@ -200,77 +201,77 @@ export interface IngressSeen extends Omit<Attempt, "outcome">, ServicePort {
    * `came-back`: the packet was routed to the probing node, which cannot answer itself. `no-source`: nothing was sent, because
    * the interface has no address of that family.
    */
-  readonly outcome: Attempt["outcome"] | "came-back" | "no-source"
+  readonly outcome: ConnectionAttempt["outcome"] | "came-back" | "no-source"
 }
 
 /** The same probe, sent to a router that has a BGP session with this node. */
-export interface RouterSeen extends IngressSeen {
+export interface RouterObservation extends PortObservation {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly router: string
 }
 
-export interface ReturnPathSeen {
-  /** Where the Service's traffic can arrive. For each: what the kernel would do with packets from each part of the environment. */
-  readonly arriving: readonly ArrivingSeen[]
+export interface ReturnPathObservation {
+  /** One entry for each interface on which the Service's traffic can arrive. */
+  readonly arriving: readonly IngressInterface[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
   readonly reversePathDrops: number
-  /** How many of them while the speaker looked. */
+  /** The increase of that counter during the probe. */
   readonly reversePathDropsNow: number
 }
 
-export interface ArrivingSeen {
+export interface IngressInterface {
   readonly interface: string
   readonly rpFilter: number
-  /** IPv4, the longest prefix first: the first that contains a client's address is about this client. */
-  readonly sources: readonly SourceSeen[]
-  /** Routes that found no room in the answer. */
+  /** IPv4 prefixes, the longest first, so the first match applies. */
+  readonly sources: readonly SourceRoute[]
+  /** The number of routes beyond the limit. */
   readonly sourcesLeftOut: number
 }
 
-export interface SourceSeen {
+export interface SourceRoute {
   /** A route of this node, as `203.0.113.0/30`, or `0.0.0.0/0`. */
   readonly prefix: string
-  /** What the kernel says to a packet of that source that comes in by the interface. */
+  /** Packets from this prefix pass the reverse path filter of the interface. */
   readonly accepted: boolean
-  /** The way back. Absent: there is none. */
-  readonly backBy?: string
+  /** The interface of the return route. Absent if there is no route. */
+  readonly returnInterface?: string
   readonly gateway?: string
 }
 
-export interface EndpointsSeen {
-  readonly endpoints: readonly EndpointSeen[]
-  /** Endpoints that were not asked, because there are too many. */
+export interface EndpointsObservation {
+  readonly endpoints: readonly ObservedEndpoint[]
+  /** The number of endpoint ports beyond the probe limit. */
   readonly leftOut: number
 }
 
-export interface EndpointSeen extends Attempt {
+export interface ObservedEndpoint extends ConnectionAttempt {
   readonly address: string
   readonly port: number
-  /** Where it runs. */
+  /** The node of the endpoint. */
   readonly node?: string
-  /** Kubernetes calls it ready. */
+  /** The ready condition from the EndpointSlice. */
   readonly ready: boolean
 }
 
-export interface SessionsSeen {
-  readonly sessions: readonly SessionSeen[]
+export interface SessionsObservation {
+  readonly sessions: readonly ObservedSession[]
   /** Segments that this node dropped on TCP connections since it started, by the kernel's name, as `TCPMD5Failure`. */
   readonly dropped: Readonly<Record<string, number>>
 }
 
-export interface SessionSeen {
-  /** The BGPPeer. */
+export interface ObservedSession {
+  /** The name of the BGPPeer. */
   readonly peer: string
   readonly address: string
   readonly port: number
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
   /** Unix milliseconds of the last change of `state`. */
   readonly sinceMs: number
-  /** Unix milliseconds when it was lost last, and when this node got another password for it. Absent: not known. */
+  /** The times of the last session loss and the last password change, in Unix milliseconds. */
   readonly lostMs?: number
   readonly passwordChangedMs?: number
-  /** TCP MD5 (RFC 2385) or TCP-AO (RFC 5925): what this node signs with. */
+  /** TCP MD5 (RFC 2385) or TCP-AO (RFC 5925). */
   readonly authentication: "none" | "md5" | "ao"
   readonly vrf?: string
   readonly lastError?: string
@@ -283,21 +284,18 @@ export interface SessionSeen {
     /** Unix milliseconds. */
     readonly atMs: number
   }
-  /** How packets to the peer leave. Absent: there is no way to it. */
+  /** The route to the peer, if there is one. */
   readonly path?: { readonly interface: string; readonly gateway?: string }
-  /** Looked at only while the session is not established. */
+  /** Present only while the session is down. */
   readonly attempts?: SessionAttempts
 }
 
-/** One SYN each, none of them signed and none completed: the peer's BGP sees nothing of them. */
+/** Unsigned half-open connections to a peer. Its BGP process does not see them. */
 export interface SessionAttempts {
-  /** From the address that the session uses, to its port. */
-  readonly unsigned: Looked<Attempt>
-  /**
-   * To the same port from another address of this node, which is no neighbour of the peer's. Where the node has none in the peer's
-   * subnet, between the link-local addresses of both.
-   */
-  readonly fromOtherAddress: Looked<Attempt & { readonly from: string }>
-  /** To a port on which no router listens: whether the peer is there at all. */
-  readonly toClosedPort: Looked<Attempt & { readonly port: number }>
+  /** From the node's address to the BGP port. */
+  readonly unsigned: ProbeResult<ConnectionAttempt>
+  /** To the BGP port from an address that is not a configured neighbor: a second address, or the link-local one. */
+  readonly fromOtherAddress: ProbeResult<ConnectionAttempt & { readonly from: string }>
+  /** To a closed port, which shows whether the peer is reachable. */
+  readonly toClosedPort: ProbeResult<ConnectionAttempt & { readonly port: number }>
 }

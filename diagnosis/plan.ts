@@ -1,6 +1,6 @@
-import type { Known } from "./known.ts"
-import type { Question } from "./observations.ts"
-import { orderIn } from "./steps/nobody/reasons.ts"
+import type { DiagnosisInput } from "./input.ts"
+import type { ProbeName } from "./observations.ts"
+import { candidatesOf } from "./steps/unannounced/reasons.ts"
 import { unique } from "./words.ts"
 
 /** The probes that a complete diagnosis of one Service needs. The command runs them, and the checks expect their results. */
@@ -14,19 +14,19 @@ export interface ProbePlan {
   /** All nodes that receive client traffic. */
   readonly announcers: readonly string[]
   /** The probes by the node that runs them. */
-  readonly questions: ReadonlyMap<string, readonly Question[]>
+  readonly probeNames: ReadonlyMap<string, readonly ProbeName[]>
 }
 
 /** A node does not receive its own requests, so it takes two to find every node that answers. */
 const resolverCount = 2
 const maxEndpointNodes = 3
 
-export function planProbes(known: Known): ProbePlan {
-  const { announced, endpoints, sessions = [], silentSpeakers } = known
-  const speakers = known.speakers.filter((node) => !silentSpeakers.has(node))
-  const questions = new Map<string, readonly Question[]>()
-  const add = (node: string, ...more: readonly Question[]) =>
-    questions.set(node, unique([...(questions.get(node) ?? []), ...more]))
+export function planProbes(input: DiagnosisInput): ProbePlan {
+  const { announced, endpoints, sessions = [], silentSpeakers } = input
+  const speakers = input.speakers.filter((node) => !silentSpeakers.has(node))
+  const probeNames = new Map<string, readonly ProbeName[]>()
+  const add = (node: string, ...more: readonly ProbeName[]) =>
+    probeNames.set(node, unique([...(probeNames.get(node) ?? []), ...more]))
 
   const down = sessions.filter(({ state }) => state !== "established")
   const isUp = (node: string, peer: string) => !down.some((one) => one.node === node && one.peer === peer)
@@ -44,7 +44,7 @@ export function planProbes(known: Known): ProbePlan {
   if (routed.length === 0) for (const { node } of announced.bgp.slice(0, 1)) add(node, "sessions")
 
   const leader = announced.layer2?.node
-  const resolvers = leader === undefined ? routed.slice(0, 1) : resolversFor(known, leader, speakers)
+  const resolvers = leader === undefined ? routed.slice(0, 1) : resolversFor(input, leader, speakers)
   for (const node of resolvers) add(node, "answerers", "interfaces")
   if (leader !== undefined) {
     add(leader, "clients")
@@ -55,13 +55,17 @@ export function planProbes(known: Known): ProbePlan {
   for (const node of announcers) add(node, "interfaces", "returnPath", "endpoints")
   const hosts = unique(endpoints.flatMap(({ nodeName }) => nodeName ?? [])).filter((node) => speakers.includes(node))
   if (announcers.length > 0) for (const node of hosts.slice(0, maxEndpointNodes)) add(node, "endpoints")
-  return { leader, resolvers, nextHops, announcers, questions }
+  return { leader, resolvers, nextHops, announcers, probeNames }
 }
 
 /** Prefers nodes that could announce the address: they are on its segment. Their order differs by address, which spreads the load. */
-function resolversFor({ announced, pool }: Known, leader: string, speakers: readonly string[]): readonly string[] {
+function resolversFor(
+  { announced, pool }: DiagnosisInput,
+  leader: string,
+  speakers: readonly string[],
+): readonly string[] {
   const selected = pool?.l2Advertisements.flatMap(({ nodes }) => [...nodes]) ?? []
-  return unique([...orderIn(announced.verdicts.get(leader)), ...selected, ...speakers])
+  return unique([...candidatesOf(announced.verdicts.get(leader)), ...selected, ...speakers])
     .filter((node) => node !== leader && speakers.includes(node))
     .slice(0, resolverCount)
 }

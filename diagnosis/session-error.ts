@@ -1,6 +1,6 @@
 import { ceaseSubcode, errorCode, notificationNames, openSubcode } from "../protocols/bgp/iana.ts"
 import type { Cause } from "./diagnosis.ts"
-import type { Said } from "./first-line.ts"
+import type { FailureSummary } from "./first-line.ts"
 import { silentAt } from "./words.ts"
 
 /** Why there is no BGP session. `because` follows "the BGP session to router (192.0.2.1) is down, ", and is empty if the cause is unknown. */
@@ -23,7 +23,7 @@ export type ErrorCause = Extract<
 >
 
 interface FailedSession {
-  /** The BGPPeer. */
+  /** The name of the BGPPeer. */
   readonly peer: string
   readonly address: string
   readonly port?: number
@@ -31,9 +31,9 @@ interface FailedSession {
 }
 
 /** The first line for a Service without a BGP session. The cause comes from the last error alone, without a test connection. */
-export const noSession = (addresses: readonly string[], session: FailedSession): Said => ({
+export const noSession = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
   effect: silentAt(addresses),
-  because: withoutSession(session, byNotification(session) ?? byLastTry(session)),
+  because: withoutSession(session, byNotification(session) ?? byLastAttempt(session)),
 })
 
 export const withoutSession = (
@@ -44,22 +44,25 @@ export const withoutSession = (
 
 const nameOf = (code: number, subcode: number): string => notificationNames[code]?.subcodes[subcode] ?? ""
 
-/** The router or this node has said why it ends the session. That is the best evidence, also when it is older. */
+/**
+ * Derives the cause from the NOTIFICATION in the session's last error. Returns undefined if there is none that it
+ * recognizes.
+ */
 export function byNotification({
   lastError = "",
 }: Pick<FailedSession, "lastError">): SessionCause<ErrorCause> | undefined {
-  const says = (code: number, ...subcodes: readonly number[]): boolean =>
+  const hasSubcode = (code: number, ...subcodes: readonly number[]): boolean =>
     subcodes.some((subcode) => lastError.includes(nameOf(code, subcode)))
   const { open, cease, holdTimer } = errorCode
-  if (says(open, openSubcode.badPeerAs))
+  if (hasSubcode(open, openSubcode.badPeerAs))
     return { cause: "bgp-wrong-as", because: "because the AS numbers do not match" }
-  if (says(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
+  if (hasSubcode(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
     return { cause: "bgp-shut-down-by-router", because: "because the router has shut it down" }
-  if (says(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
+  if (hasSubcode(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
     return { cause: "bgp-refused-by-router", because: "because the router rejects this neighbor" }
   if (
-    says(open, openSubcode.badIdentifier, openSubcode.unacceptableHoldTime, openSubcode.unsupportedCapability) ||
-    says(open, openSubcode.unsupportedVersion, openSubcode.unsupportedParameter)
+    hasSubcode(open, openSubcode.badIdentifier, openSubcode.unacceptableHoldTime, openSubcode.unsupportedCapability) ||
+    hasSubcode(open, openSubcode.unsupportedVersion, openSubcode.unsupportedParameter)
   )
     return { cause: "bgp-not-agreed", because: "because an OPEN message was rejected" }
   if (lastError.includes(notificationNames[holdTimer]?.name ?? "-"))
@@ -70,8 +73,8 @@ export function byNotification({
   return undefined
 }
 
-/** The cause, if all that is known is how the last connection attempt ended. */
-export function byLastTry({
+/** Derives the cause from the error of the last connection attempt. */
+export function byLastAttempt({
   port = 179,
   lastError = "",
 }: Pick<FailedSession, "port" | "lastError">): SessionCause<ErrorCause> {

@@ -1,8 +1,8 @@
 import { parseIp } from "../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../protocols/prefix.ts"
-import type { Known } from "./known.ts"
-import type { InterfaceSeen } from "./observations.ts"
-import { seenBy } from "./seen.ts"
+import type { DiagnosisInput } from "./input.ts"
+import type { ObservedInterface } from "./observations.ts"
+import { getObservation } from "./checks.ts"
 
 /** Returns the first of the CIDR texts that contains the address. */
 export function subnetOf(address: string, cidrs: readonly string[]): Prefix | undefined {
@@ -13,12 +13,12 @@ export function subnetOf(address: string, cidrs: readonly string[]): Prefix | un
 export const isSameFamily = (a: string, b: string): boolean => a.includes(":") === b.includes(":")
 
 /** Returns the interfaces that a node reported. The list is empty if it did not report any. */
-export const interfacesOn = (known: Known, node: string): readonly InterfaceSeen[] =>
-  seenBy(known, node, "interfaces")?.interfaces ?? []
+export const interfacesOn = (input: DiagnosisInput, node: string): readonly ObservedInterface[] =>
+  getObservation(input, node, "interfaces")?.interfaces ?? []
 
 /** Returns the node's interfaces in the subnet of the address. A host address, as on `kube-ipvs0`, is no subnet. */
-export const attachedTo = (known: Known, node: string, address: string): readonly InterfaceSeen[] =>
-  interfacesOn(known, node).filter(
+export const attachedTo = (input: DiagnosisInput, node: string, address: string): readonly ObservedInterface[] =>
+  interfacesOn(input, node).filter(
     ({ addresses }) =>
       subnetOf(
         address,

@@ -1,28 +1,28 @@
 import { annotationWarnings } from "./annotations.ts"
 import { disruptionWarnings } from "./flapping.ts"
-import type { Known } from "./known.ts"
-import { bgpNobody } from "./steps/nobody/bgp.ts"
+import type { DiagnosisInput } from "./input.ts"
+import { explainNoBgp } from "./steps/unannounced/bgp.ts"
 import { addressesOf, list, plural, verb } from "./words.ts"
 
 /** Lists the problems that do not break the Service at this moment. */
-export const warningsFor = (known: Known): readonly string[] => [
-  ...annotationWarnings(known.service),
-  ...disruptionWarnings(known),
-  ...nodeAddressWarnings(known),
-  ...unusedBgpWarnings(known),
-  ...sessionWarnings(known),
-  ...clusterWarnings(known),
+export const warningsFor = (input: DiagnosisInput): readonly string[] => [
+  ...annotationWarnings(input.service),
+  ...disruptionWarnings(input),
+  ...nodeAddressWarnings(input),
+  ...unusedBgpWarnings(input),
+  ...sessionWarnings(input),
+  ...clusterWarnings(input),
 ]
 
 function clusterWarnings({
-  configurationFaults,
+  configurationErrors,
   gossipCuts,
   silentSpeakers,
   speakers,
   controller,
-}: Known): readonly string[] {
+}: DiagnosisInput): readonly string[] {
   const warnings: string[] = []
-  const [first, ...others] = configurationFaults
+  const [first, ...others] = configurationErrors
   const more = others.length === 0 ? "" : `, and ${plural(others.length, "more error")}`
   if (first !== undefined)
     warnings.push(`the configuration is invalid (${first}${more}). The last valid configuration stays active`)
@@ -34,10 +34,10 @@ function clusterWarnings({
   return warnings
 }
 
-export const describeGossipCuts = (cuts: Known["gossipCuts"]): string =>
+export const describeGossipCuts = (cuts: DiagnosisInput["gossipCuts"]): string =>
   `gossip is cut between running speakers (${list(cuts.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
 
-function sessionWarnings({ sessions = [] }: Known): readonly string[] {
+function sessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
   const down = sessions.filter(({ state }) => state !== "established")
   // Without any session, a check has failed.
   if (down.length === sessions.length) return []
@@ -47,16 +47,16 @@ function sessionWarnings({ sessions = [] }: Known): readonly string[] {
   )
 }
 
-function nodeAddressWarnings(known: Known): readonly string[] {
-  const leader = known.nodes.get(known.announced.layer2?.node ?? "")
-  const own = leader?.internalIPs.filter((ip) => addressesOf(known).includes(ip)) ?? []
+function nodeAddressWarnings(input: DiagnosisInput): readonly string[] {
+  const leader = input.nodes.get(input.announced.layer2?.node ?? "")
+  const own = leader?.internalIPs.filter((ip) => addressesOf(input).includes(ip)) ?? []
   return own.map((ip) => `the address ${ip} belongs to the node ${leader?.name}, so it cannot fail over`)
 }
 
-function unusedBgpWarnings(known: Known): readonly string[] {
-  const { layer2, bgp, verdicts } = known.announced
-  if (layer2 === undefined || bgp.length > 0 || !known.pool?.bgpAdvertisements.length) return []
-  const finding = bgpNobody(known, [...verdicts.values()])
+function unusedBgpWarnings(input: DiagnosisInput): readonly string[] {
+  const { layer2, bgp, verdicts } = input.announced
+  if (layer2 === undefined || bgp.length > 0 || !input.pool?.bgpAdvertisements.length) return []
+  const finding = explainNoBgp(input, [...verdicts.values()])
   const isIntended = finding === undefined || finding.cause === "advertisement-for-other-services"
   return isIntended ? [] : [`the address is not announced by BGP because ${finding.because}`]
 }

@@ -1,14 +1,14 @@
-import type { Known } from "./known.ts"
+import type { DiagnosisInput } from "./input.ts"
 import type { ServicePool } from "../decisions/announcement/service-pool.ts"
 
-/** `node-1`, `node-1 and node-2`, `node-1, node-2 and node-3`; of many the first few. */
-export function list(names: readonly string[], most = 4): string {
-  const shown = names.length > most + 1 ? [...names.slice(0, most), `${names.length - most} more`] : names
+/** Joins names as `a, b and c`. A long list ends with "and N more". */
+export function list(names: readonly string[], max = 4): string {
+  const shown = names.length > max + 1 ? [...names.slice(0, max), `${names.length - max} more`] : names
   if (shown.length < 2) return shown.join("")
   return `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}`
 }
 
-export const addressesOf = ({ service }: Pick<Known, "service">): readonly string[] =>
+export const addressesOf = ({ service }: Pick<DiagnosisInput, "service">): readonly string[] =>
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
 /** Returns false if the Service uses two pools, and this address is advertised only with the other protocol. */
@@ -24,13 +24,14 @@ export function usesProtocol(
   return protocol === "layer2" ? hasLayer2 || !hasBgp : hasBgp || !hasLayer2
 }
 
+/** Formats a count with its noun: `1 node`, `2 nodes`. */
 export const plural = (count: number, one: string, many = `${one}s`): string => `${count} ${count === 1 ? one : many}`
 
-/** `has` or `have` behind a list of names. */
+/** Selects the singular or plural form for a list. */
 export const verb = (names: readonly unknown[], one: string, many: string): string => (names.length === 1 ? one : many)
 
 /** Formats ports as `TCP ports 80 and 443 and UDP port 53`. */
-export const portNames = (ports: Known["service"]["ports"]): string =>
+export const portNames = (ports: DiagnosisInput["service"]["ports"]): string =>
   [...Map.groupBy(ports, ({ protocol }) => protocol)]
     .map(([protocol, all]) => `${protocol} ${verb(all, "port", "ports")} ${list(all.map(({ port }) => String(port)))}`)
     .join(" and ")
@@ -41,10 +42,10 @@ export const sentence = (text: string): string =>
     .replace(/^(the|an?|another|no|gossip|pool|cannot) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
     .replace(/(?<![.?])$/, ".")
 
-/** What clients notice of an address that nobody can reach. */
+/** Describes the effect of unreachable addresses. */
 export const silentAt = (addresses: readonly string[]): string => `does not answer at ${list(addresses)}`
 
-/** A setting of the kernel for one interface, as `sysctl` takes it: the dot in the name of a VLAN is a slash there. */
+/** Returns the sysctl key of an interface setting. A dot in the interface name becomes a slash. */
 export const settingOf = (interfaceName: string, name: string): string =>
   `net.ipv4.conf.${interfaceName.replaceAll(".", "/")}.${name}`
 

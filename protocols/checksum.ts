@@ -1,4 +1,7 @@
-/** RFC 1071: the sum of IP, TCP, UDP and ICMP. Every part has an even length; `start` stands for what has no bytes of its own. */
+/**
+ * Computes the Internet checksum (RFC 1071). Every part must have an even length. `start` is the sum of further
+ * pseudo-header fields.
+ */
 export function internetChecksum(start: number, ...parts: readonly Uint8Array[]): number {
   let sum = start
   for (const part of parts) {

@@ -2,8 +2,8 @@ import { familyOf, type Ip, ipFromNumber, ipToNumber } from "./ip.ts"
 import { bitsOf, type Prefix, prefixAround } from "./prefix.ts"
 
 /**
- * The fewest CIDR blocks that cover `start` to `end`, both included, in ascending order. Undefined when the range is
- * backwards or mixes families.
+ * Returns the fewest CIDR blocks that cover `start` to `end` inclusive, in ascending order. Returns undefined if the
+ * range is reversed or mixes families.
  */
 export function prefixesOfRange(start: Ip, end: Ip): Prefix[] | undefined {
   const family = familyOf(start)
@@ -24,7 +24,7 @@ export function prefixesOfRange(start: Ip, end: Ip): Prefix[] | undefined {
   return blocks
 }
 
-/** First and last address as numbers. */
+/** Returns the first and last address of a prefix as integers. */
 export function boundsOf(prefix: Prefix): { readonly first: bigint; readonly last: bigint } {
   const first = ipToNumber(prefix.address)
   return { first, last: first + (1n << BigInt(bitsOf(prefix.family) - prefix.length)) - 1n }

@@ -3,13 +3,16 @@ import { isIP } from "node:net"
 
 declare const brand: unique symbol
 /**
- * An IP address in canonical text: dotted quad, or RFC 5952 for IPv6. Canonical text is a good identity: it works as a
- * `Map` key. An IPv4-mapped IPv6 literal becomes IPv4, as Go's net.IP has it.
+ * An IP address in canonical form (dotted quad or RFC 5952), usable as a `Map` key. IPv4-mapped IPv6 addresses become
+ * IPv4, as in Go.
  */
 export type Ip = string & { readonly [brand]: "Ip" }
 export type Family = "ipv4" | "ipv6"
 
-/** As strict as Go's net.ParseIP: no leading zeros, no short forms, no zone. Undefined when it is not an address. */
+/**
+ * Parses an address as strictly as Go's net.ParseIP: no leading zeros, short forms or zone. Returns undefined if it is
+ * invalid.
+ */
 export function parseIp(text: string): Ip | undefined {
   const version = isIP(text)
   if (version === 0 || text.includes("%")) return undefined
@@ -18,21 +21,23 @@ export function parseIp(text: string): Ip | undefined {
   return ipFromNumber(parsed.number, "ipv6")
 }
 
+/** Returns the IP family of an address. */
 export const familyOf = (ip: Ip): Family => (ip.includes(":") ? "ipv6" : "ipv4")
 
+/** Converts an address to an unsigned integer of 32 or 128 bits. */
 export function ipToNumber(ip: Ip): bigint {
   return parseAny(ip, { validate: false }).number
 }
 
 const mappedPrefix = 0xffffn << 32n
 
-/** The caller keeps the number within the family's 2³² or 2¹²⁸. */
+/** Converts an integer to an address. It must fit the family's 32 or 128 bits. */
 export function ipFromNumber(number: bigint, family: Family): Ip {
   if (family === "ipv6" && number >> 32n === mappedPrefix >> 32n) return ipFromNumber(number & 0xffff_ffffn, "ipv4")
   return stringifyIp({ number, version: family === "ipv4" ? 4 : 6 }) as Ip
 }
 
-/** Network order, 4 or 16 bytes. */
+/** Returns the 4 or 16 bytes of an address in network order. */
 export function ipToBytes(ip: Ip): Uint8Array {
   const length = familyOf(ip) === "ipv4" ? 4 : 16
   const bytes = new Uint8Array(length)
@@ -41,7 +46,7 @@ export function ipToBytes(ip: Ip): Uint8Array {
   return bytes
 }
 
-/** From 4 or 16 bytes in network order; undefined for any other length. */
+/** Converts 4 or 16 bytes in network order to an address. Returns undefined for any other length. */
 export function ipFromBytes(bytes: Uint8Array): Ip | undefined {
   if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}` as Ip
   if (bytes.length !== 16) return undefined

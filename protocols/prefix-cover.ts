@@ -1,22 +1,22 @@
 import { type Family, ipToNumber } from "./ip.ts"
 import { bitsOf, type Prefix, prefixAround } from "./prefix.ts"
 
-/** The fewest prefixes that hold the same addresses, no more and no less; in order, IPv4 first. */
-export function cover(prefixes: Iterable<Prefix>): readonly Prefix[] {
+/** Aggregates prefixes into the fewest that cover exactly the same addresses. The result is sorted, IPv4 first. */
+export function aggregatePrefixes(prefixes: Iterable<Prefix>): readonly Prefix[] {
   const byFamily: Record<Family, Prefix[]> = { ipv4: [], ipv6: [] }
   for (const prefix of prefixes) byFamily[prefix.family].push(prefix)
-  return [...merged(byFamily.ipv4), ...merged(byFamily.ipv6)]
+  return [...mergePrefixes(byFamily.ipv4), ...mergePrefixes(byFamily.ipv6)]
 }
 
-function merged(prefixes: readonly Prefix[]): Prefix[] {
+function mergePrefixes(prefixes: readonly Prefix[]): Prefix[] {
   const numbered = prefixes.map((prefix) => ({ prefix, first: ipToNumber(prefix.address) }))
   numbered.sort((a, b) => (a.first === b.first ? a.prefix.length - b.prefix.length : a.first < b.first ? -1 : 1))
   const done: { readonly prefix: Prefix; readonly first: bigint }[] = []
   for (let one of numbered) {
     const last = done.at(-1)
     if (last !== undefined && one.first < last.first + size(last.prefix)) continue
-    // Two halves are one; that one may be half of another.
-    for (let before = done.at(-1); before !== undefined && halves(before, one); before = done.at(-1)) {
+    // Merge sibling prefixes into their parent, repeatedly.
+    for (let before = done.at(-1); before !== undefined && areSiblings(before, one); before = done.at(-1)) {
       one = { prefix: prefixAround(before.prefix.address, before.prefix.length - 1), first: before.first }
       done.pop()
     }
@@ -29,7 +29,7 @@ type Numbered = { readonly prefix: Prefix; readonly first: bigint }
 
 const size = ({ family, length }: Prefix): bigint => 1n << BigInt(bitsOf(family) - length)
 
-const halves = (a: Numbered, b: Numbered): boolean =>
+const areSiblings = (a: Numbered, b: Numbered): boolean =>
   a.prefix.length === b.prefix.length &&
   a.prefix.length > 0 &&
   a.first + size(a.prefix) === b.first &&

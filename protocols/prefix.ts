@@ -8,9 +8,10 @@ export interface Prefix {
   readonly text: string
 }
 
+/** Returns the address length of a family in bits. */
 export const bitsOf = (family: Family): number => (family === "ipv4" ? 32 : 128)
 
-/** The block of that length around the address; the length is within the family's bits. */
+/** Returns the prefix of this length that contains the address. The length must be valid for the family. */
 export function prefixAround(ip: Ip, length: number): Prefix {
   const family = familyOf(ip)
   const hostBits = BigInt(bitsOf(family) - length)
@@ -18,7 +19,10 @@ export function prefixAround(ip: Ip, length: number): Prefix {
   return { address, length, family, text: `${address}/${length}` }
 }
 
-/** `10.0.0.5/24` gives 10.0.0.0/24. Strict: no blanks, no leading zeros. Undefined when it is no CIDR. */
+/**
+ * Parses CIDR notation and clears the host bits. Returns undefined if it is invalid, including spaces and leading
+ * zeros.
+ */
 export function parsePrefix(text: string): Prefix | undefined {
   const slash = text.indexOf("/")
   if (slash < 0) return undefined
@@ -28,6 +32,7 @@ export function parsePrefix(text: string): Prefix | undefined {
   return prefixAround(ip, Number(length))
 }
 
+/** Returns true if the address is in the prefix, and false if the families differ. */
 export function prefixContains(prefix: Prefix, ip: Ip): boolean {
   if (familyOf(ip) !== prefix.family) return false
   const hostBits = BigInt(bitsOf(prefix.family) - prefix.length)

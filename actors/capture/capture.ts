@@ -5,19 +5,19 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface, PacketSocket, CaptureFilter } from "../../supervision/environment.ts"
 import type { CaptureCommand, Captured, CapturedFrame } from "./messages.ts"
 
-/** A thread costs some 14 MB of memory. */
-const unneededMs = 30_000
+/** The thread uses about 14 MB, so it stops when it is idle. */
+const idleTimeoutMs = 30_000
 
-interface DoorState {
+interface CaptureState {
   readonly entry: ThreadEntry<CaptureCommand>
   readonly thread: ActorRef<CaptureCommand> | undefined
 }
 
-/** Keeps a thread that captures, while somebody asks. Nobody depends on it, and it never gives up. */
+/** Starts the capture thread on demand and forwards requests to it. No other actor depends on it. */
 export const captureActor: Actor<
   { readonly thread: ThreadEntry<CaptureCommand> },
-  DoorState,
-  CaptureCommand | { readonly kind: "unneeded" }
+  CaptureState,
+  CaptureCommand | { readonly kind: "idle" }
 > = {
   kind: "capture",
   supervision: {
@@ -27,23 +27,24 @@ export const captureActor: Actor<
   },
   start: ({ thread: entry }) => ({ entry, thread: undefined }),
   receive(state, message, context) {
-    if (message.kind === "unneeded") {
+    if (message.kind === "idle") {
       if (state.thread !== undefined) context.stop(state.thread)
       return { ...state, thread: undefined }
     }
     const thread = state.thread ?? context.spawnThread({ id: "frames", entry: state.entry })
-    context.timers.set("unneeded", unneededMs, { kind: "unneeded" })
+    context.timers.set("idle", idleTimeoutMs, { kind: "idle" })
     context.send(thread, message)
     return { ...state, thread }
   },
 }
 
+/** The configuration of the capture thread. */
 export type FramesConfig = Pick<CaptureFilter, "gossip">
 
 interface Capture {
   readonly sockets: readonly PacketSocket[]
   readonly problem: string | undefined
-  askedMs: number
+  polledAtMs: number
   frames: CapturedFrame[]
   bytes: number
   dropped: number
@@ -54,42 +55,42 @@ interface FramesState {
   readonly captures: Map<string, Capture>
 }
 
-const mostCaptures = 4
-const mostInterfaces = 8
-/** Between two questions. */
-const mostFrames = 5_000
-const mostBytes = 2 * 1024 * 1024
-const goneAfterMs = 10_000
+const maxCaptures = 4
+const maxInterfaces = 8
+/** Buffer limits between two polls. */
+const maxFrames = 5_000
+const maxBytes = 2 * 1024 * 1024
+const pollTimeoutMs = 10_000
 
-type FramesMessage = CaptureCommand | { readonly kind: "look-who-is-gone" }
+type FramesMessage = CaptureCommand | { readonly kind: "expire" }
 
-/** In a thread of its own: a flood of frames delays nobody else. */
+/** Buffers captured frames until they are polled. Runs in its own thread, so that a flood delays no other actor. */
 export const framesActor: Actor<FramesConfig, FramesState, FramesMessage> = {
   kind: "captured-frames",
   start(config, context) {
-    context.timers.every("gone", goneAfterMs / 2, { kind: "look-who-is-gone" })
+    context.timers.every("gone", pollTimeoutMs / 2, { kind: "expire" })
     return { config, captures: new Map() }
   },
   receive(state, message, context) {
     const { captures } = state
     const nowMs = context.environment.clock.monotonicMs()
-    if (message.kind === "look-who-is-gone") {
+    if (message.kind === "expire") {
       for (const [id, capture] of captures) {
-        if (nowMs - capture.askedMs < goneAfterMs) continue
+        if (nowMs - capture.polledAtMs < pollTimeoutMs) continue
         for (const socket of capture.sockets) socket.close()
         captures.delete(id)
       }
       return state
     }
     const known = captures.get(message.id)
-    if (known === undefined && captures.size >= mostCaptures) {
-      const problem = `${mostCaptures} others capture here already`
+    if (known === undefined && captures.size >= maxCaptures) {
+      const problem = `${maxCaptures} others capture here already`
       context.send(message.replyTo, { kind: "captured", frames: [], dropped: 0, interfaces: 0, problem })
       return state
     }
-    const capture = known ?? begin(message.address, state.config, context)
+    const capture = known ?? startCapture(message.address, state.config, context)
     captures.set(message.id, capture)
-    context.send(message.replyTo, taken(capture, nowMs))
+    context.send(message.replyTo, flush(capture, nowMs))
     return state
   },
   stop({ captures }) {
@@ -97,29 +98,29 @@ export const framesActor: Actor<FramesConfig, FramesState, FramesMessage> = {
   },
 }
 
-function taken(capture: Capture, nowMs: number): Captured {
+function flush(capture: Capture, nowMs: number): Captured {
   const { frames, dropped, problem, sockets } = capture
-  Object.assign(capture, { askedMs: nowMs, frames: [], bytes: 0, dropped: 0 })
+  Object.assign(capture, { polledAtMs: nowMs, frames: [], bytes: 0, dropped: 0 })
   return { kind: "captured", frames, dropped, interfaces: sockets.length, ...(problem !== undefined && { problem }) }
 }
 
-function begin(address: string, { gossip }: FramesConfig, { environment }: Context<FramesMessage>): Capture {
+function startCapture(address: string, { gossip }: FramesConfig, { environment }: Context<FramesMessage>): Capture {
   const { clock, packets } = environment
   const sockets: PacketSocket[] = []
   const problems: string[] = []
-  // The clock for people counts whole milliseconds.
+  // The wall clock has only millisecond resolution.
   const wallMs = clock.wallMs() - clock.monotonicMs()
   const interfaces = packets.interfaces()
   const chosen = interfaces.ok ? interfacesFor(address, interfaces.value) : []
   if (!interfaces.ok) problems.push(interfaces.error.message)
   else if (chosen.length === 0) problems.push("no interface is up")
-  const capture: Capture = { sockets, problem: undefined, askedMs: 0, frames: [], bytes: 0, dropped: 0 }
+  const capture: Capture = { sockets, problem: undefined, polledAtMs: 0, frames: [], bytes: 0, dropped: 0 }
   for (const { index, name } of chosen) {
     const opened = packets.capture?.(
       { interfaceIndex: index, address, gossip },
       {
         frame(bytes) {
-          if (capture.frames.length >= mostFrames || capture.bytes + bytes.length > mostBytes) capture.dropped++
+          if (capture.frames.length >= maxFrames || capture.bytes + bytes.length > maxBytes) capture.dropped++
           else {
             capture.frames.push({
               atMs: wallMs + clock.monotonicMs(),
@@ -150,5 +151,5 @@ function interfacesFor(address: string, interfaces: readonly NetworkInterface[])
       return ip !== undefined && local !== undefined && prefixContains(prefixAround(local, own.prefixLength), ip)
     }),
   )
-  return (near.length > 0 ? near : able).slice(0, mostInterfaces)
+  return (near.length > 0 ? near : able).slice(0, maxInterfaces)
 }

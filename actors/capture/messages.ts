@@ -1,6 +1,6 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
-/** `troupe capture` asks this again and again, with one `id`. If it does not ask for ten seconds, this node stops capturing. */
+/** A poll by `troupe capture`. The first poll with an `id` starts a capture, which ends ten seconds after the last poll. */
 export interface CaptureCommand {
   readonly kind: "capture"
   readonly id: string
@@ -9,15 +9,15 @@ export interface CaptureCommand {
   readonly replyTo: ActorRef<Captured>
 }
 
-/** The frames that this node has captured since the last question with the same `id`. */
+/** The frames captured since the previous poll with the same `id`. */
 export interface Captured {
   readonly kind: "captured"
   readonly frames: readonly CapturedFrame[]
-  /** There was no room for so many more. */
+  /** The number of frames dropped because the buffer was full. */
   readonly dropped: number
-  /** On how many interfaces this node captures. */
+  /** The number of interfaces being captured. */
   readonly interfaces: number
-  /** Why nothing is captured, or not on every interface. Absent: all is well. */
+  /** The error, if capturing failed on any interface. */
   readonly problem?: string
 }
 

@@ -2,7 +2,7 @@ import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { Happening, LivenessCounts, Member, NodesHeard } from "../../cluster/liveness/state.ts"
 import type { MarkSubnets } from "../../cluster/speaker-mark.ts"
 import type { SubscribeKeys } from "../../cluster/messages.ts"
-import type { RequestsHeard } from "../../diagnosis/observations.ts"
+import type { RequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -38,7 +38,7 @@ export interface Layer2Header {
 
 export interface HeardRequests {
   readonly kind: "heard-requests"
-  readonly requests: readonly RequestsHeard[]
+  readonly requests: readonly RequestCounters[]
   /** Hosts that have asked for these addresses. */
   readonly askers: readonly HeardAsker[]
 }

@@ -1,4 +1,4 @@
-import type { RequestsHeard } from "../../diagnosis/observations.ts"
+import type { RequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Counts } from "./counts.ts"
 
@@ -7,7 +7,7 @@ export const requestsHeard = (
   { requestsReceived, responsesSent, inquiries }: Counts,
   addresses: readonly Ip[],
   nowMs: number,
-): readonly RequestsHeard[] =>
+): readonly RequestCounters[] =>
   addresses.map((address) => ({
     address,
     requestsReceived: requestsReceived.get(address) ?? 0,

@@ -1,7 +1,7 @@
 import { NameIndex, takeAll } from "../../common/collections.ts"
 import { gratuitousFrames } from "../../protocols/arp/gratuitous.ts"
 import { respond as respondToArp } from "../../protocols/arp/respond.ts"
-import type { Answers } from "../../protocols/ethernet/answers.ts"
+import type { ResponderTable } from "../../protocols/ethernet/answers.ts"
 import { formatMac, isGroupMac } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { unsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
@@ -76,7 +76,7 @@ const complaintMs = 1000
 export class Responder {
   readonly index: number
   readonly mac: Uint8Array
-  answers: Answers = new Map()
+  answers: ResponderTable = new Map()
   readonly #name: string
   readonly #macText: string
   readonly #protocol: (typeof protocols)[Protocol]

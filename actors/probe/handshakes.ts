@@ -1,62 +1,62 @@
-import type { Attempt, IngressSeen, Looked } from "../../diagnosis/observations.ts"
+import type { ConnectionAttempt, PortObservation, ProbeResult } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip } from "../../protocols/ip.ts"
-import { type Answer, decodeAnswer, type Flow } from "../../protocols/tcp/answer.ts"
-import { emptyDatagramFrame, type Segment, segmentFrame } from "../../protocols/tcp/packet.ts"
+import { type ProbeResponse, decodeProbeResponse, type Flow } from "../../protocols/tcp/answer.ts"
+import { emptyDatagramFrame, type TcpSegment, segmentFrame } from "../../protocols/tcp/packet.ts"
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
-import { type Link, type Looking, refused, seen, tenths } from "./looking.ts"
+import { type ProbeLink, type ProbeContext, systemError, succeed, roundMs } from "./context.ts"
 
-/** The system gives no connection of its own these ports, and the kernel's filter lets only them through. */
+/** Source ports above Linux's ephemeral range. The socket filter passes only these. */
 const firstPort = 61_440
 const ports = 64
 /** Source ports rotate, so that probes that run at the same time are different flows. */
 let probesSent = 0
-/** Each of two SYNs is waited for this long. */
-const patienceMs = 500
+/** The timeout for each of the two attempts. */
+const timeoutMs = 500
 
-export interface Target {
-  /** Of this node. */
+export interface HandshakeTarget {
+  /** An address of this node. */
   readonly source: Ip
   readonly destination: Ip
   readonly port: number
   /** Sends an empty UDP datagram instead of a SYN. Only an ICMP error counts as an answer to it. */
   readonly isUdp?: boolean
-  /** Six bytes: who gets the packet, whatever the kernel's routes say. */
+  /** The destination MAC, which bypasses the kernel's routes. */
   readonly mac: Uint8Array
 }
 
-export interface Knocked extends Omit<Attempt, "outcome"> {
-  readonly outcome: Attempt["outcome"] | "came-back"
-  /** Whose frame brought the answer. */
+export interface HandshakeResult extends Omit<ConnectionAttempt, "outcome"> {
+  readonly outcome: ConnectionAttempt["outcome"] | "came-back"
+  /** The source MAC of the response. */
   readonly mac?: string
 }
 
 interface Waiting {
-  readonly segment: Segment
+  readonly segment: TcpSegment
   readonly isUdp: boolean
-  readonly end: (knocked: Omit<Knocked, "afterMs">) => void
+  readonly end: (result: Omit<HandshakeResult, "afterMs">) => void
 }
 
 /**
- * Begins connections on one link and never completes one, so that no application sees them. The kernel's own sockets would
- * not do: a node that has a service address answers itself.
+ * Sends half-open TCP probes as raw frames on one link. An ordinary socket would be handled by this node's own Service
+ * rules.
  */
 export class Handshakes {
-  readonly #link: Link
+  readonly #link: ProbeLink
   readonly #environment: Environment
   readonly #socket: PacketSocket
   readonly #waiting: Set<Waiting>
 
-  constructor(link: Link, environment: Environment, socket: PacketSocket, waiting: Set<Waiting>) {
+  constructor(link: ProbeLink, environment: Environment, socket: PacketSocket, waiting: Set<Waiting>) {
     this.#link = link
     this.#environment = environment
     this.#socket = socket
     this.#waiting = waiting
   }
 
-  async begin({ source, destination, port, mac, isUdp = false }: Target): Promise<Knocked> {
+  async begin({ source, destination, port, mac, isUdp = false }: HandshakeTarget): Promise<HandshakeResult> {
     const { clock, timers, random } = this.#environment
-    const segment: Segment = {
+    const segment: TcpSegment = {
       source,
       destination,
       sourcePort: firstPort + (probesSent++ % ports),
@@ -69,33 +69,33 @@ export class Handshakes {
     }
     const frame = (isUdp ? emptyDatagramFrame : segmentFrame)(mac, this.#link.mac, segment)
     const sentMs = clock.monotonicMs()
-    const knocked = await new Promise<Knocked>((resolve) => {
-      const end = (outcome: Omit<Knocked, "afterMs">) => {
-        const afterMs = tenths(clock.monotonicMs() - sentMs)
-        // While only frames come, this thread's loop leaves no time for promises.
+    const result = await new Promise<HandshakeResult>((resolve) => {
+      const end = (outcome: Omit<HandshakeResult, "afterMs">) => {
+        const afterMs = roundMs(clock.monotonicMs() - sentMs)
+        // The packet loop does not run microtasks between frames.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
       const waiting = { segment, isUdp, end }
       this.#waiting.add(waiting)
-      const give = () => {
+      const transmit = () => {
         this.#socket.send(frame)
-        return timers.after(patienceMs, () => {
+        return timers.after(timeoutMs, () => {
           if (!this.#waiting.has(waiting)) return
-          if (clock.monotonicMs() - sentMs < 2 * patienceMs - 1) give()
+          if (clock.monotonicMs() - sentMs < 2 * timeoutMs - 1) transmit()
           else {
             this.#waiting.delete(waiting)
             end({ outcome: "silent" })
           }
         })
       }
-      give()
+      transmit()
     })
-    // A server that has answered waits for us, and has to be told that nothing follows.
-    if (knocked.outcome === "accepted") {
+    // Reset the half-open connection on the server.
+    if (result.outcome === "accepted") {
       const reset = { ...segment, sequence: (segment.sequence + 1) >>> 0, syn: false, rst: true }
       this.#socket.send(segmentFrame(mac, this.#link.mac, reset))
     }
-    return knocked
+    return result
   }
 
   close(): void {
@@ -104,7 +104,7 @@ export class Handshakes {
 }
 
 export function openHandshakes(
-  link: Link,
+  link: ProbeLink,
   family: "ipv4" | "ipv6",
   environment: Environment,
 ): { readonly ok: true; readonly value: Handshakes } | { readonly ok: false; readonly error: NetworkError } {
@@ -113,7 +113,7 @@ export function openHandshakes(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },
     {
       frame(bytes) {
-        const answer = decodeAnswer(bytes)
+        const answer = decodeProbeResponse(bytes)
         if (!answer.ok) return
         const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
         for (const one of waiting) {
@@ -132,14 +132,14 @@ export function openHandshakes(
 
 /** Probes every port of the Service through one MAC. Without a source address, each outcome is `no-source`. */
 export async function probePorts(
-  link: Link,
-  { source, destination, mac }: Pick<Target, "destination" | "mac"> & { readonly source: Ip | undefined },
-  { environment, subject }: Looking,
-): Promise<Looked<readonly Omit<IngressSeen, "mac">[]>> {
+  link: ProbeLink,
+  { source, destination, mac }: Pick<HandshakeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
+  { environment, subject }: ProbeContext,
+): Promise<ProbeResult<readonly Omit<PortObservation, "mac">[]>> {
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
-  if (source === undefined) return seen(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
+  if (source === undefined) return succeed(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
   const handshakes = openHandshakes(link, familyOf(destination), environment)
-  if (!handshakes.ok) return refused(handshakes.error)
+  if (!handshakes.ok) return systemError(handshakes.error)
   const probes = targets.map(async (target) => ({
     ...target,
     source,
@@ -151,23 +151,23 @@ export async function probePorts(
       isUdp: target.protocol === "UDP",
     })),
   }))
-  return seen(await Promise.all(probes).finally(() => handshakes.value.close()))
+  return succeed(await Promise.all(probes).finally(() => handshakes.value.close()))
 }
 
-/** Undefined: it answers another one. RFC 9293 §3.10.7.3: whoever answers a SYN acknowledges its number. */
-export function outcomeOf(asked: Segment, answer: Answer): Omit<Knocked, "afterMs"> | undefined {
+/** Classifies a response to a probe (RFC 9293 §3.10.7.3). Returns undefined if it belongs to another probe. */
+export function outcomeOf(sent: TcpSegment, answer: ProbeResponse): Omit<HandshakeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, why, flow } = answer
-    return sameFlow(asked, flow) ? { outcome: "unreachable", unreachable: { by, why } } : undefined
+    return sameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, why } } : undefined
   }
   const { segment, mac } = answer
-  if (sameFlow(asked, segment) && segment.syn && segment.sequence === asked.sequence) {
+  if (sameFlow(sent, segment) && segment.syn && segment.sequence === sent.sequence) {
     return { outcome: "came-back", mac: formatMac(mac) }
   }
   const { source, destination, sourcePort, destinationPort } = segment
   const back = { source: destination, destination: source, sourcePort: destinationPort, destinationPort: sourcePort }
-  if (!sameFlow(asked, back) || !segment.ack) return undefined
-  if (segment.acknowledgement !== (asked.sequence + 1) >>> 0) return undefined
+  if (!sameFlow(sent, back) || !segment.ack) return undefined
+  if (segment.acknowledgement !== (sent.sequence + 1) >>> 0) return undefined
   if (segment.rst) return { outcome: "refused", mac: formatMac(mac) }
   return segment.syn ? { outcome: "accepted", mac: formatMac(mac) } : undefined
 }

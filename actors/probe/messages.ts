@@ -1,73 +1,70 @@
-import type { Observations, ProbeTargets, Question, ServicePort } from "../../diagnosis/observations.ts"
+import type { Observations, ProbeTargets, ProbeName, ServicePort } from "../../diagnosis/observations.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { SessionReport } from "../session/messages.ts"
 
-/*
- *   /debug/probe ── ask ──►┌───────┐── about-service ──► announcer
- *                          │ probe │── status ─────────► peers
- *                          └───────┘── look ───────────► observer, a thread of its own that ends when nobody asks
- */
+/** /debug/probe → probe actor, which queries the announcer and the peers actor → observer thread. */
 
-/** What the probe hears. */
+/** A request to run probes for one Service. */
 export interface ProbeCommand {
   readonly kind: "ask"
   /** `namespace/name` */
   readonly service: string
-  readonly questions: readonly Question[]
+  readonly probeNames: readonly ProbeName[]
   readonly targets?: ProbeTargets
-  readonly replyTo: ActorRef<Probed>
+  readonly replyTo: ActorRef<ProbeReply>
 }
 
-export type Probed =
+/** The reply to a `ProbeCommand`. */
+export type ProbeReply =
   | { readonly kind: "observed"; readonly observations: Observations }
-  /** This speaker does not announce a Service of that name, whoever leads. */
+  /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
-/** The observer answers all questions but those about what has arrived at this node: only the layer 2 thread knows that. */
-export type ObserverQuestion = Exclude<Question, ArrivalQuestion>
-export type ArrivalQuestion = "requestsHeard" | "clients"
+/** The probes that the observer thread runs. The others read counters of the layer 2 thread. */
+export type ObserverProbeName = Exclude<ProbeName, ArrivalProbeName>
+export type ArrivalProbeName = "requestsHeard" | "clients"
 
-/** What the observer hears: all that it may look at. It knows no other address. */
-export interface Look {
-  readonly kind: "look"
-  readonly questions: readonly ObserverQuestion[]
-  readonly subject: Subject
-  readonly replyTo: ActorRef<Seen>
+/** A request to the observer thread. It sends packets only to the addresses in `subject`. */
+export interface ObserverRequest {
+  readonly kind: "observe"
+  readonly probeNames: readonly ObserverProbeName[]
+  readonly subject: ProbeSubject
+  readonly replyTo: ActorRef<ObserverReply>
 }
 
-export interface Seen {
+export interface ObserverReply {
   readonly kind: "seen"
   readonly answers: Observations["answers"]
 }
 
-export interface Subject {
+export interface ProbeSubject {
   readonly addresses: readonly string[]
   /** TCP and UDP ports. */
   readonly ports: readonly ServicePort[]
-  readonly endpoints: readonly AskedEndpoint[]
+  readonly endpoints: readonly EndpointTarget[]
   readonly endpointsLeftOut: number
-  /** Who should answer ARP and NDP. Absent: nobody, or not known. */
-  readonly leader?: Leader
+  /** The node that should answer ARP and NDP, if one is known. */
+  readonly leader?: AnnouncingNode
   /** The addresses of the node for the `nextHop` probe. */
   readonly nextHopAddresses: readonly string[]
   /** The BGP sessions of this node. */
   readonly sessions: readonly SessionReport[]
 }
 
-export interface AskedEndpoint {
+export interface EndpointTarget {
   readonly address: string
   readonly port: number
   readonly node?: string
   readonly ready: boolean
 }
 
-export interface Leader {
+export interface AnnouncingNode {
   readonly node: string
   readonly isThisNode: boolean
-  /** Of the node itself. Empty: not known. */
+  /** The node's own addresses. Empty if unknown. */
   readonly addresses: readonly string[]
-  /** As its speaker tells the others. Empty: not known. */
+  /** The MACs from the node's gossip metadata. Empty if unknown. */
   readonly macs: readonly string[]
-  /** Where it announces the Service. Absent: on all, or not known. */
+  /** The interfaces on which it announces the Service. Absent means all. */
   readonly interfaces?: readonly string[]
 }

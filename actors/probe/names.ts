@@ -1,23 +1,23 @@
-import type { Answers, Asked, Observations } from "../../diagnosis/observations.ts"
+import type { ProbeValues, NeighborExchange, Observations } from "../../diagnosis/observations.ts"
 
-/** Says which node a MAC belongs to, wherever somebody has answered. `nodeOf` gives undefined for a stranger's. */
-export function withNames(
+/** Adds the node name to each ARP or NDP reply. `nodeOf` returns undefined for a MAC outside the cluster. */
+export function addNodeNames(
   answers: Observations["answers"],
   nodeOf: (mac: string) => string | undefined,
 ): Observations["answers"] {
   const { answerers } = answers
-  const named = <Some extends Asked>(asked: Some): Some => ({
-    ...asked,
-    replies: asked.replies.map((reply) => {
+  const named = <Some extends NeighborExchange>(exchange: Some): Some => ({
+    ...exchange,
+    replies: exchange.replies.map((reply) => {
       const node = nodeOf(reply.mac)
       return node === undefined ? reply : { ...reply, node }
     }),
   })
-  const answerer = (seen: Answers["answerers"][number]): Answers["answerers"][number] => ({
+  const answerer = (seen: ProbeValues["answerers"][number]): ProbeValues["answerers"][number] => ({
     ...seen,
     byBroadcast: named(seen.byBroadcast),
-    ...(seen.toLeaderAlone && { toLeaderAlone: named(seen.toLeaderAlone) }),
-    ...(seen.forLeadersOwnAddress && { forLeadersOwnAddress: named(seen.forLeadersOwnAddress) }),
+    ...(seen.byUnicast && { byUnicast: named(seen.byUnicast) }),
+    ...(seen.forNodeAddress && { forNodeAddress: named(seen.forNodeAddress) }),
   })
   return {
     ...answers,

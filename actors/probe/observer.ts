@@ -1,21 +1,21 @@
-import type { Answers, Looked, Observations } from "../../diagnosis/observations.ts"
+import type { ProbeValues, ProbeResult, Observations } from "../../diagnosis/observations.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { describe } from "../../supervision/describe.ts"
 import { compilePattern, type NamePattern } from "../layer2/selection.ts"
-import { failed, hindered, linksOf, type Looking } from "./looking.ts"
-import type { Look, ObserverQuestion } from "./messages.ts"
-import { probeAnswerers } from "./questions/answerers.ts"
-import { lookAtEndpoints } from "./questions/endpoints.ts"
-import { lookAtInterfaces } from "./questions/interfaces.ts"
-import { lookAtRouters } from "./questions/routers.ts"
-import { lookAtSessions } from "./questions/sessions.ts"
-import { probeIngress, probeNextHop } from "./questions/ingress.ts"
-import { probeReturnPath } from "./questions/return-path.ts"
+import { failAll, probeError, linksOf, type ProbeContext } from "./context.ts"
+import type { ObserverRequest, ObserverProbeName } from "./messages.ts"
+import { probeAnswerers } from "./probes/answerers.ts"
+import { probeEndpoints } from "./probes/endpoints.ts"
+import { probeInterfaces } from "./probes/interfaces.ts"
+import { probeRouters } from "./probes/routers.ts"
+import { probeSessions } from "./probes/sessions.ts"
+import { probeIngress, probeNextHop } from "./probes/ingress.ts"
+import { probeReturnPath } from "./probes/return-path.ts"
 import { RequestBudget } from "./request-budget.ts"
 
-/** Survives structured clone. */
+/** The configuration of the probe thread. It must be structured-cloneable. */
 export interface ObserverConfig {
-  /** As the layer 2 thread has it: interfaces whose name this regular expression finds announce nothing. */
+  /** The regular expression of interfaces that the layer 2 thread ignores. */
   readonly excludeInterfaces?: string
 }
 
@@ -24,55 +24,54 @@ interface ObserverState {
   readonly budget: RequestBudget
 }
 
-const questions: {
-  readonly [Name in ObserverQuestion]: (looking: Looking) => Looked<Answers[Name]> | Promise<Looked<Answers[Name]>>
+const probeNames: {
+  readonly [Name in ObserverProbeName]: (
+    context: ProbeContext,
+  ) => ProbeResult<ProbeValues[Name]> | Promise<ProbeResult<ProbeValues[Name]>>
 } = {
-  interfaces: lookAtInterfaces,
+  interfaces: probeInterfaces,
   answerers: probeAnswerers,
   ingress: probeIngress,
   nextHop: probeNextHop,
-  routers: lookAtRouters,
-  sessions: lookAtSessions,
+  routers: probeRouters,
+  sessions: probeSessions,
   returnPath: probeReturnPath,
-  endpoints: lookAtEndpoints,
+  endpoints: probeEndpoints,
 }
 
-/**
- * Looks at the network and at this host. It has a thread of its own: whatever a question costs, or breaks, no address falls
- * silent and no session is lost.
- */
-export const observerActor: Actor<ObserverConfig, ObserverState, Look> = {
+/** Runs probes in a thread of its own, so that a slow or crashing probe cannot affect announcements or BGP sessions. */
+export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest> = {
   kind: "observer",
   start({ excludeInterfaces }, { environment }) {
     const exclude = compilePattern("excludeInterfaces", excludeInterfaces)
     return { exclude: exclude.ok ? exclude.value : undefined, budget: new RequestBudget(environment.timers) }
   },
   receive(state, message, context) {
-    // Others may ask meanwhile.
-    void look(state, message, context).then((answers) => context.send(message.replyTo, { kind: "seen", answers }))
+    // Requests run concurrently.
+    void runProbes(state, message, context).then((answers) => context.send(message.replyTo, { kind: "seen", answers }))
     return state
   },
 }
 
-async function look(
+async function runProbes(
   { exclude, budget }: ObserverState,
-  message: Look,
-  { environment }: Context<Look>,
+  message: ObserverRequest,
+  { environment }: Context<ObserverRequest>,
 ): Promise<Observations["answers"]> {
   const { host } = environment
   const interfaces = environment.packets.interfaces()
-  if (host === undefined) return failed(message.questions, "the probe thread has no access to the host")
-  if (!interfaces.ok) return failed(message.questions, interfaces.error.message)
+  if (host === undefined) return failAll(message.probeNames, "the probe thread has no access to the host")
+  if (!interfaces.ok) return failAll(message.probeNames, interfaces.error.message)
   const links = linksOf(interfaces.value, exclude)
-  const looking: Looking = { environment, host, budget, subject: message.subject, links }
-  const asked = message.questions.map(async (name) => [name, await answer(name, looking)] as const)
-  return Object.fromEntries(await Promise.all(asked))
+  const context: ProbeContext = { environment, host, budget, subject: message.subject, links }
+  const running = message.probeNames.map(async (name) => [name, await runProbe(name, context)] as const)
+  return Object.fromEntries(await Promise.all(running))
 }
 
-async function answer(name: ObserverQuestion, looking: Looking): Promise<Looked<unknown>> {
+async function runProbe(name: ObserverProbeName, context: ProbeContext): Promise<ProbeResult<unknown>> {
   try {
-    return await questions[name](looking)
+    return await probeNames[name](context)
   } catch (error) {
-    return hindered("failed", describe(error))
+    return probeError("failed", describe(error))
   }
 }

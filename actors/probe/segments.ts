@@ -1,7 +1,7 @@
 import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
-import type { Link } from "./looking.ts"
-import type { Leader } from "./messages.ts"
-import { ownAddress } from "./neighbourhood.ts"
+import type { ProbeLink } from "./context.ts"
+import type { AnnouncingNode } from "./messages.ts"
+import { ownAddress } from "./resolver.ts"
 
 const maxLinks = 4
 
@@ -10,7 +10,11 @@ const maxLinks = 4
  * Otherwise it is every interface that the L2Advertisement names; or the segment of the announcing node and every interface
  * without an address, such as a VLAN that only carries Service traffic. Interfaces have the same names on all nodes.
  */
-export function linksFor(address: Ip, links: readonly Link[], leader: Leader | undefined): readonly Link[] {
+export function linksFor(
+  address: Ip,
+  links: readonly ProbeLink[],
+  leader: AnnouncingNode | undefined,
+): readonly ProbeLink[] {
   const family = familyOf(address)
   const able = links.filter(
     (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),
@@ -26,7 +30,11 @@ export function linksFor(address: Ip, links: readonly Link[], leader: Leader | u
 }
 
 /** The leader's own address in a subnet of that link. */
-export const leaderOn = (link: Pick<Link, "addresses">, family: Family, leader: Leader | undefined): Ip | undefined =>
+export const leaderOn = (
+  link: Pick<ProbeLink, "addresses">,
+  family: Family,
+  leader: AnnouncingNode | undefined,
+): Ip | undefined =>
   leader?.addresses
     .flatMap((text) => parseIp(text) ?? [])
     .find((ip) => familyOf(ip) === family && ownAddress(link, ip) !== undefined)

@@ -1,25 +1,25 @@
-import type { SourceSeen } from "../../diagnosis/observations.ts"
+import type { SourceRoute } from "../../diagnosis/observations.ts"
 import { type Ip, ipFromNumber } from "../../protocols/ip.ts"
 import { boundsOf } from "../../protocols/ip-range.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
 
-/** No client has such an address: "this network", loopback, groups and what lies beyond them. */
-const nobodys = ["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3"].flatMap((text) => parsePrefix(text) ?? [])
+/** Ranges that cannot be a client's source: "this network", loopback, multicast and reserved. */
+const martians = ["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3"].flatMap((text) => parsePrefix(text) ?? [])
 
 /**
- * For each prefix an address to ask the kernel about: one that lies in none of the narrower prefixes, so that this route is
- * the way back to it, and is none of this host (`own`), which the kernel takes from nobody else. Undefined: there is none.
+ * Returns an address for which `prefix` is the longest match among `all`, and that is not in `own`. Returns undefined
+ * if there is none.
  */
-export function exampleOf(
+export function pickSampleAddress(
   prefix: Prefix,
   all: readonly Prefix[],
   own: ReadonlySet<string> = new Set(),
 ): Ip | undefined {
   const { first, last } = boundsOf(prefix)
-  const holes = [...all, ...nobodys]
+  const holes = [...all, ...martians]
     .filter((other) => other.length > prefix.length && prefixContains(prefix, other.address))
     .map(boundsOf)
-  // The first address of a subnet is nobody's.
+  // Skip the network address.
   let next = prefix.length < 31 ? first + 1n : first
   while (next <= last) {
     const hole = holes.find((one) => one.first <= next && next <= one.last)
@@ -30,8 +30,8 @@ export function exampleOf(
   return undefined
 }
 
-/** Leaves out each prefix of which the same is true as of the next wider one. The longest prefix comes first. */
-export function condensed(sources: readonly SourceSeen[]): readonly SourceSeen[] {
+/** Removes each prefix that has the same result as its parent. The longest prefix comes first. */
+export function condenseSources(sources: readonly SourceRoute[]): readonly SourceRoute[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]
@@ -40,11 +40,11 @@ export function condensed(sources: readonly SourceSeen[]): readonly SourceSeen[]
   return parsed
     .filter(({ source, prefix }, i) => {
       const wider = parsed.slice(i + 1).find((other) => prefixContains(other.prefix, prefix.address))
-      return wider === undefined || !sameFate(source, wider.source)
+      return wider === undefined || !hasSameResult(source, wider.source)
     })
     .map(({ source }) => source)
 }
 
-/** The router matters only to whoever has to change the way back. A node has a route for the Pods of each other node. */
-const sameFate = (a: SourceSeen, b: SourceSeen): boolean =>
-  a.accepted === b.accepted && a.backBy === b.backBy && (a.accepted || a.gateway === b.gateway)
+/** The gateway matters only for rejected sources. Otherwise each node's Pod route would be listed. */
+const hasSameResult = (a: SourceRoute, b: SourceRoute): boolean =>
+  a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

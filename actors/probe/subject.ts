@@ -2,28 +2,28 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ProbeTargets } from "../../diagnosis/observations.ts"
 import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
 import type { SessionReport } from "../session/messages.ts"
-import type { AskedEndpoint, Leader, Subject } from "./messages.ts"
+import type { EndpointTarget, AnnouncingNode, ProbeSubject } from "./messages.ts"
 
-/** So that no question takes long, or floods anybody. */
+/** These limits bound the duration and the traffic of a probe. */
 const maxEndpoints = 512
 const maxAddresses = 4
 const maxPorts = 128
 
-/** All that may be looked at for the sake of one Service. */
+/** Collects the addresses, ports, endpoints and peers that may be probed for one Service. */
 export function subjectOf(
   known: ProbedService,
   { members, nodes }: Pick<ServiceDetails, "members" | "nodes">,
   sessions: readonly SessionReport[],
   nodeName: string,
   targets: ProbeTargets,
-): Subject {
+): ProbeSubject {
   const endpoints = known.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
     addresses.flatMap((address) =>
-      tcpPorts.map((port): AskedEndpoint => omitUndefined({ address, port, ready, node })),
+      tcpPorts.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })),
     ),
   )
-  // The node of an endpoint is the one whose word counts most.
-  const here = (endpoint: AskedEndpoint) => Number(endpoint.node === nodeName)
+  // Local endpoints come first, so that the limit does not cut them off.
+  const here = (endpoint: EndpointTarget) => Number(endpoint.node === nodeName)
   endpoints.sort((a, b) => here(b) - here(a))
   return omitUndefined({
     addresses: known.addresses.slice(0, maxAddresses),
@@ -42,7 +42,7 @@ function leaderOf(
   members: ServiceDetails["members"],
   nodes: ServiceDetails["nodes"],
   nodeName: string,
-): Leader | undefined {
+): AnnouncingNode | undefined {
   if (node === undefined) return undefined
   const member = members.get(node)
   const own = nodes.get(node)?.internalIPs ?? []

@@ -1,6 +1,6 @@
 import type { FindingReason, ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { firstLine, notAnswering, repliesLost, requestsLost, type Said } from "../../diagnosis/first-line.ts"
+import { firstLine, notAnswering, repliesLost, requestsLost, type FailureSummary } from "../../diagnosis/first-line.ts"
 import { reachable } from "../../decisions/service-conditions.ts"
 import type { ReportedService, NetworkState } from "./messages.ts"
 
@@ -63,7 +63,7 @@ function classifyLoss(
   self: string,
   requests: number,
   replies: number,
-): readonly [FindingReason, Said] {
+): readonly [FindingReason, FailureSummary] {
   if (requests === 0) return ["RequestsLost", requestsLost(address, self)]
   if (replies === 0) return ["NotAnswering", notAnswering(address, self)]
   return ["RepliesLost", repliesLost(address, self, true)]

@@ -2,7 +2,7 @@ import { bestPaths, type Candidate } from "../../protocols/bgp/best-path.ts"
 import type { InRoute } from "../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { cover } from "../../protocols/prefix-cover.ts"
+import { aggregatePrefixes } from "../../protocols/prefix-cover.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
 import type { Result } from "../../common/result.ts"
 import type { KernelRoute, KernelRule, RoutingChange } from "../../supervision/environment.ts"
@@ -129,7 +129,9 @@ function planRules(announced: readonly Announced[]): Pick<KernelPlan, "rules" | 
 }
 
 const covered = (texts: readonly string[]): readonly string[] =>
-  cover(texts.map((text) => parsePrefix(text)).filter((prefix) => prefix !== undefined)).map(({ text }) => text)
+  aggregatePrefixes(texts.map((text) => parsePrefix(text)).filter((prefix) => prefix !== undefined)).map(
+    ({ text }) => text,
+  )
 
 /** Adds new routes and rules before it removes old ones, so that there is a route at every moment. */
 export function changesBetween(now: KernelState, wanted: KernelState): readonly RoutingChange[] {

@@ -7,7 +7,7 @@ import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
 import type { FetchedHistory } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
 import type { RoutesReport } from "../../actors/session/messages.ts"
-import type { Observations, ProbeTargets, Question } from "../../diagnosis/observations.ts"
+import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
 import type { SystemCounters, TreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { reasonOf } from "../../common/output.ts"
@@ -98,7 +98,7 @@ export async function requestDrain(
 export async function requestProbe(
   at: DebugEndpoint,
   service: string,
-  questions: readonly Question[],
+  questions: readonly ProbeName[],
   targets: ProbeTargets = {},
   signal?: AbortSignal,
 ): Promise<Observations> {

@@ -4,12 +4,12 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { combineAttempts, isSettled } from "../../diagnosis/attempts.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../diagnosis/judge.ts"
-import type { Known } from "../../diagnosis/known.ts"
+import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { gather } from "./gather.ts"
-import { knowledgeOf } from "./knowledge.ts"
+import { buildDiagnosisIndex } from "./diagnosis-index.ts"
 import { Prober } from "./prober.ts"
 
 export interface DiagnoseRequest extends ClusterOptions {
@@ -51,7 +51,7 @@ export async function diagnoseServices(
     let pending: Set<ServiceKey> | undefined
     do {
       const gathered = await gather(cluster, place, { home, lbClass, client, service })
-      const knowledge = knowledgeOf(gathered)
+      const knowledge = buildDiagnosisIndex(gathered)
       if (namespace !== undefined && !knowledge.hasNamespace(namespace))
         throw new UserError(`there is no namespace ${namespace}`)
       const keys = (pending ??= new Set(service === undefined ? knowledge.services.filter(isSelected) : [service]))
@@ -67,7 +67,7 @@ export async function diagnoseServices(
         const found =
           skipped === undefined
             ? await test(known, prober, earlier.at(-1))
-            : diagnose({ ...known, network: { kind: "not-asked", because: skipped } })
+            : diagnose({ ...known, network: { kind: "skipped", because: skipped } })
         const all = [...earlier, { ...found, warnings: [...found.warnings, ...gathered.unread] }]
         attempts.set(key, all)
         if (skipped !== undefined || isSettled(all)) keys.delete(key)
@@ -79,7 +79,7 @@ export async function diagnoseServices(
   })
 }
 
-async function test(known: Known, prober: Prober, previous: Diagnosis | undefined): Promise<Diagnosis> {
+async function test(known: DiagnosisInput, prober: Prober, previous: Diagnosis | undefined): Promise<Diagnosis> {
   const fromState = diagnose(known)
   const isAnnounced = fromState.steps.some(({ step, result }) => step === "announced" && result === "passed")
   if (!isAnnounced && fromState.cause !== "bgp-session-down") return fromState

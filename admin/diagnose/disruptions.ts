@@ -1,6 +1,6 @@
 import type { HistoryEntry } from "../../actors/history/entry.ts"
 import type { History } from "../../actors/history/messages.ts"
-import type { Disruption } from "../../diagnosis/known.ts"
+import type { Disruption } from "../../diagnosis/input.ts"
 
 /** Indexes the disruptions in the daemons' histories by Service key, by address, or by `NODE PEER` for BGP sessions. */
 export function disruptionsIn(

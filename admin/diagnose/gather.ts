@@ -14,7 +14,7 @@ import { loadBalancerClassIn } from "../manifests/load-balancer-class.ts"
 import { idOf, objectSet } from "../manifests/objects.ts"
 import { saidCollections } from "../manifests/said.ts"
 import { readStatuses } from "../status/read.ts"
-import type { Gathered } from "./knowledge.ts"
+import type { ClusterState } from "./diagnosis-index.ts"
 
 /** So many speakers report their decisions for all Services. Those of the others are computed from the objects. */
 const maxFullStatuses = 8
@@ -28,7 +28,7 @@ export interface GatherRequest {
   readonly service?: ServiceKey | undefined
 }
 
-export interface GatheredCluster extends Gathered {
+export interface GatheredCluster extends ClusterState {
   readonly speakers: readonly Daemon[]
   /** Describes each daemon whose Pod is not running. */
   readonly missing: readonly string[]

@@ -1,8 +1,8 @@
 import { setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { Known, Network } from "../../diagnosis/known.ts"
-import type { Observations, ProbeTargets, Question } from "../../diagnosis/observations.ts"
+import type { DiagnosisInput, NetworkEvidence } from "../../diagnosis/input.ts"
+import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
 import { planProbes } from "../../diagnosis/plan.ts"
 import { addressesOf } from "../../diagnosis/words.ts"
 import type { Daemon } from "../connect/daemons.ts"
@@ -30,29 +30,29 @@ export class Prober {
   }
 
   /** Probes one Service when its nodes are free. `countsRequests` also reads how many requests reached the announcing node. */
-  async probe(known: Known, countsRequests: boolean): Promise<Network> {
+  async probe(input: DiagnosisInput, countsRequests: boolean): Promise<NetworkEvidence> {
     const finished = Promise.withResolvers<void>()
-    this.#queue = this.#queue.then(() => this.#admit(known, finished.promise))
+    this.#queue = this.#queue.then(() => this.#admit(input, finished.promise))
     await this.#queue
     try {
-      if (this.#signal.aborted) return { kind: "not-asked", because: timedOut }
-      return { kind: "asked", observations: await this.#run(known, countsRequests) }
+      if (this.#signal.aborted) return { kind: "skipped", because: timedOut }
+      return { kind: "probed", observations: await this.#run(input, countsRequests) }
     } finally {
       this.#running.delete(finished.promise)
       finished.resolve()
     }
   }
 
-  async #admit(known: Known, finished: Promise<void>): Promise<void> {
-    const { questions, leader, resolvers } = planProbes(known)
-    const nodes = [...questions.keys()]
+  async #admit(input: DiagnosisInput, finished: Promise<void>): Promise<void> {
+    const { probeNames, leader, resolvers } = planProbes(input)
+    const nodes = [...probeNames.keys()]
     const isBusy = (node: string) =>
       [...this.#running.values()].filter((used) => used.includes(node)).length >= maxServicesPerNode
     while (nodes.some(isBusy)) await Promise.race(this.#running.keys())
     await this.#sleep(Math.max(0, ...nodes.map((node) => (this.#freeAtMs.get(node) ?? 0) - performance.now())))
     for (const node of nodes) {
       const packets =
-        addressesOf(known).length * (node === leader ? resolvers.length : Number(resolvers.includes(node)))
+        addressesOf(input).length * (node === leader ? resolvers.length : Number(resolvers.includes(node)))
       this.#freeAtMs.set(node, performance.now() + Math.max(1, packets) * packetIntervalMs)
     }
     this.#running.set(finished, nodes)
@@ -62,9 +62,9 @@ export class Prober {
     return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
   }
 
-  async #run(known: Known, countsRequests: boolean): Promise<readonly Observations[]> {
-    const { questions, leader, nextHops } = planProbes(known)
-    const { interfaces } = known.announced.layer2 ?? {}
+  async #run(input: DiagnosisInput, countsRequests: boolean): Promise<readonly Observations[]> {
+    const { probeNames, leader, nextHops } = planProbes(input)
+    const { interfaces } = input.announced.layer2 ?? {}
     const targetsOf = (node: string): ProbeTargets =>
       omitUndefined({
         leader,
@@ -72,31 +72,29 @@ export class Prober {
         nextHop: nextHops.find(({ prober }) => prober === node)?.node,
       })
     const runAll = () =>
-      Promise.all([...questions].map(([node, names]) => this.#request(known, node, names, targetsOf(node))))
+      Promise.all([...probeNames].map(([node, names]) => this.#request(input, node, names, targetsOf(node))))
     if (leader === undefined || !countsRequests) return runAll()
-    const before = await this.#request(known, leader, ["requestsHeard"], {})
+    const before = await this.#request(input, leader, ["requestsHeard"], {})
     const observations = await runAll()
-    return [...observations, ...countedBetween(before, await this.#request(known, leader, ["requestsHeard"], {}))]
+    return [...observations, ...countedBetween(before, await this.#request(input, leader, ["requestsHeard"], {}))]
   }
 
   async #request(
-    known: Known,
+    input: DiagnosisInput,
     node: string,
-    questions: readonly Question[],
+    probeNames: readonly ProbeName[],
     targets: ProbeTargets,
   ): Promise<Observations> {
-    const service = known.service.key
+    const service = input.service.key
     const failure = (because: string): Observations => {
-      const answers = Object.fromEntries(
-        questions.map((name) => [name, { couldNotLook: { reason: "failed", because } }]),
-      )
+      const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", because } }]))
       return { service, node, atMs: Date.now(), tookMs: 0, answers }
     }
     const speaker = this.#speakers.find(({ name }) => name === node)
-    if (speaker === undefined || known.silentSpeakers.has(node)) return failure("the speaker does not respond")
+    if (speaker === undefined || input.silentSpeakers.has(node)) return failure("the speaker does not respond")
     for (let retries = 0; ; retries++) {
       try {
-        return await requestProbe(speaker.at, service, questions, targets, this.#signal)
+        return await requestProbe(speaker.at, service, probeNames, targets, this.#signal)
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         if (this.#signal.aborted) return failure(timedOut)

@@ -3,14 +3,14 @@ import type { ServiceFacts } from "../../config/facts.ts"
 import { selectsAny } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { unionOfInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { Announced, Known } from "../../diagnosis/known.ts"
+import type { ServiceAnnouncers, DiagnosisInput } from "../../diagnosis/input.ts"
 import { addressesOf } from "../../diagnosis/words.ts"
 
 const aliveMembersOf = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string" ? [] : gossip.speakers
 
 /** Finds the pairs of responding speakers of which at least one does not see the other alive in gossip. */
-export function gossipCutsIn(statuses: readonly SpeakerStatus[]): Known["gossipCuts"] {
+export function gossipCutsIn(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipCuts"] {
   const views = statuses
     .filter(({ gossip }) => typeof gossip !== "string")
     .map((status) => ({ node: status.node, alive: new Set(aliveMembersOf(status)) }))
@@ -24,11 +24,11 @@ export function gossipCutsIn(statuses: readonly SpeakerStatus[]): Known["gossipC
  * nodes that claim the address, the one in the larger partition is taken.
  */
 export function withActualLeader(
-  announced: Announced,
+  announced: ServiceAnnouncers,
   service: ServiceFacts,
   pool: Pool | undefined,
   statuses: readonly SpeakerStatus[],
-): Announced {
+): ServiceAnnouncers {
   const [address] = addressesOf({ service })
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.wire?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {

@@ -1,7 +1,7 @@
-import type { Advice, Diagnosis, Step } from "../../diagnosis/diagnosis.ts"
+import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
 import { summarize } from "../../diagnosis/summary.ts"
 import { list, plural, sentence, unique, verb } from "../../diagnosis/words.ts"
-import { filled } from "../status/table.ts"
+import { wrapText } from "../status/table.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 
@@ -93,14 +93,15 @@ function warningLines(all: readonly Diagnosis[]): readonly string[] {
   return warnings.length > maxWarnings ? [...lines, `Use --verbose to see all ${warnings.length} warnings.`] : lines
 }
 
-function describeStep({ step: name, result, text }: Step, column: number, width: number): readonly string[] {
+function describeStep({ step: name, result, text }: DiagnosisStep, column: number, width: number): readonly string[] {
   const head = `  ${signs[result].padEnd(6)}${name.padEnd(column)}`
-  return filled(text, width - head.length, "", "").map(
+  return wrapText(text, width - head.length, "", "").map(
     (line, i) => `${i === 0 ? head : " ".repeat(head.length)}${line}`,
   )
 }
 
 function describeAdvice({ text, run }: Advice, width: number): readonly string[] {
-  const lines = text === undefined ? [] : filled(run === undefined ? sentence(text) : `${text}:`, width, "  - ", "    ")
+  const lines =
+    text === undefined ? [] : wrapText(run === undefined ? sentence(text) : `${text}:`, width, "  - ", "    ")
   return run === undefined ? lines : [...lines, `      ${run}`]
 }

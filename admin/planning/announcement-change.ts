@@ -1,7 +1,7 @@
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { describeServiceReason } from "../../decisions/announcement/service.ts"
-import type { Announced } from "../../diagnosis/known.ts"
+import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { bgpReasons, layer2Reasons } from "./announcements.ts"
 
@@ -22,7 +22,7 @@ export interface PlannedRoute {
   readonly nodes: readonly string[]
 }
 
-export function compareAnnouncements(before: Announced, after: Announced): AnnouncementChange {
+export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAnnouncers): AnnouncementChange {
   const starts = without(after.bgp, before.bgp)
   const stops = without(before.bgp, after.bgp)
   const [was, is] = [before.layer2?.node, after.layer2?.node]
@@ -46,7 +46,7 @@ export function compareAnnouncements(before: Announced, after: Announced): Annou
   }
 }
 
-type Routes = Announced["bgp"]
+type Routes = ServiceAnnouncers["bgp"]
 
 /** Returns the routes that are not in `others`, compared per peer. */
 const without = (routes: Routes, others: Routes): Routes => {
@@ -65,7 +65,7 @@ const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
   })
 
 /** Returns the leader's reasons or, without a leader, each node's reasons for not announcing. */
-function describeLayer2Reasons(after: Announced): readonly string[] {
+function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   const leader = after.layer2?.node
   if (leader !== undefined) return layer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
   const describeKnown = (reason: Layer2Reason) =>
@@ -78,7 +78,7 @@ function describeLayer2Reasons(after: Announced): readonly string[] {
 }
 
 /** Returns the reasons if the Service was rejected before any protocol was considered. */
-function serviceReasons({ verdicts }: Announced, node: string): readonly string[] | undefined {
+function serviceReasons({ verdicts }: ServiceAnnouncers, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined

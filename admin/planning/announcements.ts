@@ -14,7 +14,7 @@ import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from 
 import type { ConfigurationFault } from "../../config/fault.ts"
 import { selectsAny } from "../../config/selector.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
-import type { Announced } from "../../diagnosis/known.ts"
+import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterFacts } from "../manifests/facts.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
@@ -115,7 +115,7 @@ export interface SpeakerContext {
 }
 
 /** The result for a Service that does not exist. */
-export const unannounced: Announced = { bgp: [], verdicts: new Map() }
+export const unannounced: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
  * Computes which nodes announce a Service. Unless `inFull` is set, the election runs only once, and the other nodes'
@@ -127,11 +127,11 @@ export function predictAnnouncements(
   { snapshots, sharersOf, ignoresExcludeLabel }: ActiveConfiguration,
   speakerContext: SpeakerContext,
   inFull = false,
-): Announced {
+): ServiceAnnouncers {
   const verdicts = new Map<string, ServiceVerdict>()
-  const bgp: Announced["bgp"][number][] = []
+  const bgp: ServiceAnnouncers["bgp"][number][] = []
   let leader: string | undefined
-  let layer2: Announced["layer2"]
+  let layer2: ServiceAnnouncers["layer2"]
   const speakers = speakerNodes(speakerContext, snapshots)
   const group = [{ service, endpoints }, ...sharersOf(service)]
   const decide = (on: ClusterView) =>

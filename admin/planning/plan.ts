@@ -2,7 +2,7 @@ import { describeAllocationReason } from "../../decisions/allocation/reasons.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ConfigurationFault } from "../../config/fault.ts"
-import type { Announced } from "../../diagnosis/known.ts"
+import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { applied, sameObject } from "../manifests/apply.ts"
@@ -237,8 +237,8 @@ function createComparer(
     if ((facts?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
     const assumed = was === undefined && !then.endpoints.has(key)
     const endpoints = assumed ? endpointsEverywhere(key, then) : then.endpoints.get(key)
-    const old: Announced = predict(was, now.endpoints.get(key), before, contextBefore)
-    const next: Announced = predict(facts, endpoints, after, contextAfter)
+    const old: ServiceAnnouncers = predict(was, now.endpoints.get(key), before, contextBefore)
+    const next: ServiceAnnouncers = predict(facts, endpoints, after, contextAfter)
     const pool = facts?.annotations[poolAnnotation]
     const addresses = addressesOf(facts)
     return omitUndefined({

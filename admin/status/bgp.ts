@@ -5,16 +5,17 @@ import type { Family } from "../../protocols/ip.ts"
 import { elapsed } from "../../common/elapsed.ts"
 import { table } from "./table.ts"
 
-/** One BGP session of one speaker, with all that is known of it. */
+/** One BGP session of one speaker, with its BFD sessions and routes. */
 export interface SessionView {
   readonly node: string
   readonly session: SessionReport
-  /** Of the path to this peer. */
+  /** The BFD sessions to this peer. */
   readonly bfd: readonly BfdSessionReport[]
-  /** Only where they were asked for. */
+  /** Present only with `--routes`. */
   readonly routes?: RoutesReport
 }
 
+/** Returns the BGP sessions of a speaker, sorted by peer name. */
 export const sessionsIn = ({ node, sessions, bfd }: SpeakerStatus): readonly SessionView[] =>
   [...sessions]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -23,7 +24,7 @@ export const sessionsIn = ({ node, sessions, bfd }: SpeakerStatus): readonly Ses
 const watches = (bfd: BfdSessionReport, { address, transport }: SessionReport): boolean =>
   bfd.peer === address || (bfd.interface !== undefined && bfd.interface === transport.interface)
 
-/** A line for each session, then the last error of each that has one. */
+/** Formats a table of sessions, followed by their last errors. */
 export function describeSessions(views: readonly SessionView[], nowMs: number): string {
   const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "LOST", "PREFIXES", "BFD"]
   const rows = views.map(({ node, session, bfd }) => [
@@ -45,7 +46,7 @@ export function describeSessions(views: readonly SessionView[], nowMs: number): 
 const withPort = ({ address, port }: { readonly address: string; readonly port: number }): string =>
   address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`
 
-/** Everything about one of them. */
+/** Formats the details of one session. */
 export function describeSession({ node, session, bfd, routes }: SessionView, nowMs: number): string {
   const { name, state, sinceMs } = session
   const lines = [`${name} on ${node}: ${state} for ${elapsed(nowMs - sinceMs)}, since ${time(sinceMs)}`, ""]

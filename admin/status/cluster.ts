@@ -3,7 +3,7 @@ import type { Check } from "../../diagnosis/summary.ts"
 import { describeGossipCuts } from "../../diagnosis/warnings.ts"
 import { plural } from "../../diagnosis/words.ts"
 import type { GatheredCluster } from "../diagnose/gather.ts"
-import { knowledgeOf } from "../diagnose/knowledge.ts"
+import { buildDiagnosisIndex } from "../diagnose/diagnosis-index.ts"
 import { failureLines } from "../diagnose/text.ts"
 import { speakerChecks } from "./checks.ts"
 
@@ -19,7 +19,7 @@ export function clusterChecks(gathered: GatheredCluster): {
   readonly checks: readonly Check[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
-  const { services, about, configurationFaults, gossipCuts } = knowledgeOf(gathered)
+  const { services, about, configurationErrors, gossipCuts } = buildDiagnosisIndex(gathered)
   const diagnoses = services
     .flatMap((key) => about(key) ?? [])
     .map(diagnose)
@@ -27,7 +27,7 @@ export function clusterChecks(gathered: GatheredCluster): {
   const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.faults.length > 0)
   const failures = [
     ...failureLines(diagnoses),
-    ...(isReportedBySpeakers ? [] : configurationFaults.map((fault) => `the configuration is invalid (${fault})`)),
+    ...(isReportedBySpeakers ? [] : configurationErrors.map((fault) => `the configuration is invalid (${fault})`)),
     ...(gossipCuts.length === 0 ? [] : [describeGossipCuts(gossipCuts)]),
     ...missing,
   ]

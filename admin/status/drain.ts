@@ -2,7 +2,7 @@ import type { DrainedService, DrainStatus } from "../../actors/announcer/drain-m
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { table } from "./table.ts"
 
-/** How a drain stands: one line about the node, one for each Service and protocol, and what peers still have. */
+/** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
 export function describeDrain({ node, fault, services, routes, done }: DrainStatus): string {
   const state = fault === undefined ? "announces" : done ? "announces nothing" : "hands over"
   const why = fault === undefined ? "it is not drained" : describeIneligibleReason(fault)
@@ -14,14 +14,14 @@ export function describeDrain({ node, fault, services, routes, done }: DrainStat
 function describe({ state, to, alone }: DrainedService): string {
   switch (state) {
     case "announced":
-      return alone ? "announced here; nobody else could" : `announced here; ${to ?? "others"} would go on`
+      return alone ? "announced here; no other node is eligible" : `announced here; ${to ?? "others"} would take over`
     case "handing-over":
-      return `answered for until ${to ?? "another node"} is heard`
+      return `handing over to ${to ?? "another node"}`
     case "gone":
       return to === undefined ? "other nodes announce it" : `moved to ${to}`
     case "stays":
-      return "still announced here: who would be next knows of no draining"
+      return "still announced here: the next speaker does not support draining"
     case "nobody":
-      return "announced by nobody"
+      return "not announced"
   }
 }

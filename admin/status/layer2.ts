@@ -4,19 +4,19 @@ import { describeIneligibleReason } from "../../decisions/announcement/node-elig
 import type { ServiceKey } from "../../config/facts.ts"
 import { table } from "./table.ts"
 
-/** One Service and what the speakers that were asked say of it, taken together. */
+/** The layer 2 state of one Service, merged from all speakers. */
 interface Answering {
   readonly service: ServiceKey
   readonly ips: readonly string[]
-  /** Nodes that answer; where none of those asked does, the one that they take for the leader. */
+  /** The announcing nodes, or the elected node if none of the queried speakers announces. */
   readonly nodes: readonly string[]
   readonly interfaces: string
   readonly next: readonly string[]
-  /** Where nobody answers. */
+  /** Set if no node announces the Service. */
   readonly because: readonly string[]
 }
 
-/** A line for each address, then why some have nobody who answers. What BGP alone announces is not looked for here. */
+/** Formats a table of layer 2 addresses, followed by the reasons for unannounced ones. Omits Services that use BGP only. */
 export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
   const byBgp = new Set(
     statuses.flatMap(({ services }) => services.flatMap(({ key, bgp }) => (bgp.announced ? key : []))),
@@ -32,8 +32,8 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
 }
 
 function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
-  const said = statuses.flatMap(({ node, services }) => services.map((service) => ({ node, service })))
-  return [...Map.groupBy(said, ({ service }) => service.key)]
+  const reported = statuses.flatMap(({ node, services }) => services.map((service) => ({ node, service })))
+  return [...Map.groupBy(reported, ({ service }) => service.key)]
     .map(([service, views]): Answering => {
       const announcing = views.filter((view) => view.service.layer2.announced)
       const leaders = views.flatMap((view) => view.service.layer2.leader ?? [])
@@ -52,14 +52,14 @@ function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
     .toSorted((a, b) => (a.service < b.service ? -1 : 1))
 }
 
-/** Who leads, who comes next when it dies, and so on. */
+/** Returns the candidates of the election in fail-over order. */
 export function orderIn({ decision }: ServiceStatus["verdict"]): readonly string[] {
   if (decision.kind !== "considered") return []
   const election = decision.layer2.because.find((reason) => reason.rule === "election")
   return election?.candidates.map(({ node }) => node) ?? []
 }
 
-/** What a speaker is and does, in a few lines. */
+/** Formats the status of one speaker. */
 export function describeSpeaker(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
   const configured = configuration.loaded

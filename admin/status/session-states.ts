@@ -3,7 +3,7 @@ import { elapsed } from "../../common/elapsed.ts"
 import { table } from "./table.ts"
 
 /** The status of a BGPSessionState. */
-interface SeenState {
+interface SessionStateFields {
   readonly node: string
   readonly peerName: string
   readonly peer: string
@@ -13,9 +13,10 @@ interface SeenState {
   readonly lastError: string
 }
 
-export function sessionStateIn(object: JsonObject): SeenState {
+/** Reads the status of a BGPSessionState object. Missing fields are empty. */
+export function sessionStateIn(object: JsonObject): SessionStateFields {
   const status = objectAt(object, "status")
-  const text = (field: keyof SeenState): string => textOf(status[field])
+  const text = (field: keyof SessionStateFields): string => textOf(status[field])
   return {
     node: text("node"),
     peerName: text("peerName"),
@@ -27,8 +28,8 @@ export function sessionStateIn(object: JsonObject): SeenState {
   }
 }
 
-/** A line for each, by node and peer, then the last error of each that has one. */
-export function describeSessionStates(states: readonly SeenState[], nowMs: number): string {
+/** Formats a table of BGPSessionState objects, followed by their last errors. */
+export function describeSessionStates(states: readonly SessionStateFields[], nowMs: number): string {
   const sorted = [...states].sort((a, b) => (`${a.node} ${a.peerName}` < `${b.node} ${b.peerName}` ? -1 : 1))
   const rows = sorted.map(({ node, peerName, peer, bgpStatus, bfdStatus, establishedSince }) => {
     const sinceMs = Date.parse(establishedSince)

@@ -1,4 +1,4 @@
-/** Columns as wide as their widest cell, two spaces between them. */
+/** Formats rows as left-aligned columns, two spaces apart. */
 export function table(rows: readonly (readonly string[])[]): string {
   const widths: number[] = []
   for (const row of rows) for (const [i, cell] of row.entries()) widths[i] = Math.max(widths[i] ?? 0, cell.length)
@@ -12,8 +12,8 @@ export function table(rows: readonly (readonly string[])[]): string {
     .join("\n")
 }
 
-/** A text cut into lines at blanks. Those after the first stand deeper, so that one sees where the next text begins. */
-export function filled(text: string, width: number, first: string, others: string): readonly string[] {
+/** Wraps text at `width` columns. `first` is the prefix of the first line, and `others` of the following lines. */
+export function wrapText(text: string, width: number, first: string, others: string): readonly string[] {
   const lines: string[] = []
   for (const word of text.split(/\s+/)) {
     const last = lines.at(-1)

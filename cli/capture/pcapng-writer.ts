@@ -1,5 +1,5 @@
 import type { CapturedFrame } from "../../actors/capture/messages.ts"
-import { interfaceDescription, packet, sectionHeader } from "../../protocols/pcapng/blocks.ts"
+import { interfaceDescription, encodePacketBlock, sectionHeader } from "../../protocols/pcapng/blocks.ts"
 
 /** Speakers truncate frames to this length. */
 const maxFrameBytes = 2048
@@ -21,7 +21,7 @@ export class PcapngWriter {
   /** Writes the frames in time order. */
   add(frames: readonly NodeFrame[]): void {
     for (const { node, interface: name, atMs, bytes } of frames.toSorted((a, b) => a.atMs - b.atMs))
-      this.#write(packet(this.#numberOf(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))
+      this.#write(encodePacketBlock(this.#numberOf(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))
   }
 
   #numberOf(name: string): number {

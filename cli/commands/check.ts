@@ -9,7 +9,7 @@ import type { MigrationFinding } from "../migrate/finding.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
-import { filled } from "../../admin/status/table.ts"
+import { wrapText } from "../../admin/status/table.ts"
 import { isStructured, printStructured } from "../output.ts"
 
 export interface CheckOptions extends ClusterOptions {
@@ -95,7 +95,7 @@ export function describeFindings(findings: readonly MigrationFinding[], width = 
           "",
           title,
           ...all.flatMap(({ what, text, command }) => [
-            ...filled(`${what}: ${text}`, width, "  ", "    "),
+            ...wrapText(`${what}: ${text}`, width, "  ", "    "),
             ...(command === undefined ? [] : [`      ${command}`]),
           ]),
         ]

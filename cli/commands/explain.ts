@@ -3,7 +3,7 @@ import { diagnose } from "../../diagnosis/judge.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
-import { type Gathered, knowledgeOf } from "../../admin/diagnose/knowledge.ts"
+import { type ClusterState, buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
@@ -73,8 +73,8 @@ async function explainOne(
 }
 
 /** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
-function problemWith(key: string, gathered: Pick<Gathered, "objects" | "home" | "loadBalancerClass" | "statuses">) {
-  const knowledge = knowledgeOf({ ...gathered, controller: "not-known", silent: new Map(), nowMs: Date.now() })
+function problemWith(key: string, gathered: Pick<ClusterState, "objects" | "home" | "loadBalancerClass" | "statuses">) {
+  const knowledge = buildDiagnosisIndex({ ...gathered, controller: "not-known", silent: new Map(), nowMs: Date.now() })
   const known = knowledge.about(key)
   const found = known && diagnose(known)
   return found?.state === "broken" ? found.line : undefined

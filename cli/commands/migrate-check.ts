@@ -11,7 +11,7 @@ import { installedIn } from "../migrate/installed.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
-import { filled } from "../../admin/status/table.ts"
+import { wrapText } from "../../admin/status/table.ts"
 import { isStructured, printStructured } from "../output.ts"
 
 export interface MigrateCheckOptions extends ClusterOptions {
@@ -77,7 +77,7 @@ export function describeMigration({ installed, findings, ready, next }: Migratio
     if (all.length === 0) continue
     lines.push("", titles[fate])
     for (const { what, text, command } of all) {
-      lines.push(...filled(`${what}: ${text}`, width, "  ", "    "))
+      lines.push(...wrapText(`${what}: ${text}`, width, "  ", "    "))
       if (command !== undefined) lines.push(`      ${command}`)
     }
   }

@@ -2,7 +2,7 @@ import type { ClusterFacts } from "../../admin/manifests/facts.ts"
 import { predictAnnouncements, compileActiveConfiguration } from "../../admin/planning/announcements.ts"
 import type { BGPPeerSpec } from "../../config/facts.ts"
 import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
-import type { Announced } from "../../diagnosis/known.ts"
+import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { type Fate, finding, type MigrationFinding } from "./finding.ts"
 import { type Installed, isOlderThan } from "./installed.ts"
@@ -56,7 +56,7 @@ function announcements(
   { facts, installed }: BehaviorInput,
   settings: Settings,
   ignoresLabel: boolean,
-): ReadonlyMap<string, Announced> {
+): ReadonlyMap<string, ServiceAnnouncers> {
   const configuration = compileActiveConfiguration(facts, installed.namespace)
   const nodes = new Map(
     [...facts.nodes].map(([name, node]) => {
@@ -77,7 +77,7 @@ function announcements(
 
 function behaviorChanges(
   input: BehaviorInput,
-  announcedBefore: ReadonlyMap<string, Announced>,
+  announcedBefore: ReadonlyMap<string, ServiceAnnouncers>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {
   const { installed, objects, facts, usesBuiltInBgp } = input

@@ -9,25 +9,27 @@ import { quoted } from "../../common/plain-text.ts"
 import type { Finding, ServiceCheck } from "../diagnosis.ts"
 import { statusConflict } from "../flapping.ts"
 import { misplacedResource } from "../misplaced.ts"
-import { failed, passed } from "../seen.ts"
-import type { Known } from "../known.ts"
+import { failed, passed } from "../checks.ts"
+import type { DiagnosisInput } from "../input.ts"
 import { addressesOf, list, unique, verb } from "../words.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
-export function checkAddress(known: Known): readonly ServiceCheck[] {
-  const { allocation } = known
-  const conflict = statusConflict(known)
+export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
+  const { allocation } = input
+  const conflict = statusConflict(input)
   if (conflict !== undefined) return [failed({}, conflict)]
-  const addresses = addressesOf(known)
+  const addresses = addressesOf(input)
   if (addresses.length > 0 || allocation.kind === "other-class")
-    return addresses.map((address) => checkOwner(known, address))
-  if (allocation.kind === "no-valid-pools") return [failed({}, noValidPools(known, allocation.faults))]
+    return addresses.map((address) => checkOwner(input, address))
+  if (allocation.kind === "no-valid-pools") return [failed({}, noValidPools(input, allocation.faults))]
   const { decision, because } = allocation.verdict
-  return [failed({}, decision.state === "assigned" ? notWritten(known, decision.ingress) : notGiven(known, because))]
+  return [
+    failed({}, decision.state === "assigned" ? notWritten(input, decision.ingress) : explainUnassigned(input, because)),
+  ]
 }
 
 /** A node's own address works for a Service only while that node announces it. */
-function checkOwner({ nodes, pool, announced, home }: Known, address: string): ServiceCheck {
+function checkOwner({ nodes, pool, announced, home }: DiagnosisInput, address: string): ServiceCheck {
   const owner = nodes
     .values()
     .find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].some((ip) => ip === address))?.name
@@ -49,7 +51,7 @@ function checkOwner({ nodes, pool, announced, home }: Known, address: string): S
 
 const effect = "has no address"
 
-function noValidPools({ home }: Known, faults: readonly string[]): Finding {
+function noValidPools({ home }: DiagnosisInput, faults: readonly string[]): Finding {
   return {
     cause: "pools-invalid",
     effect,
@@ -60,7 +62,7 @@ function noValidPools({ home }: Known, faults: readonly string[]): Finding {
   }
 }
 
-function notWritten({ home, controller }: Known, wanted: readonly string[]): Finding {
+function notWritten({ home, controller }: DiagnosisInput, wanted: readonly string[]): Finding {
   const measured = `${list(wanted)} is available but has not been assigned`
   if (controller === "does-not-run")
     return {
@@ -83,15 +85,15 @@ function notWritten({ home, controller }: Known, wanted: readonly string[]): Fin
   }
 }
 
-type Told = Omit<Finding, "effect" | "measured">
+type Explanation = Omit<Finding, "effect" | "measured">
 
-function notGiven(known: Known, reasons: readonly AllocationReason[]): Finding {
+function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationReason[]): Finding {
   const last = reasons.findLast(({ kind }) => kind !== "pool-passed-over")
-  const told = last === undefined ? undefined : toldBy(known, last, reasons)
+  const explanation = last === undefined ? undefined : explainReason(input, last, reasons)
   const passedOver = reasons.filter((reason) => reason.kind === "pool-passed-over")
-  const named = requestedPool(known.service) !== ""
+  const named = requestedPool(input.service) !== ""
   return {
-    ...(told ?? {
+    ...(explanation ?? {
       cause: "request-invalid",
       certainty: "probable",
       because: "the controller cannot process the Service",
@@ -103,12 +105,16 @@ function notGiven(known: Known, reasons: readonly AllocationReason[]): Finding {
   }
 }
 
-function toldBy(known: Known, last: AllocationReason, reasons: readonly AllocationReason[]): Told | undefined {
-  const { home, service } = known
+function explainReason(
+  input: DiagnosisInput,
+  last: AllocationReason,
+  reasons: readonly AllocationReason[],
+): Explanation | undefined {
+  const { home, service } = input
   switch (last.kind) {
     case "no-pools":
       return (
-        misplacedResource(known, ["IPAddressPool"]) ?? {
+        misplacedResource(input, ["IPAddressPool"]) ?? {
           cause: "no-pools",
           because: "there is no IPAddressPool",
           fix: [
@@ -135,10 +141,10 @@ function toldBy(known: Known, last: AllocationReason, reasons: readonly Allocati
     case "request-invalid":
     case "current-family-unknown":
     case "service-family-unknown":
-      return invalid(known)
+      return invalid(input)
     case "not-assigned":
-      return last.refusal.kind === "none-available" ? noneOf(known, reasons) : refused(known, last.refusal)
-    // These lead to one of the others, or to an address.
+      return last.refusal.kind === "none-available" ? explainNoPool(input, reasons) : refused(input, last.refusal)
+    // These reasons are never the last one of a failed allocation.
     case "not-a-load-balancer":
     case "family-changed":
     case "kept":
@@ -156,22 +162,22 @@ function toldBy(known: Known, last: AllocationReason, reasons: readonly Allocati
   }
 }
 
-const invalid = ({ service }: Known): Told => ({
+const invalid = ({ service }: DiagnosisInput): Explanation => ({
   cause: "request-invalid",
   because: "its address request is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
-/** It asks for something, and this stands against it. */
-function refused(known: Known, refusal: AllocationRefusal): Told {
-  const { home, service } = known
+/** Explains why a requested address or pool was refused. */
+function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation {
+  const { home, service } = input
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
     case "pool-exhausted":
-      return exhausted(known, [refusal])
+      return exhausted(input, [refusal])
     case "pool-unknown":
       return (
-        misplacedResource(known, ["IPAddressPool"], refusal.pool) ?? {
+        misplacedResource(input, ["IPAddressPool"], refusal.pool) ?? {
           cause: "pool-unknown",
           because: `the requested pool ${quoted(refusal.pool)} does not exist in namespace ${home}`,
           fix: [
@@ -250,15 +256,15 @@ function refused(known: Known, refusal: AllocationRefusal): Told {
     case "addresses-unreadable":
     case "addresses-same-family":
     case "addresses-count":
-      return invalid(known)
+      return invalid(input)
   }
 }
 
 /** Tells a pool that is full from one that never had addresses of a required family. */
 function exhausted(
-  { home, pools, service }: Known,
+  { home, pools, service }: DiagnosisInput,
   refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],
-): Told {
+): Explanation {
   const lacking = refusals.map(({ pool, wanted }) => {
     const blocks = pools.find(({ name }) => name === pool)?.blocks
     const families = wanted.filter((family) => blocks?.every((block) => block.family !== family))
@@ -285,14 +291,14 @@ function exhausted(
   }
 }
 
-/** It asks for nothing, and no pool gives it an address by itself. */
-function noneOf(known: Known, reasons: readonly AllocationReason[]): Told {
+/** Explains why no pool assigned an address automatically. */
+function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): Explanation {
   const skipped = reasons.filter((reason) => reason.kind === "pool-passed-over")
   const full = skipped.flatMap(({ because }) =>
     because !== "auto-assign-off" && because.kind === "pool-exhausted" ? [because] : [],
   )
-  if (full.length > 0) return exhausted(known, full)
-  const { home, service } = known
+  if (full.length > 0) return exhausted(input, full)
+  const { home, service } = input
   const manual = skipped.flatMap(({ pool, because }) => (because === "auto-assign-off" ? [pool] : []))
   if (manual.length > 0)
     return {

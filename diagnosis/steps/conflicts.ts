@@ -1,8 +1,8 @@
 import type { Finding } from "../diagnosis.ts"
 import { protocolOf } from "../first-line.ts"
-import type { Known } from "../known.ts"
-import type { ReplySeen } from "../observations.ts"
-import { seenBy } from "../seen.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ObservedReply } from "../observations.ts"
+import { getObservation } from "../checks.ts"
 import { interfacesOn } from "../subnets.ts"
 import { list, settingOf, unique } from "../words.ts"
 import type { Resolution } from "./unanswered.ts"
@@ -10,9 +10,13 @@ import type { Resolution } from "./unanswered.ts"
 type Conflict = Omit<Finding, "effect" | "measured">
 
 /** Finds a host other than the announcing node that answers ARP or NDP for the address. */
-export function addressConflict(known: Known, leader: string, resolutions: readonly Resolution[]): Finding | undefined {
-  const nodeOf = ({ mac, node }: ReplySeen) =>
-    [leader, ...known.speakers].find((name) => interfacesOn(known, name).some((link) => link.mac === mac)) ?? node
+export function addressConflict(
+  input: DiagnosisInput,
+  leader: string,
+  resolutions: readonly Resolution[],
+): Finding | undefined {
+  const nodeOf = ({ mac, node }: ObservedReply) =>
+    [leader, ...input.speakers].find((name) => interfacesOn(input, name).some((link) => link.mac === mac)) ?? node
   const replies = resolutions.flatMap(({ address, byBroadcast }) =>
     byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: nodeOf(reply) })),
   )
@@ -23,12 +27,12 @@ export function addressConflict(known: Known, leader: string, resolutions: reado
   return {
     effect: `is unreliable at ${address}`,
     measured: `${protocolOf(address)} replies come from ${list(senders)}`,
-    ...(node === undefined ? otherHost(known, address, mac) : otherNode(known, address, node, leader)),
+    ...(node === undefined ? otherHost(input, address, mac) : otherNode(input, address, node, leader)),
   }
 }
 
-function otherHost(known: Known, address: string, mac: string): Conflict {
-  const neighbours = known.speakers.flatMap((node) => seenBy(known, node, "interfaces")?.neighbours ?? [])
+function otherHost(input: DiagnosisInput, address: string, mac: string): Conflict {
+  const neighbours = input.speakers.flatMap((node) => getObservation(input, node, "interfaces")?.neighbours ?? [])
   const addresses = unique(neighbours.flatMap((one) => (one.mac === mac && one.address !== address ? one.address : [])))
   return {
     cause: "address-used-by-another-host",
@@ -43,8 +47,8 @@ function otherHost(known: Known, address: string, mac: string): Conflict {
   }
 }
 
-function otherNode(known: Known, address: string, other: string, leader: string): Conflict {
-  const interfaces = interfacesOn(known, other)
+function otherNode(input: DiagnosisInput, address: string, other: string, leader: string): Conflict {
+  const interfaces = interfacesOn(input, other)
   const isIpv4 = !address.includes(":")
   const answersAll = isIpv4 && interfaces.some(({ arpIgnore, canAnnounce }) => canAnnounce && arpIgnore === 0)
   const owner = interfaces.find((link) => link.serviceAddresses.includes(address) && (answersAll || link.canAnnounce))
@@ -62,7 +66,7 @@ function otherNode(known: Known, address: string, other: string, leader: string)
       ],
       see: [{ text: `On ${other}`, run: `ip address show to ${address}` }],
     }
-  if (known.gossipCuts.some((pair) => pair.includes(other) && pair.includes(leader)))
+  if (input.gossipCuts.some((pair) => pair.includes(other) && pair.includes(leader)))
     return {
       cause: "two-nodes-announce",
       because: `${other} and ${leader} both answer for the address, and gossip between them is cut`,
@@ -70,7 +74,7 @@ function otherNode(known: Known, address: string, other: string, leader: string)
         { text: "A firewall blocks TCP or UDP port 7946 between the nodes" },
         {
           text: "The speakers have different gossip keys",
-          run: `kubectl -n ${known.home} logs -l component=speaker --prefix`,
+          run: `kubectl -n ${input.home} logs -l component=speaker --prefix`,
         },
       ],
       fix: [],

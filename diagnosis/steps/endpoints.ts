@@ -1,30 +1,30 @@
 import type { Finding, ServiceCheck } from "../diagnosis.ts"
-import type { Known } from "../known.ts"
-import type { EndpointSeen } from "../observations.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ObservedEndpoint } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, notProbed, passed, seenBy, unknown } from "../seen.ts"
+import { failed, notProbed, passed, getObservation, unknown } from "../checks.ts"
 import { isSameFamily } from "../subnets.ts"
 import { addressesOf, list, plural, silentAt, unique, verb } from "../words.ts"
 
 /** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port. */
-export function checkEndpoints(known: Known, { announcers }: ProbePlan): readonly ServiceCheck[] {
-  const { ports, externalTrafficPolicy } = known.service
+export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan): readonly ServiceCheck[] {
+  const { ports, externalTrafficPolicy } = input.service
   if (!ports.some(({ protocol }) => protocol === "TCP"))
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
   return announcers.flatMap((node) => {
-    const seen = seenBy(known, node, "endpoints")
-    if (seen === undefined) return notProbed(known, node, "endpoints", { node })
+    const seen = getObservation(input, node, "endpoints")
+    if (seen === undefined) return notProbed(input, node, "endpoints", { node })
     const used = seen.endpoints.filter(
       (one) =>
         one.ready &&
         (externalTrafficPolicy !== "Local" || one.node === node) &&
-        addressesOf(known).some((address) => isSameFamily(address, one.address)),
+        addressesOf(input).some((address) => isSameFamily(address, one.address)),
     )
     const checks = [...Map.groupBy(used, ({ port }) => port)].map(([port, all]) => {
       const subject = { node, protocol: "TCP", port }
       return all.every(({ outcome }) => outcome === "accepted")
         ? passed(subject, `${all.length} of ${all.length} accept connections on port ${port}`)
-        : failed(subject, endpointFailure(known, node, port, all))
+        : failed(subject, endpointFailure(input, node, port, all))
     })
     if (seen.leftOut > 0)
       return [unknown({ node }, `${plural(seen.leftOut, "endpoint port")} exceeded the probe limit`), ...checks]
@@ -33,16 +33,16 @@ export function checkEndpoints(known: Known, { announcers }: ProbePlan): readonl
   })
 }
 
-function endpointFailure(known: Known, from: string, port: number, all: readonly EndpointSeen[]): Finding {
-  const { namespace } = known.service
+function endpointFailure(input: DiagnosisInput, from: string, port: number, all: readonly ObservedEndpoint[]): Finding {
+  const { namespace } = input.service
   const bad = all.filter(({ outcome }) => outcome !== "accepted")
   const names = unique(
-    bad.map(({ address, node }) => `${known.pods.get(address) ?? address}${node === undefined ? "" : ` (${node})`}`),
+    bad.map(({ address, node }) => `${input.pods.get(address) ?? address}${node === undefined ? "" : ` (${node})`}`),
   )
-  const pod = known.pods.get(bad[0]?.address ?? "") ?? "POD"
+  const pod = input.pods.get(bad[0]?.address ?? "") ?? "POD"
   const isPartial = bad.length < all.length
   const common = {
-    effect: isPartial ? `is unreliable at ${list(addressesOf(known))}` : silentAt(addressesOf(known)),
+    effect: isPartial ? `is unreliable at ${list(addressesOf(input))}` : silentAt(addressesOf(input)),
     measured: `${all.length - bad.length} of ${all.length} accept connections from ${from} on port ${port}`,
     fix: [],
   }
@@ -56,7 +56,7 @@ function endpointFailure(known: Known, from: string, port: number, all: readonly
     text: "The CNI or a firewall drops traffic between the nodes. Tunnels need UDP 4789 or 8472 (VXLAN), protocol 4 (IP-in-IP) or UDP 51820 (WireGuard). On both nodes",
     run: `tcpdump -ni any host ${bad[0]?.address ?? ""}`,
   }
-  const lost = nodes.filter((node) => known.lostMembers.get(from)?.includes(node))
+  const lost = nodes.filter((node) => input.lostMembers.get(from)?.includes(node))
   if (lost.length > 0 && bad.every(({ outcome }) => outcome !== "refused"))
     return {
       ...common,
@@ -66,8 +66,8 @@ function endpointFailure(known: Known, from: string, port: number, all: readonly
       why: ["Kubernetes still lists these endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
-  const acceptsLocally = ({ node = "", address }: EndpointSeen) =>
-    seenBy(known, node, "endpoints")?.endpoints.some(
+  const acceptsLocally = ({ node = "", address }: ObservedEndpoint) =>
+    getObservation(input, node, "endpoints")?.endpoints.some(
       (one) => one.address === address && one.port === port && one.outcome === "accepted",
     )
   if (bad.some(acceptsLocally))

@@ -2,48 +2,53 @@ import { reachable } from "../../decisions/service-conditions.ts"
 import { recentClients } from "../client.ts"
 import type { ServiceCheck } from "../diagnosis.ts"
 import { protocolOf } from "../first-line.ts"
-import type { Known } from "../known.ts"
+import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, notProbed, passed, seenBy, unknown, untestable } from "../seen.ts"
+import { failed, notProbed, passed, getObservation, unknown, untestable } from "../checks.ts"
 import { attachedTo, interfacesOn, subnetOf } from "../subnets.ts"
 import { addressesOf, list, unique, usesProtocol } from "../words.ts"
 import { addressConflict } from "./conflicts.ts"
-import { interfaceFault } from "./interfaces.ts"
-import { layer2Nobody } from "./nobody/layer2.ts"
+import { findInterfaceProblem } from "./interfaces.ts"
+import { explainNoLayer2 } from "./unannounced/layer2.ts"
 import { reportedLoss, type Resolution, unanswered } from "./unanswered.ts"
 
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
-export function checkFound(known: Known, { leader, resolvers }: ProbePlan): readonly ServiceCheck[] {
-  return addressesOf(known).flatMap((address) => {
+export function checkFound(input: DiagnosisInput, { leader, resolvers }: ProbePlan): readonly ServiceCheck[] {
+  return addressesOf(input).flatMap((address) => {
     const missing = resolvers
-      .filter((node) => seenBy(known, node, "answerers") === undefined)
-      .map((node) => notProbed(known, node, "answerers", { address }))
+      .filter((node) => getObservation(input, node, "answerers") === undefined)
+      .map((node) => notProbed(input, node, "answerers", { address }))
     const resolutions = resolvers.flatMap((node) =>
-      (seenBy(known, node, "answerers") ?? [])
+      (getObservation(input, node, "answerers") ?? [])
         .filter((one) => one.address === address)
         .map((one) => ({ ...one, node })),
     )
-    if (leader === undefined || !usesProtocol(known, address, "layer2"))
-      return [...missing, ...resolutions.flatMap((one) => checkBgpOnly(known, one))]
-    return [...missing, ...checkLayer2(known, leader, address, resolutions)]
+    if (leader === undefined || !usesProtocol(input, address, "layer2"))
+      return [...missing, ...resolutions.flatMap((one) => checkBgpOnly(input, one))]
+    return [...missing, ...checkLayer2(input, leader, address, resolutions)]
   })
 }
 
 const isAnswered = ({ byBroadcast }: Resolution): boolean => byBroadcast.replies.length > 0
 
-function checkLayer2(known: Known, node: string, address: string, all: readonly Resolution[]): readonly ServiceCheck[] {
+function checkLayer2(
+  input: DiagnosisInput,
+  node: string,
+  address: string,
+  all: readonly Resolution[],
+): readonly ServiceCheck[] {
   const subject = { address, node }
   const protocol = protocolOf(address)
-  if (seenBy(known, node, "interfaces") === undefined) return [notProbed(known, node, "interfaces", subject)]
-  const fault = interfaceFault(known, node, address) ?? addressConflict(known, node, all)
+  if (getObservation(input, node, "interfaces") === undefined) return [notProbed(input, node, "interfaces", subject)]
+  const fault = findInterfaceProblem(input, node, address) ?? addressConflict(input, node, all)
   if (fault !== undefined) return [failed(subject, fault)]
 
-  const hasSubnet = attachedTo(known, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
+  const hasSubnet = attachedTo(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
   const resolutions = all.filter(({ isInSubnet }) => isInSubnet === hasSubnet)
-  const subnetChecks = hasSubnet ? [] : checkForeignSubnet(known, node, address)
+  const subnetChecks = hasSubnet ? [] : checkForeignSubnet(input, node, address)
   if (resolutions.length === 0) {
     const check =
-      known.silentSpeakers.size > 0
+      input.silentSpeakers.size > 0
         ? unknown(subject, `no other speaker on the segment responded to test ${protocol}`)
         : untestable(
             subject,
@@ -58,15 +63,15 @@ function checkLayer2(known: Known, node: string, address: string, all: readonly 
     const answered = segment.filter(isAnswered)
     // A node that reaches neither the address nor the announcing node is cut off itself, if another node reaches both.
     const lost = segment.filter(
-      (one) => !isAnswered(one) && (answered.length === 0 || one.forLeadersOwnAddress?.replies.length),
+      (one) => !isAnswered(one) && (answered.length === 0 || one.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)
       return passed(
         subject,
         `${node} answers ${protocol} requests from ${list(unique(answered.map((one) => one.node)))}`,
       )
-    const isNeeded = hasSubnet || known.announced.layer2?.interfaces !== "all" || !resolutions.some(isAnswered)
-    if (isNeeded) return failed(subject, unanswered(known, node, address, lost))
+    const isNeeded = hasSubnet || input.announced.layer2?.interfaces !== "all" || !resolutions.some(isAnswered)
+    if (isNeeded) return failed(subject, unanswered(input, node, address, lost))
     return unknown(
       subject,
       `${node} does not answer ${protocol} on ${name}, which may be the segment of the clients (set spec.interfaces in the L2Advertisement)`,
@@ -76,11 +81,11 @@ function checkLayer2(known: Known, node: string, address: string, all: readonly 
 }
 
 /** An address outside the nodes' subnets works only if its subnet exists on the segment. A client's request proves that. */
-function checkForeignSubnet(known: Known, node: string, address: string): readonly ServiceCheck[] {
-  const { layer2, bgp } = known.announced
-  if (bgp.length > 0 || recentClients(known).some((one) => one.address === address)) return []
-  const message = `pool ${known.pool?.name ?? ""} is outside all subnets of the nodes, and no client or router has sent an ${protocolOf(address)} request for the address recently`
-  const isIntended = interfacesOn(known, node).some(
+function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceCheck[] {
+  const { layer2, bgp } = input.announced
+  if (bgp.length > 0 || recentClients(input).some((one) => one.address === address)) return []
+  const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes, and no client or router has sent an ${protocolOf(address)} request for the address recently`
+  const isIntended = interfacesOn(input, node).some(
     ({ name, addresses }) =>
       layer2?.interfaces !== "all" &&
       layer2?.interfaces.includes(name) &&
@@ -90,14 +95,14 @@ function checkForeignSubnet(known: Known, node: string, address: string): readon
 }
 
 /** Hosts in the subnet of an address resolve it directly and never use a BGP route. */
-function checkBgpOnly(known: Known, resolution: Resolution): readonly ServiceCheck[] {
+function checkBgpOnly(input: DiagnosisInput, resolution: Resolution): readonly ServiceCheck[] {
   const { address, node } = resolution
   const subnet = subnetOf(
     address,
-    attachedTo(known, node, address).flatMap(({ addresses }) => addresses),
+    attachedTo(input, node, address).flatMap(({ addresses }) => addresses),
   )?.text
-  if (subnet === undefined) return [notProbed(known, node, "interfaces", { address })]
-  if (known.client !== undefined && subnetOf(known.client, [subnet]) === undefined) return []
+  if (subnet === undefined) return [notProbed(input, node, "interfaces", { address })]
+  if (input.client !== undefined && subnetOf(input.client, [subnet]) === undefined) return []
   const protocol = protocolOf(address)
   const [reply] = resolution.byBroadcast.replies
   if (reply !== undefined)
@@ -107,7 +112,7 @@ function checkBgpOnly(known: Known, resolution: Resolution): readonly ServiceChe
         `${reply.node ?? reply.mac} answers ${protocol} for ${address}, which is announced by BGP only. It may be a proxy or an address conflict`,
       ),
     ]
-  const pool = known.pool?.name ?? ""
+  const pool = input.pool?.name ?? ""
   return [
     failed(
       { address },
@@ -122,18 +127,18 @@ function checkBgpOnly(known: Known, resolution: Resolution): readonly ServiceChe
           { text: "If all clients are behind the router, name one with --from" },
         ],
         // An L2Advertisement may exist and have no effect.
-        ...(known.pool?.l2Advertisements.length ? layer2Nobody(known, [...known.announced.verdicts.values()]) : {}),
+        ...(input.pool?.l2Advertisements.length ? explainNoLayer2(input, [...input.announced.verdicts.values()]) : {}),
       },
     ),
   ]
 }
 
 /** Reads the condition that speakers set when a standby node gets no ARP or NDP replies. Used when nothing was probed. */
-export function reportedBySpeakers(known: Known): readonly ServiceCheck[] {
-  const condition = known.service.conditions?.[reachable.type]
-  const node = known.announced.layer2?.node
+export function reportedBySpeakers(input: DiagnosisInput): readonly ServiceCheck[] {
+  const condition = input.service.conditions?.[reachable.type]
+  const node = input.announced.layer2?.node
   if (node === undefined || condition?.status !== reachable.status || condition.reason === "NoSession") return []
-  const addresses = addressesOf(known)
+  const addresses = addressesOf(input)
   const address = addresses.find((each) => condition.message.includes(` ${each}:`)) ?? addresses[0] ?? ""
-  return [failed({ address, node }, reportedLoss(known, node, address, condition.reason))]
+  return [failed({ address, node }, reportedLoss(input, node, address, condition.reason))]
 }

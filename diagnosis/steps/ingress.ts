@@ -1,35 +1,35 @@
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
-import type { Finding, ServiceCheck, Subject } from "../diagnosis.ts"
-import type { Known } from "../known.ts"
-import type { IngressSeen, ServicePort } from "../observations.ts"
+import type { Finding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { PortObservation, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, isInapplicable, notProbed, passed, seenBy, unknown, untestable } from "../seen.ts"
+import { failed, isInapplicable, notProbed, passed, getObservation, unknown, untestable } from "../checks.ts"
 import { attachedTo, interfacesOn, isSameFamily, subnetOf } from "../subnets.ts"
 import { addressesOf, list, portNames, silentAt, unique, usesProtocol } from "../words.ts"
 import { isFilteredOn } from "./return-path.ts"
 import { routerProbes } from "./routes.ts"
 
-type Probe = IngressSeen & { readonly from: string }
+type Probe = PortObservation & { readonly from: string }
 
 /** One way by which client traffic reaches one address: an announcing node, or a router. */
 interface Path {
   readonly kind: "layer2" | "next-hop" | "router"
-  readonly subject: Subject & { readonly address: string }
+  readonly subject: CheckSubject & { readonly address: string }
   /** The name of the node or of the BGPPeer. */
   readonly name: string
   readonly probes: readonly Probe[]
 }
 
 /** kube-proxy applies the source ranges of each IP family separately. */
-function isAllowed({ sourceRanges }: Known, source: string): boolean {
+function isAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
   const ranges = sourceRanges.filter((range) => isSameFamily(range, source))
   return ranges.length === 0 || subnetOf(source, ranges) !== undefined
 }
 
 /** Checks that `loadBalancerSourceRanges` admits the client that the user named. */
-export function checkSourceRanges(known: Known): readonly ServiceCheck[] {
-  const { client, sourceRanges, service } = known
-  if (client === undefined || isAllowed(known, client)) return []
+export function checkSourceRanges(input: DiagnosisInput): readonly ServiceCheck[] {
+  const { client, sourceRanges, service } = input
+  if (client === undefined || isAllowed(input, client)) return []
   return [
     failed(
       {},
@@ -47,12 +47,12 @@ export function checkSourceRanges(known: Known): readonly ServiceCheck[] {
 }
 
 /** Checks each port of each address on each announcing node and through each router. */
-export function checkIngress(known: Known, plan: ProbePlan): readonly ServiceCheck[] {
+export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const { leader, resolvers, nextHops } = plan
-  const checkPath = (path: Path) => known.service.ports.map((port) => checkPort(known, path, port))
+  const checkPath = (path: Path) => input.service.ports.map((port) => checkPort(input, path, port))
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
-    const question = kind === "layer2" ? "ingress" : "nextHop"
+    const probeName = kind === "layer2" ? "ingress" : "nextHop"
     if (probers.length === 0)
       return [
         untestable(
@@ -62,29 +62,31 @@ export function checkIngress(known: Known, plan: ProbePlan): readonly ServiceChe
         ),
       ]
     return probers.flatMap((from) => {
-      const probes = seenBy(known, from, question)?.filter((one) => one.address === address)
-      if (probes === undefined) return notProbed(known, from, question, subject)
+      const probes = getObservation(input, from, probeName)?.filter((one) => one.address === address)
+      if (probes === undefined) return notProbed(input, from, probeName, subject)
       return checkPath({ kind, subject, name: node, probes: probes.map((one) => ({ ...one, from })) })
     })
   }
-  const direct = addressesOf(known).flatMap((address) => {
+  const direct = addressesOf(input).flatMap((address) => {
     const hasResolved = (node: string) =>
-      seenBy(known, node, "answerers")?.some((one) => one.address === address && one.byBroadcast.replies.length > 0)
+      getObservation(input, node, "answerers")?.some(
+        (one) => one.address === address && one.byBroadcast.replies.length > 0,
+      )
     return [
-      ...(leader === undefined || !usesProtocol(known, address, "layer2")
+      ...(leader === undefined || !usesProtocol(input, address, "layer2")
         ? []
         : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
-      ...(usesProtocol(known, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) =>
+      ...(usesProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) =>
         checkNode(
           "next-hop",
           node,
           address,
-          prober === undefined || isInapplicable(known, prober, "nextHop") ? [] : [prober],
+          prober === undefined || isInapplicable(input, prober, "nextHop") ? [] : [prober],
         ),
       ),
     ]
   })
-  const routed = routerProbes(known, plan).flatMap(({ address, peer, probes }) =>
+  const routed = routerProbes(input, plan).flatMap(({ address, peer, probes }) =>
     checkPath({ kind: "router", subject: { address }, name: peer, probes }),
   )
   return [...direct, ...routed]
@@ -92,7 +94,7 @@ export function checkIngress(known: Known, plan: ProbePlan): readonly ServiceChe
 
 const placeOf = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
 
-function checkPort(known: Known, path: Path, { protocol, port }: ServicePort): ServiceCheck {
+function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceCheck {
   const subject = { ...path.subject, protocol, port }
   const [name, place] = [portNames([subject]), placeOf(path)]
   if (protocol !== "TCP" && protocol !== "UDP") return untestable(subject, name, `${protocol} is not probed`)
@@ -102,19 +104,19 @@ function checkPort(known: Known, path: Path, { protocol, port }: ServicePort): S
     untestable(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0) return because("the nodes have no address on the segment")
-  const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(known, source))
+  const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0) return because("loadBalancerSourceRanges excludes the nodes")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "came-back")
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
-  if (bad !== undefined) return failed(subject, portFailure(known, path, bad))
+  if (bad !== undefined) return failed(subject, portFailure(input, path, bad))
   if (protocol === "UDP") return untestable(subject, name, `${name} returned no error, so it is open or filtered`)
   if (probes.length > 0) return passed(subject, `${name} accepts connections ${place}`)
   return untestable(subject, `connections ${place}`, `${path.name} routed each probe back to its sender`)
 }
 
-function portFailure(known: Known, path: Path, probe: Probe): Finding {
+function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Finding {
   const { address, protocol, port, from, outcome, unreachable } = probe
-  const { namespace, name: service } = known.service
+  const { namespace, name: service } = input.service
   const [name, place] = [portNames([probe]), placeOf(path)]
   const isRejected = outcome === "refused" || outcome === "unreachable"
   const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
@@ -122,7 +124,7 @@ function portFailure(known: Known, path: Path, probe: Probe): Finding {
   const common = { effect: silentAt([address]), measured: `${symptom} (probed from ${from}${icmp})`, fix: [] }
   const slices = `kubectl -n ${namespace} get endpointslices -l kubernetes.io/service-name=${service}`
   if (
-    !known.backedPorts.some(
+    !input.backedPorts.some(
       (one) => one.protocol === protocol && one.port === port && one.isIpv6 === address.includes(":"),
     )
   )
@@ -137,7 +139,7 @@ function portFailure(known: Known, path: Path, probe: Probe): Finding {
         },
       ],
     }
-  const specific = path.kind === "layer2" ? segmentFault(known, path, probe) : undefined
+  const specific = path.kind === "layer2" ? findSegmentProblem(input, path, probe) : undefined
   if (specific !== undefined) return { ...common, ...specific }
   const node = path.subject.node ?? "the nodes"
   const firewall = { text: `A firewall on ${node} blocks the port`, run: "nft list ruleset; iptables-save -c" }
@@ -178,20 +180,20 @@ function portFailure(known: Known, path: Path, probe: Probe): Finding {
 }
 
 /** Finds a cause in how the announcing node is attached to the segment. */
-function segmentFault(
-  known: Known,
+function findSegmentProblem(
+  input: DiagnosisInput,
   { name: node, probes }: Path,
   probe: Probe,
 ): Omit<Finding, "effect" | "measured"> | undefined {
   const { address, mac, source = "" } = probe
-  const nameOf = (one: string) => interfacesOn(known, node).find((link) => link.mac === one)?.name ?? one
+  const nameOf = (one: string) => interfacesOn(input, node).find((link) => link.mac === one)?.name ?? one
   const working = unique(
     probes
       .filter((one) => one.port === probe.port && one.mac !== mac && one.outcome === "accepted")
       .map((one) => nameOf(one.mac)),
   )
   if (working.length > 0) {
-    const isFiltered = isFilteredOn(known, node, nameOf(mac), source)
+    const isFiltered = isFilteredOn(input, node, nameOf(mac), source)
     const problem = isFiltered ? `the reverse path filter (rp_filter=1) drops traffic on` : "connections fail on"
     return {
       cause: "several-interfaces-answer",
@@ -200,17 +202,17 @@ function segmentFault(
       fix: [
         {
           text: `Set interfaces: [${working.join(", ")}] in the L2Advertisement`,
-          run: `kubectl -n ${known.home} edit l2advertisements`,
+          run: `kubectl -n ${input.home} edit l2advertisements`,
         },
       ],
     }
   }
-  const isAttached = [node, probe.from].some((name) => attachedTo(known, name, address).length > 0)
+  const isAttached = [node, probe.from].some((name) => attachedTo(input, name, address).length > 0)
   if (isAttached || probes.some(({ outcome }) => outcome === "accepted")) return undefined
   return {
     cause: "pool-outside-node-subnets",
     certainty: "probable",
-    because: `pool ${known.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
+    because: `pool ${input.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
     candidates: [
       {
         text: `If the segment does carry this subnet, a firewall or kube-proxy on ${node} drops the traffic`,

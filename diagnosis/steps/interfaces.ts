@@ -1,23 +1,23 @@
 import { ipFromNumber } from "../../protocols/ip.ts"
 import { boundsOf } from "../../protocols/ip-range.ts"
 import type { Finding } from "../diagnosis.ts"
-import type { Known } from "../known.ts"
-import type { InterfaceSeen } from "../observations.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ObservedInterface } from "../observations.ts"
 import { attachedTo, interfacesOn, subnetOf } from "../subnets.ts"
 import { list, silentAt } from "../words.ts"
 
-type Fault = Omit<Finding, "effect" | "measured">
+type InterfaceProblem = Omit<Finding, "effect" | "measured">
 
 /** Finds a reason in the announcing node's own interfaces why clients cannot resolve the address. */
-export function interfaceFault(known: Known, node: string, address: string): Finding | undefined {
-  const fault = broadcastAddress(known, node, address) ?? unusableInterface(known, node, address)
-  return fault && { ...fault, effect: silentAt([address]), measured: fault.because }
+export function findInterfaceProblem(input: DiagnosisInput, node: string, address: string): Finding | undefined {
+  const found = broadcastAddress(input, node, address) ?? unusableInterface(input, node, address)
+  return found && { ...found, effect: silentAt([address]), measured: found.because }
 }
 
-function broadcastAddress(known: Known, node: string, address: string): Fault | undefined {
+function broadcastAddress(input: DiagnosisInput, node: string, address: string): InterfaceProblem | undefined {
   const subnet = subnetOf(
     address,
-    attachedTo(known, node, address).flatMap(({ addresses }) => addresses),
+    attachedTo(input, node, address).flatMap(({ addresses }) => addresses),
   )
   if (subnet?.family !== "ipv4" || subnet.length > 30 || ipFromNumber(boundsOf(subnet).last, "ipv4") !== address)
     return undefined
@@ -27,19 +27,19 @@ function broadcastAddress(known: Known, node: string, address: string): Fault | 
     fix: [
       {
         text: "Remove the address from the pool",
-        run: `kubectl -n ${known.home} edit ipaddresspool ${known.pool?.name ?? ""}`,
+        run: `kubectl -n ${input.home} edit ipaddresspool ${input.pool?.name ?? ""}`,
       },
     ],
   }
 }
 
-function unusableInterface(known: Known, node: string, address: string): Fault | undefined {
-  const names = known.announced.layer2?.interfaces ?? "all"
-  const canAnswer = ({ canAnnounce, restriction }: InterfaceSeen) =>
+function unusableInterface(input: DiagnosisInput, node: string, address: string): InterfaceProblem | undefined {
+  const names = input.announced.layer2?.interfaces ?? "all"
+  const canAnswer = ({ canAnnounce, restriction }: ObservedInterface) =>
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
-  const selected = interfacesOn(known, node).filter(({ name }) => names === "all" || names.includes(name))
-  if (names !== "all" && selected.length === 0) return missingInterface(known, node, names)
-  const attached = selected.filter((link) => attachedTo(known, node, address).includes(link))
+  const selected = interfacesOn(input, node).filter(({ name }) => names === "all" || names.includes(name))
+  if (names !== "all" && selected.length === 0) return missingInterface(input, node, names)
+  const attached = selected.filter((link) => attachedTo(input, node, address).includes(link))
   const needed = attached.length > 0 ? attached : selected
   const [link] = needed
   if (link === undefined || needed.some(canAnswer)) return undefined
@@ -62,7 +62,7 @@ function unusableInterface(known: Known, node: string, address: string): Fault |
       fix: [
         {
           text: `Name ${master} instead of ${name} in spec.interfaces`,
-          run: `kubectl -n ${known.home} edit l2advertisements`,
+          run: `kubectl -n ${input.home} edit l2advertisements`,
         },
       ],
       see,
@@ -81,7 +81,11 @@ function unusableInterface(known: Known, node: string, address: string): Fault |
   }
 }
 
-export const missingInterface = ({ home }: Known, node: string, names: readonly string[]): Fault => ({
+export const missingInterface = (
+  { home }: DiagnosisInput,
+  node: string,
+  names: readonly string[],
+): InterfaceProblem => ({
   cause: "interface-missing",
   because: `the elected node ${node} has no usable interface ${list(names)}`,
   why: ["The interface does not exist, or the speaker's configuration excludes it."],

@@ -1,32 +1,32 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { type Client, clientOf } from "../client.ts"
 import type { Finding, ServiceCheck } from "../diagnosis.ts"
-import type { Known } from "../known.ts"
-import type { ArrivingSeen, ReturnPathSeen, SourceSeen } from "../observations.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, isInapplicable, notProbed, passed, seenBy, unknown, untestable } from "../seen.ts"
+import { failed, isInapplicable, notProbed, passed, getObservation, unknown, untestable } from "../checks.ts"
 import { attachedTo, isSameFamily, subnetOf } from "../subnets.ts"
 import { addressesOf, list, settingOf } from "../words.ts"
 
 const outsidePath = "the path from outside clients"
 
 /** Checks that each announcing node accepts the client's packets and has a route back. The kernel reports this for IPv4 only. */
-export function checkReturnPath(known: Known, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
-  const client = clientOf(known)
-  if (known.client !== undefined && !addressesOf(known).some((address) => isSameFamily(address, known.client ?? "")))
-    return [unknown({}, `the Service has no address in the IP family of ${known.client}`)]
+export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
+  const client = clientOf(input)
+  if (input.client !== undefined && !addressesOf(input).some((address) => isSameFamily(address, input.client ?? "")))
+    return [unknown({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
-    if (isInapplicable(known, node, "returnPath") || client?.address.includes(":")) return []
-    const seen = seenBy(known, node, "returnPath")
-    if (seen === undefined) return notProbed(known, node, "returnPath", { node })
+    if (isInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
+    const seen = getObservation(input, node, "returnPath")
+    if (seen === undefined) return notProbed(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
-    const missing = needed.find((question) => seenBy(known, node, question) === undefined)
-    if (missing !== undefined) return notProbed(known, node, missing, { node })
-    const links = ingressLinks(known, node, seen)
+    const missing = needed.find((probeName) => getObservation(input, node, probeName) === undefined)
+    if (missing !== undefined) return notProbed(input, node, missing, { node })
+    const links = ingressLinks(input, node, seen)
     if (links.length === 0) return []
     return [
-      ...(client === undefined ? [] : [checkClient(known, node, links, client)]),
-      ...(known.client === undefined ? checkRoutedClients(known, node, links, seen) : []),
+      ...(client === undefined ? [] : [checkClient(input, node, links, client)]),
+      ...(input.client === undefined ? checkRoutedClients(input, node, links, seen) : []),
     ]
   })
   const message =
@@ -35,13 +35,17 @@ export function checkReturnPath(known: Known, { announcers, leader }: ProbePlan)
 }
 
 /** Selects the interfaces on which the Service's traffic arrives: those in its subnet, and those towards its routers. */
-function ingressLinks(known: Known, node: string, { arriving }: ReturnPathSeen): readonly ArrivingSeen[] {
-  const { layer2, bgp } = known.announced
+function ingressLinks(
+  input: DiagnosisInput,
+  node: string,
+  { arriving }: ReturnPathObservation,
+): readonly IngressInterface[] {
+  const { layer2, bgp } = input.announced
   const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
-  const routed = (seenBy(known, node, "routers") ?? []).flatMap((one) =>
+  const routed = (getObservation(input, node, "routers") ?? []).flatMap((one) =>
     peers.includes(one.peer) ? one.interface : [],
   )
-  const attached = addressesOf(known).flatMap((address) => attachedTo(known, node, address).map(({ name }) => name))
+  const attached = addressesOf(input).flatMap((address) => attachedTo(input, node, address).map(({ name }) => name))
   const isAnnouncedOn = (name: string) =>
     layer2?.node === node &&
     (layer2.interfaces === "all" || layer2.interfaces.includes(name)) &&
@@ -49,31 +53,31 @@ function ingressLinks(known: Known, node: string, { arriving }: ReturnPathSeen):
   return arriving.filter((link) => routed.includes(link.interface) || isAnnouncedOn(link.interface))
 }
 
-const routeTo = ({ sources }: ArrivingSeen, client: string): SourceSeen | undefined =>
+const routeTo = ({ sources }: IngressInterface, client: string): SourceRoute | undefined =>
   sources.find(({ prefix }) => subnetOf(client, [prefix]) !== undefined)
 
 /** Returns true if a strict reverse path filter on that interface drops packets from `source`. */
-export const isFilteredOn = (known: Known, node: string, name: string, source: string): boolean =>
-  (seenBy(known, node, "returnPath")?.arriving ?? []).some(
+export const isFilteredOn = (input: DiagnosisInput, node: string, name: string, source: string): boolean =>
+  (getObservation(input, node, "returnPath")?.arriving ?? []).some(
     (link) => link.interface === name && link.rpFilter === 1 && routeTo(link, source)?.accepted === false,
   )
 
 function checkClient(
-  known: Known,
+  input: DiagnosisInput,
   node: string,
-  links: readonly ArrivingSeen[],
+  links: readonly IngressInterface[],
   { address, origin }: Client,
 ): ServiceCheck {
   if (links.some(({ sourcesLeftOut }) => sourcesLeftOut > 0))
     return untestable({ node }, "the return path (too many routes)", `${node} has too many routes to check`)
   const routes = links.flatMap((link) => {
     const route = routeTo(link, address)
-    return route?.backBy === undefined ? [] : [{ link, route }]
+    return route?.returnInterface === undefined ? [] : [{ link, route }]
   })
   const working = routes.find(({ route }) => route.accepted)
   if (working !== undefined)
-    return passed({ node }, `${node} reaches ${address}${origin} through ${working.route.backBy}`)
-  const effect = `does not answer ${address} at ${list(addressesOf(known))}`
+    return passed({ node }, `${node} reaches ${address}${origin} through ${working.route.returnInterface}`)
+  const effect = `does not answer ${address} at ${list(addressesOf(input))}`
   const strict = routes.find(({ link }) => link.rpFilter === 1)
   if (strict !== undefined)
     return failed({ node }, { ...reversePathFilter(node, strict.link, strict.route, address), effect })
@@ -92,10 +96,10 @@ function checkClient(
 
 /** Without a named client, a filtered network behind a router matters only if the kernel has dropped packets. */
 function checkRoutedClients(
-  known: Known,
+  input: DiagnosisInput,
   node: string,
-  links: readonly ArrivingSeen[],
-  seen: ReturnPathSeen,
+  links: readonly IngressInterface[],
+  seen: ReturnPathObservation,
 ): readonly ServiceCheck[] {
   const link = links.find(({ rpFilter }) => rpFilter === 1)
   const route = link?.sources.find(
@@ -112,14 +116,14 @@ function checkRoutedClients(
         `${finding.because} from ${route.prefix}. Name a client with --from to see whether it is affected`,
       ),
     ]
-  const effect = `probably does not answer some clients at ${list(addressesOf(known))}`
+  const effect = `probably does not answer some clients at ${list(addressesOf(input))}`
   return [failed({ node }, { ...finding, effect, certainty: "probable" })]
 }
 
 function reversePathFilter(
   node: string,
-  { interface: name }: ArrivingSeen,
-  route: SourceSeen,
+  { interface: name }: IngressInterface,
+  route: SourceRoute,
   source: string,
 ): Omit<Finding, "effect"> {
   // A default route serves more than these clients, so it must stay.
@@ -127,7 +131,7 @@ function reversePathFilter(
   return {
     cause: "reverse-path-filter",
     because: `the reverse path filter on ${name} of ${node} drops client traffic`,
-    measured: `packets from ${source} arrive on ${name} of ${node} (rp_filter=1), but the return route uses ${route.backBy}`,
+    measured: `packets from ${source} arrive on ${name} of ${node} (rp_filter=1), but the return route uses ${route.returnInterface}`,
     fix: [
       {
         text: "Route the replies through the same interface, on each node",

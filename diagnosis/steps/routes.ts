@@ -1,28 +1,30 @@
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
 import type { Finding, ServiceCheck } from "../diagnosis.ts"
-import type { Known } from "../known.ts"
-import type { RouterSeen } from "../observations.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { RouterObservation } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, isInapplicable, notProbed, passed, seenBy, untestable } from "../seen.ts"
+import { failed, isInapplicable, notProbed, passed, getObservation, untestable } from "../checks.ts"
 import { addressesOf, silentAt, unique, usesProtocol } from "../words.ts"
 
 /** The probes of one address that went through one router. */
 export interface RouterProbes {
   readonly address: string
   readonly peer: string
-  readonly probes: readonly (RouterSeen & { readonly from: string })[]
+  readonly probes: readonly (RouterObservation & { readonly from: string })[]
 }
 
-const probersOf = ({ questions }: ProbePlan): readonly string[] =>
-  [...questions].flatMap(([node, names]) => (names.includes("routers") ? node : []))
+const probersOf = ({ probeNames }: ProbePlan): readonly string[] =>
+  [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
 /** Groups the router probes by address and by each peer that should have a route to it. */
-export function routerProbes(known: Known, plan: ProbePlan): readonly RouterProbes[] {
-  const { sessions = [], announced } = known
+export function routerProbes(input: DiagnosisInput, plan: ProbePlan): readonly RouterProbes[] {
+  const { sessions = [], announced } = input
   const isDown = (node: string, peer: string) =>
     sessions.some((one) => one.node === node && one.peer === peer && one.state !== "established")
   const peers = unique(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
-  const all = probersOf(plan).flatMap((from) => (seenBy(known, from, "routers") ?? []).map((one) => ({ ...one, from })))
+  const all = probersOf(plan).flatMap((from) =>
+    (getObservation(input, from, "routers") ?? []).map((one) => ({ ...one, from })),
+  )
   // Each family may have its own routers. If no session has the family, the probes show that the route is missing.
   function peersFor(address: string): readonly string[] {
     const family = address.includes(":") ? "ipv6" : "ipv4"
@@ -31,8 +33,8 @@ export function routerProbes(known: Known, plan: ProbePlan): readonly RouterProb
     )
     return able.length > 0 ? able : peers
   }
-  return addressesOf(known).flatMap((address) =>
-    (usesProtocol(known, address, "bgp") ? peersFor(address) : []).map((peer) => ({
+  return addressesOf(input).flatMap((address) =>
+    (usesProtocol(input, address, "bgp") ? peersFor(address) : []).map((peer) => ({
       address,
       peer,
       probes: all.filter((one) => one.address === address && one.peer === peer),
@@ -41,11 +43,11 @@ export function routerProbes(known: Known, plan: ProbePlan): readonly RouterProb
 }
 
 /** Checks that each router has a route to each address. An established session does not prove that. */
-export function checkRoutes(known: Known, plan: ProbePlan): readonly ServiceCheck[] {
+export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const missing = probersOf(plan)
-    .filter((node) => seenBy(known, node, "routers") === undefined && !isInapplicable(known, node, "routers"))
-    .map((node) => notProbed(known, node, "routers", {}))
-  const checks = routerProbes(known, plan).map(({ address, peer, probes }) => {
+    .filter((node) => getObservation(input, node, "routers") === undefined && !isInapplicable(input, node, "routers"))
+    .map((node) => notProbed(input, node, "routers", {}))
+  const checks = routerProbes(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "came-back"))
       return passed({ address }, `${peer} forwards packets for ${address}`)
     const filtered: readonly string[] = [icmpReasons.portClosed, icmpReasons.prohibited]
@@ -57,7 +59,7 @@ export function checkRoutes(known: Known, plan: ProbePlan): readonly ServiceChec
   return [...missing, ...checks]
 }
 
-function noRoute({ address, peer, router, unreachable }: RouterSeen): Finding {
+function noRoute({ address, peer, router, unreachable }: RouterObservation): Finding {
   const isCertain = unreachable?.by === router && unreachable.why === icmpReasons.noRoute
   return {
     cause: "router-has-no-route",

@@ -1,21 +1,21 @@
 import { elapsed } from "../../common/elapsed.ts"
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
 import type { Advice, Finding } from "../diagnosis.ts"
-import type { Known, KnownSession } from "../known.ts"
-import { seenBy } from "../seen.ts"
-import { byLastTry, byNotification, type ErrorCause, type SessionCause, withoutSession } from "../session-error.ts"
+import type { DiagnosisInput, NodeSession } from "../input.ts"
+import { getObservation } from "../checks.ts"
+import { byLastAttempt, byNotification, type ErrorCause, type SessionCause, withoutSession } from "../session-error.ts"
 import { addressesOf, plural, silentAt } from "../words.ts"
 
 type SessionFinding = SessionCause & Partial<Pick<Finding, "why" | "candidates" | "fix" | "see">>
 
 /** Explains why none of the BGP sessions for the Service's routes is established, by the example of the first. */
-export function sessionsDown(known: Known, first: KnownSession): Finding {
-  const { sessions = [], nowMs, home, announced } = known
-  const probed = seenBy(known, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)
+export function sessionsDown(input: DiagnosisInput, first: NodeSession): Finding {
+  const { sessions = [], nowMs, home, announced } = input
+  const probed = getObservation(input, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)
   const session = { ...first, ...probed }
   const { node, peer, lostMs, lastError } = session
   const edit = `kubectl -n ${home} edit bgppeer ${peer}`
-  const reported = byNotification(first) ?? byLastTry(first)
+  const reported = byNotification(first) ?? byLastAttempt(first)
   const finding: SessionFinding = (reported.cause === "bgp-session-down" ? byAttempts(session, edit) : undefined) ?? {
     ...reported,
     ...adviceFor(edit)[reported.cause],
@@ -25,7 +25,7 @@ export function sessionsDown(known: Known, first: KnownSession): Finding {
     fix: [],
     see: [{ run: `troupe status bgp ${peer}` }],
     ...finding,
-    effect: announced.layer2 === undefined ? silentAt(addressesOf(known)) : "is announced by layer 2 only",
+    effect: announced.layer2 === undefined ? silentAt(addressesOf(input)) : "is announced by layer 2 only",
     measured: `0 of ${plural(sessions.length, "BGP session")} established${since}`,
     because: withoutSession(session, finding),
     why: [
@@ -37,10 +37,10 @@ export function sessionsDown(known: Known, first: KnownSession): Finding {
 }
 
 /** Builds the finding from the Service's condition, for a user who may not read the state of BGP sessions. */
-export const saidBySpeakers = (known: Known, line: string): Finding => ({
+export const explainCondition = (input: DiagnosisInput, line: string): Finding => ({
   cause: "bgp-session-down",
   certainty: "probable",
-  effect: silentAt(addressesOf(known)),
+  effect: silentAt(addressesOf(input)),
   because: line.slice(line.indexOf(": ") + 2),
   measured: "the speakers report that no BGP session is established",
   fix: [{ text: "Show the sessions", run: "troupe status bgp" }],
@@ -48,7 +48,7 @@ export const saidBySpeakers = (known: Known, line: string): Finding => ({
 
 const soonMs = 180_000
 
-function passwordChange({ node, peer, passwordChangedMs, lostMs }: KnownSession, nowMs: number): readonly string[] {
+function passwordChange({ node, peer, passwordChangedMs, lostMs }: NodeSession, nowMs: number): readonly string[] {
   if (passwordChangedMs === undefined) return []
   const beforeMs = lostMs === undefined ? Number.NaN : lostMs - passwordChangedMs
   const then = beforeMs >= 0 && beforeMs < soonMs ? ", and then the session was lost" : ""
@@ -87,11 +87,11 @@ const adviceFor = (run: string): Record<ErrorCause, Pick<SessionFinding, "candid
 })
 
 /** Interprets the unsigned test connections to the peer. */
-function byAttempts(session: KnownSession, edit: string): SessionFinding | undefined {
+function byAttempts(session: NodeSession, edit: string): SessionFinding | undefined {
   const { node, attempts, port = 179, address, vrf, authentication = "none" } = session
   if (attempts === undefined) return undefined
   const [plain, other, closed] = [attempts.unsigned, attempts.fromOtherAddress, attempts.toClosedPort].map((attempt) =>
-    "seen" in attempt ? attempt.seen.outcome : attempt.couldNotLook.reason,
+    "seen" in attempt ? attempt.seen.outcome : attempt.error.reason,
   )
   const icmp = "seen" in attempts.unsigned ? attempts.unsigned.seen.unreachable : undefined
   const hasPassword = authentication !== "none"
@@ -124,7 +124,7 @@ function byAttempts(session: KnownSession, edit: string): SessionFinding | undef
       : probably("bgp-no-route-to-router", "probably because a gateway has no route to the router", why, wrongAddress)
   }
   if (plain === "refused")
-    return { ...byLastTry({ port, lastError: "refused" }), ...adviceFor(edit)["bgp-port-closed"] }
+    return { ...byLastAttempt({ port, lastError: "refused" }), ...adviceFor(edit)["bgp-port-closed"] }
   if (plain === "accepted" && hasPassword)
     return probably(
       "bgp-password-unexpected",

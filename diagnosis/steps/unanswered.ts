@@ -1,25 +1,30 @@
 import type { Advice, Finding } from "../diagnosis.ts"
 import { notAnswering, protocolOf, repliesLost, requestsLost } from "../first-line.ts"
-import type { Known } from "../known.ts"
-import type { AnswerersSeen } from "../observations.ts"
-import { seenBy } from "../seen.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ResolutionObservation } from "../observations.ts"
+import { getObservation } from "../checks.ts"
 import { attachedTo } from "../subnets.ts"
 import { list, plural, silentAt, unique } from "../words.ts"
 
 /** One node's attempt to resolve one address on one interface. */
-export type Resolution = AnswerersSeen & { readonly node: string }
+export type Resolution = ResolutionObservation & { readonly node: string }
 
 type Loss = Omit<Finding, "measured">
 
 /** Finds out why the announcing node did not answer these attempts. */
-export function unanswered(known: Known, leader: string, address: string, attempts: readonly Resolution[]): Finding {
+export function unanswered(
+  input: DiagnosisInput,
+  leader: string,
+  address: string,
+  attempts: readonly Resolution[],
+): Finding {
   const [protocol, effect] = [protocolOf(address), silentAt([address])]
   const nodes = list(unique(attempts.map(({ node }) => node)))
   const links = list(unique(attempts.map((one) => one.interface)))
   const measured = `${nodes} got no ${protocol} reply on ${links}`
-  const misconfigured = wrongSegment(known, leader, address, attempts)
+  const misconfigured = wrongSegment(input, leader, address, attempts)
   if (misconfigured !== undefined) return { ...misconfigured, effect, measured }
-  if (attempts.every(({ toLeaderAlone }) => toLeaderAlone?.replies.length)) {
+  if (attempts.every(({ byUnicast }) => byUnicast?.replies.length)) {
     const kind = protocol === "ARP" ? "broadcast" : "multicast"
     return {
       cause: "arp-broadcasts-lost",
@@ -36,11 +41,11 @@ export function unanswered(known: Known, leader: string, address: string, attemp
       see: [capture(leader, address)],
     }
   }
-  const counts = seenBy(known, leader, "requestsHeard")?.find((one) => one.address === address)
+  const counts = getObservation(input, leader, "requestsHeard")?.find((one) => one.address === address)
   const probes = counts?.probes.filter(({ mac }) => attempts.some(({ ownMac }) => ownMac === mac)) ?? []
   const received = probes.reduce((sum, one) => sum + one.byBroadcast + one.toThisNodeAlone, 0)
   const replied = probes.reduce((sum, one) => sum + one.repliesSent, 0)
-  if (!attempts.some(({ forLeadersOwnAddress }) => forLeadersOwnAddress?.replies.length))
+  if (!attempts.some(({ forNodeAddress }) => forNodeAddress?.replies.length))
     return {
       cause: "segment-split",
       certainty: "probable",
@@ -57,23 +62,23 @@ export function unanswered(known: Known, leader: string, address: string, attemp
       see: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
     }
   const why = [`${leader} does answer ${protocol} for its own address.`]
-  if (counts === undefined) return { ...losses(known, leader, address).NoReply, measured, why }
+  if (counts === undefined) return { ...losses(input, leader, address).NoReply, measured, why }
   return {
-    ...losses(known, leader, address)[received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"],
+    ...losses(input, leader, address)[received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"],
     measured: `${leader} received ${plural(received, "request")} and sent ${plural(replied, "reply", "replies")}, and ${measured}`,
     why,
   }
 }
 
 function wrongSegment(
-  known: Known,
+  input: DiagnosisInput,
   leader: string,
   address: string,
   attempts: readonly Resolution[],
 ): Omit<Loss, "effect"> | undefined {
-  const names = known.announced.layer2?.interfaces ?? "all"
-  const attached = attachedTo(known, leader, address).map(({ name }) => name)
-  const run = `kubectl -n ${known.home} edit l2advertisements`
+  const names = input.announced.layer2?.interfaces ?? "all"
+  const attached = attachedTo(input, leader, address).map(({ name }) => name)
+  const run = `kubectl -n ${input.home} edit l2advertisements`
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
@@ -90,8 +95,8 @@ function wrongSegment(
 }
 
 /** Turns the reason of the Service's Reachable condition into a finding. No probe has confirmed it. */
-export function reportedLoss(known: Known, leader: string, address: string, reason: string): Finding {
-  const all = losses(known, leader, address)
+export function reportedLoss(input: DiagnosisInput, leader: string, address: string, reason: string): Finding {
+  const all = losses(input, leader, address)
   const loss = Object.entries(all).find(([name]) => name === reason)?.[1] ?? all.NoReply
   return { ...loss, certainty: "probable", measured: `a standby node reports that it gets no reply from ${leader}` }
 }
@@ -102,7 +107,7 @@ const capture = (node: string, address: string): Advice => ({
 })
 
 /** The places where an exchange can fail, by the reason of the Reachable condition. */
-function losses({ home }: Known, leader: string, address: string) {
+function losses({ home }: DiagnosisInput, leader: string, address: string) {
   const protocol = protocolOf(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }
   const antiSpoofing = {

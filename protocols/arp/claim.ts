@@ -10,15 +10,12 @@ export type ArpClaimError =
   | Truncated
   | { readonly kind: "ether-type"; readonly got: number }
   | { readonly kind: "operation"; readonly got: number }
-  /** A request that asks; only one for the sender's own address says something. */
+  /** An ordinary request, which claims no address. */
   | { readonly kind: "not-gratuitous" }
   /** RFC 5227 §2.1.1: the sender has no address yet. */
   | { readonly kind: "probe" }
 
-/**
- * Whose MAC an ARP packet says an address has: any reply, and the requests that announce (RFC 5227 §2.3: sender and
- * target address are the same). Total.
- */
+/** Decodes an ARP reply or ARP Announcement (RFC 5227 §2.3) into the sender's address and MAC. Never throws. */
 export function decodeArpClaim(bytes: Uint8Array): Result<Claim, ArpClaimError> {
   const frame = decodeFrame(bytes)
   if (!frame.ok) return frame
@@ -31,25 +28,25 @@ export function decodeArpClaim(bytes: Uint8Array): Result<Claim, ArpClaimError> 
     if (senderIp !== targetIp) return err({ kind: "not-gratuitous" })
   } else if (operation !== operations.reply) return err({ kind: "operation", got: operation })
   if (senderIp === "0.0.0.0") return err({ kind: "probe" })
-  // One that answers an announcement of ours has the same address twice as well, and comes to us alone.
+  // A reply to an announcement also has equal sender and target addresses, but it is unicast.
   return ok({ ip: senderIp, mac: senderMac, gratuitous: senderIp === targetIp && isGroupMac(destination) })
 }
 
 /**
- * Asks who has the address: everybody, or one MAC alone (RFC 1122 §2.3.2.1 calls that a unicast poll). Without an
- * address of our own the sender is 0.0.0.0, so that no neighbour takes note of us.
+ * Encodes an ARP request: broadcast, or unicast to `to` (RFC 1122 §2.3.2.1). Without `senderIp` it is an ARP Probe,
+ * which updates no caches.
  */
-export function arpRequestFrame(ask: {
+export function arpRequestFrame(request: {
   readonly mac: Uint8Array
   readonly senderIp: Ip | undefined
   readonly target: Ip
   readonly to: Uint8Array | undefined
 }): Uint8Array {
-  return arpFrame(ask.to ?? broadcastMac, ask.mac, {
+  return arpFrame(request.to ?? broadcastMac, request.mac, {
     operation: operations.request,
-    senderMac: ask.mac,
-    senderIp: ask.senderIp ?? ("0.0.0.0" as Ip),
-    targetMac: ask.to ?? new Uint8Array(6),
-    targetIp: ask.target,
+    senderMac: request.mac,
+    senderIp: request.senderIp ?? ("0.0.0.0" as Ip),
+    targetMac: request.to ?? new Uint8Array(6),
+    targetIp: request.target,
   })
 }

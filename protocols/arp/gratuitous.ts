@@ -3,9 +3,8 @@ import type { Ip } from "../ip.ts"
 import { arpFrame, operations } from "./packet.ts"
 
 /**
- * RFC 5227 §3: an announcement is a broadcast request whose sender and target address are both the address. Some hosts
- * take note of replies only, so a broadcast reply follows. The target hardware address is the broadcast address, as
- * MetalLB has it; receivers ignore it.
+ * Encodes gratuitous ARP as a broadcast request (RFC 5227 §3) and a broadcast reply, because some hosts learn only from
+ * replies. As in MetalLB, the target hardware address is the broadcast address.
  */
 export function gratuitousFrames(mac: Uint8Array, ip: Ip): readonly [Uint8Array, Uint8Array] {
   const frame = (operation: number) =>

@@ -22,10 +22,7 @@ export type ArpError =
   | { readonly kind: "protocol-type"; readonly got: number }
   | { readonly kind: "address-lengths"; readonly hardware: number; readonly protocol: number }
 
-/**
- * RFC 826, the payload of a frame with EtherType 0x0806. Total: any bytes give a packet or a reason. Bytes after the
- * packet are padding. The MAC addresses are views into `payload`.
- */
+/** Decodes an ARP packet (RFC 826) and ignores padding. The MAC addresses are views into `payload`. Never throws. */
 export function decodeArp(payload: Uint8Array): Result<ArpPacket, ArpError> {
   if (payload.length < packetLength) return err({ kind: "truncated", need: packetLength, got: payload.length })
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength)
@@ -46,7 +43,7 @@ export function decodeArp(payload: Uint8Array): Result<ArpPacket, ArpError> {
 
 const fixedPart = [0, ethernetHardware, etherTypes.ipv4 >> 8, etherTypes.ipv4 & 0xff, 6, 4]
 
-/** 28 bytes. Both IP addresses are IPv4. Byte by byte: a DataView would move so small an array out of V8's heap. */
+/** Encodes a 28-byte ARP packet. Avoids DataView, which would move the small array out of V8's heap. */
 export function encodeArp(packet: ArpPacket): Uint8Array {
   const bytes = new Uint8Array(packetLength)
   bytes.set(fixedPart, 0)
@@ -59,15 +56,15 @@ export function encodeArp(packet: ArpPacket): Uint8Array {
   return bytes
 }
 
-/** The whole frame, padded. */
+/** Encodes an ARP packet in a padded Ethernet frame. */
 export const arpFrame = (destination: Uint8Array, source: Uint8Array, packet: ArpPacket): Uint8Array =>
   encodeFrame({ destination, source, etherType: etherTypes.arp, payload: encodeArp(packet) })
 
-/** Of four bytes the text is always an address; as `ipFromBytes` has it, without a view for each. */
+/** Like `ipFromBytes`, without allocating a view. */
 const ipv4At = (bytes: Uint8Array, at: number): Ip =>
   `${bytes[at]}.${bytes[at + 1]}.${bytes[at + 2]}.${bytes[at + 3]}` as Ip
 
-/** Digit by digit: this runs for every answer, and big integers cost more than all the rest of it. */
+/** Parses the digits directly. This runs for every reply, and BigInt conversion would dominate its cost. */
 function writeIpv4(bytes: Uint8Array, at: number, ip: Ip): void {
   let offset = at
   let octet = 0

@@ -1,20 +1,20 @@
-import { type Answers, refusal } from "../ethernet/answers.ts"
+import { type ResponderTable, findDropReason } from "../ethernet/answers.ts"
 import { decodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
 import { broadcastMac, isGroupMac, sameBytes } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
 import { type ArpError, arpFrame, decodeArp, operations } from "./packet.ts"
 
-/** One case per rule, in the order in which they are asked. */
+/** The reasons for not replying to an ARP frame. */
 export type ArpDrop =
   | { readonly reason: "malformed"; readonly error: ArpError | Truncated }
   | { readonly reason: "ether-type"; readonly got: number }
   /** Not a request: a reply, or an operation that is not ours to answer. */
   | { readonly reason: "arp-reply"; readonly operation: number }
-  /** Our own frame, come back; or somebody else's, in our name. */
+  /** The source is this interface's MAC: a looped or spoofed frame. */
   | { readonly reason: "own-frame" }
-  /** A sender that is a group or nobody: the answer would go to all. */
+  /** The sender MAC is multicast or zero, so a reply would be flooded. */
   | { readonly reason: "group-sender"; readonly senderMac: Uint8Array }
-  /** Neither for everybody nor for us: seen because somebody put the interface into promiscuous mode. */
+  /** Addressed to another host, and received in promiscuous mode. */
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
   /** No service on this node has the address. */
   | { readonly reason: "announce-ip"; readonly target: Ip }
@@ -28,19 +28,18 @@ export type ArpVerdict =
       readonly senderIp: Ip
       /** A view into the request. */
       readonly senderMac: Uint8Array
-      /** Ready to be sent; owns its bytes. */
+      /** The encoded reply. It shares no memory with the request. */
       readonly frame: Uint8Array
     }
   | ({ readonly decision: "drop" } & ArpDrop)
 
-const nobody = new Uint8Array(6)
+const zeroMac = new Uint8Array(6)
 
 /**
- * RFC 826, "Packet Reception", for an interface with that MAC: the answer goes to the sender's hardware address and
- * carries the MAC of the interface on which the request came in. Probes (sender 0.0.0.0, RFC 5227 §2.1.1) and other
- * hosts' announcements of an address of ours are requests like any other.
+ * Decides whether the interface with this MAC replies to an ARP frame, and builds the reply (RFC 826, "Packet
+ * Reception"). ARP Probes and Announcements (RFC 5227) are treated like other requests. Never throws.
  */
-export function respond(request: Uint8Array, mac: Uint8Array, answers: Answers): ArpVerdict {
+export function respond(request: Uint8Array, mac: Uint8Array, answers: ResponderTable): ArpVerdict {
   const frame = decodeFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
@@ -53,10 +52,10 @@ export function respond(request: Uint8Array, mac: Uint8Array, answers: Answers):
     return { decision: "drop", reason: "ethernet-destination", destination }
   }
   if (sameBytes(source, mac) || sameBytes(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
-  if (isGroupMac(senderMac) || sameBytes(senderMac, nobody)) {
+  if (isGroupMac(senderMac) || sameBytes(senderMac, zeroMac)) {
     return { decision: "drop", reason: "group-sender", senderMac }
   }
-  const refused = refusal(answers, target)
+  const refused = findDropReason(answers, target)
   if (refused !== undefined) return { decision: "drop", reason: refused, target }
   const reply = {
     operation: operations.reply,

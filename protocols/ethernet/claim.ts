@@ -1,10 +1,10 @@
 import type { Ip } from "../ip.ts"
 
-/** What an ARP packet or a Neighbour Advertisement says: this address has that MAC. */
+/** An IP-to-MAC binding from an ARP packet or a Neighbor Advertisement. */
 export interface Claim {
   readonly ip: Ip
   /** A view into the frame. */
   readonly mac: Uint8Array
-  /** Said without having been asked. */
+  /** True if the packet was unsolicited. */
   readonly gratuitous: boolean
 }

@@ -16,9 +16,13 @@ export interface Frame {
   readonly payload: Uint8Array
 }
 
+/** A decoding error for input that is too short. Lengths are in bytes. */
 export type Truncated = { readonly kind: "truncated"; readonly need: number; readonly got: number }
 
-/** Total. A VLAN tag shows as EtherType 0x8100: the kernel takes it off before we see the frame of a VLAN interface. */
+/**
+ * Decodes an Ethernet II header. Never throws. VLAN tags are not parsed, because the kernel strips them on VLAN
+ * interfaces.
+ */
 export function decodeFrame(bytes: Uint8Array): Result<Frame, Truncated> {
   if (bytes.length < headerLength) return err({ kind: "truncated", need: headerLength, got: bytes.length })
   return ok({
@@ -29,7 +33,7 @@ export function decodeFrame(bytes: Uint8Array): Result<Frame, Truncated> {
   })
 }
 
-/** Pads to the Ethernet minimum. Both addresses are six bytes. */
+/** Encodes an Ethernet II frame, padded to the minimum length. Both addresses are six bytes. */
 export function encodeFrame({ destination, source, etherType, payload }: Frame): Uint8Array {
   const bytes = new Uint8Array(Math.max(minimumFrameLength, headerLength + payload.length))
   bytes.set(destination, 0)

@@ -4,22 +4,22 @@ import { icmpv6Checksum } from "./checksum.ts"
 import { allNodes, groupMac } from "./groups.ts"
 import { headerLengthIpv6, messageTypes, nextHeaderIcmpv6, options } from "./iana.ts"
 
-/** RFC 4861 §4.4, with the Target Link-Layer Address option. We are never a router for the address. */
-export interface Advertisement {
+/** A Neighbor Advertisement with the Target Link-Layer Address option (RFC 4861 §4.4). The Router flag is never set. */
+export interface NeighborAdvertisement {
   readonly source: Ip
   readonly destination: Ip
   readonly target: Ip
   readonly targetMac: Uint8Array
-  /** It answers a solicitation; never for a multicast destination. */
+  /** The Solicited flag. It must be false for a multicast destination. */
   readonly solicited: boolean
-  /** Replaces the MAC a neighbour already has. */
+  /** The Override flag, which replaces existing cache entries. */
   readonly override: boolean
 }
 
 const messageLength = 32
 
-/** The IPv6 packet, 72 bytes. All addresses are IPv6. */
-export function encodeAdvertisement(advertisement: Advertisement): Uint8Array {
+/** Encodes a Neighbor Advertisement as a 72-byte IPv6 packet. */
+export function encodeAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
   const { source, destination, target, targetMac, solicited, override } = advertisement
   const packet = new Uint8Array(headerLengthIpv6 + messageLength)
   const view = new DataView(packet.buffer)
@@ -41,8 +41,8 @@ export function encodeAdvertisement(advertisement: Advertisement): Uint8Array {
   return packet
 }
 
-/** The whole frame. */
-export const advertisementFrame = (destination: Uint8Array, advertisement: Advertisement): Uint8Array =>
+/** Encodes a Neighbor Advertisement in an Ethernet frame. */
+export const advertisementFrame = (destination: Uint8Array, advertisement: NeighborAdvertisement): Uint8Array =>
   encodeFrame({
     destination,
     source: advertisement.targetMac,
@@ -50,7 +50,7 @@ export const advertisementFrame = (destination: Uint8Array, advertisement: Adver
     payload: encodeAdvertisement(advertisement),
   })
 
-/** RFC 4861 §7.2.6: to all nodes, so that whoever has an old MAC for the address takes this one. */
+/** Encodes an unsolicited Neighbor Advertisement to all nodes, which updates their caches (RFC 4861 §7.2.6). */
 export const unsolicitedFrame = (mac: Uint8Array, ip: Ip): Uint8Array =>
   advertisementFrame(groupMac(allNodes), {
     source: ip,

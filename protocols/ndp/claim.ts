@@ -11,13 +11,12 @@ export type NdpClaimError =
   | SolicitationError
   | Truncated
   | { readonly kind: "ether-type"; readonly got: number }
-  /** RFC 4861 §7.1.2: what goes to a group answers nobody. */
+  /** RFC 4861 §7.1.2: a multicast advertisement must not have the Solicited flag. */
   | { readonly kind: "solicited-multicast" }
 
 /**
- * Whose MAC a Neighbour Advertisement says an address has. All of RFC 4861 §7.1.2 is checked. Without the Target
- * Link-Layer Address option, which an answer to a unicast solicitation may leave out, the frame's sender stands for it.
- * Total.
+ * Decodes and validates a Neighbor Advertisement into target address and MAC (RFC 4861 §7.1.2). Without the Target
+ * Link-Layer Address option, the frame's source is used. Never throws.
  */
 export function decodeAdvertisementClaim(bytes: Uint8Array): Result<Claim, NdpClaimError> {
   const frame = decodeFrame(bytes)
@@ -44,48 +43,47 @@ export function decodeAdvertisementClaim(bytes: Uint8Array): Result<Claim, NdpCl
 }
 
 /**
- * RFC 4861 §4.3: asks who has the address, in its solicited-node group, or one MAC alone as neighbour unreachability
- * detection does (§7.3.3). `senderIp` is an IPv6 address of the interface, or `::` for duplicate address detection
- * (RFC 4862 §5.4.2).
+ * Encodes a Neighbor Solicitation (RFC 4861 §4.3) to the solicited-node group, or unicast to `to` (§7.3.3). `senderIp`
+ * is `::` for duplicate address detection (RFC 4862 §5.4.2).
  */
-export function solicitationFrame(ask: {
+export function solicitationFrame(request: {
   readonly mac: Uint8Array
   readonly senderIp: Ip
   readonly target: Ip
   readonly to: Uint8Array | undefined
-  /** Six bytes that mean something to whoever knows them; all others pass over them (RFC 3971 §5.3.2). */
+  /** A six-byte Nonce option (RFC 3971 §5.3.2). Other hosts ignore it. */
   readonly nonce?: Uint8Array
 }): Uint8Array {
-  const group = solicitedNodeGroup(ask.target)
+  const group = solicitedNodeGroup(request.target)
   // RFC 4861 §4.3 forbids the source link-layer address option with an unspecified source.
-  const nonceOffset = fixedLength + (ask.senderIp === "::" ? 0 : 8)
-  const messageLength = nonceOffset + (ask.nonce === undefined ? 0 : 8)
+  const nonceOffset = fixedLength + (request.senderIp === "::" ? 0 : 8)
+  const messageLength = nonceOffset + (request.nonce === undefined ? 0 : 8)
   const packet = new Uint8Array(headerLengthIpv6 + messageLength)
   const view = new DataView(packet.buffer)
   view.setUint8(0, 6 << 4)
   view.setUint16(4, messageLength)
   view.setUint8(6, nextHeaderIcmpv6)
   view.setUint8(7, 255)
-  const [from, to] = [ipToBytes(ask.senderIp), ipToBytes(ask.to === undefined ? group : ask.target)]
+  const [from, to] = [ipToBytes(request.senderIp), ipToBytes(request.to === undefined ? group : request.target)]
   packet.set(from, 8)
   packet.set(to, 24)
   const message = packet.subarray(headerLengthIpv6)
   message[0] = messageTypes.neighbourSolicitation
-  message.set(ipToBytes(ask.target), 8)
+  message.set(ipToBytes(request.target), 8)
   if (nonceOffset > fixedLength) {
     message[fixedLength] = options.sourceLinkLayerAddress
     message[fixedLength + 1] = 1
-    message.set(ask.mac, fixedLength + 2)
+    message.set(request.mac, fixedLength + 2)
   }
-  if (ask.nonce !== undefined) {
+  if (request.nonce !== undefined) {
     message[nonceOffset] = options.nonce
     message[nonceOffset + 1] = 1
-    message.set(ask.nonce, nonceOffset + 2)
+    message.set(request.nonce, nonceOffset + 2)
   }
   view.setUint16(headerLengthIpv6 + 2, icmpv6Checksum(from, to, message))
   return encodeFrame({
-    destination: ask.to ?? groupMac(group),
-    source: ask.mac,
+    destination: request.to ?? groupMac(group),
+    source: request.mac,
     etherType: etherTypes.ipv6,
     payload: packet,
   })

@@ -1,20 +1,20 @@
-import { type Answers, refusal } from "../ethernet/answers.ts"
+import { type ResponderTable, findDropReason } from "../ethernet/answers.ts"
 import { decodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
 import { isGroupMac, sameBytes } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
 import { advertisementFrame, unsolicitedFrame } from "./advertisement.ts"
 import { decodeSolicitation, type Solicitation, type SolicitationError } from "./solicitation.ts"
 
-/** One case per rule, in the order in which they are asked. */
+/** The reasons for not replying to a Neighbor Solicitation. */
 export type NdpDrop =
   | { readonly reason: "malformed"; readonly error: SolicitationError | Truncated }
   | { readonly reason: "ether-type"; readonly got: number }
-  /** Our own frame, come back. */
+  /** The source is this interface's MAC. */
   | { readonly reason: "own-frame" }
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
   /** RFC 4861 §4.3 wants the option in every multicast solicitation from an address. */
   | { readonly reason: "no-source-ll"; readonly source: Ip }
-  /** A sender that is a group: the answer would go to all. */
+  /** The sender MAC is multicast, so a reply would be flooded. */
   | { readonly reason: "group-sender"; readonly senderMac: Uint8Array }
   | { readonly reason: "announce-ip"; readonly target: Ip }
   | { readonly reason: "not-match-interface"; readonly target: Ip }
@@ -26,17 +26,17 @@ export type NdpVerdict =
       readonly senderIp: Ip
       /** A view into the solicitation. */
       readonly senderMac: Uint8Array
-      /** Ready to be sent; owns its bytes. */
+      /** The encoded reply. It shares no memory with the request. */
       readonly frame: Uint8Array
     }
   | ({ readonly decision: "drop" } & NdpDrop)
 
 /**
- * RFC 4861 §7.2.3 and §7.2.4, for an interface with that MAC. Duplicate address detection is answered too (§7.2.4: to
- * all nodes), so that nobody else takes an address of ours. The source is the service address itself: the unicast
- * probes of neighbour unreachability detection (§7.3.3) then see the same peer as before.
+ * Decides whether the interface with this MAC replies to a Neighbor Solicitation, and builds the reply (RFC 4861
+ * §7.2.3, §7.2.4). Duplicate address detection is answered too. The source is the Service address, so that Neighbor
+ * Unreachability Detection always sees the same peer. Never throws.
  */
-export function respond(request: Uint8Array, mac: Uint8Array, answers: Answers): NdpVerdict {
+export function respond(request: Uint8Array, mac: Uint8Array, answers: ResponderTable): NdpVerdict {
   const frame = decodeFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
@@ -55,7 +55,7 @@ export function respond(request: Uint8Array, mac: Uint8Array, answers: Answers):
   const senderMac = sourceLinkLayer ?? source
   if (isGroupMac(senderMac)) return { decision: "drop", reason: "group-sender", senderMac }
   if (sameBytes(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
-  const refused = refusal(answers, target)
+  const refused = findDropReason(answers, target)
   if (refused !== undefined) return { decision: "drop", reason: refused, target }
   return { decision: "reply", target, senderIp, senderMac, frame: answerFrame(solicitation, senderMac, mac) }
 }

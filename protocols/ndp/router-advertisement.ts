@@ -1,10 +1,9 @@
 import { messageTypes } from "./iana.ts"
 
 /**
- * RFC 4861 §4.2: the ICMPv6 message, 16 bytes. It says that we are there, and offers nothing: with a router lifetime of 0 no
- * host takes us for its default router (§6.2.3), and hop limit, times and prefixes are left open. Our MAC is left out on
- * purpose, as §4.2 allows: a router that knows it has no reason to ask for it, and then we would not learn its own. The
- * checksum is 0: the kernel computes that of a raw ICMPv6 socket (RFC 3542 §3.1), which alone knows the source address.
+ * Encodes a 16-byte Router Advertisement with lifetime 0, so that no host uses this node as a default router (RFC 4861
+ * §4.2, §6.2.3). The link-layer address is omitted, so the router must solicit it and thereby reveals its own. The
+ * kernel fills in the checksum (RFC 3542 §3.1).
  */
 export function encodeRouterAdvertisement(): Uint8Array {
   const message = new Uint8Array(16)

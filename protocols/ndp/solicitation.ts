@@ -5,12 +5,12 @@ import { icmpv6Checksum } from "./checksum.ts"
 import { solicitedNodeGroup } from "./groups.ts"
 import { headerLengthIpv6, messageTypes, nextHeaderIcmpv6, options } from "./iana.ts"
 
-/** RFC 4861 §4.3. `source` is `::` when the sender asks whether it may take the address (RFC 4862 §5.4.2). */
+/** A Neighbor Solicitation (RFC 4861 §4.3). `source` is `::` for duplicate address detection (RFC 4862 §5.4.2). */
 export interface Solicitation {
   readonly source: Ip
   readonly destination: Ip
   readonly target: Ip
-  /** The sender's MAC as it gave it; a view into the packet. */
+  /** The Source Link-Layer Address option, as a view into the packet. */
   readonly sourceLinkLayer: Uint8Array | undefined
 }
 
@@ -25,18 +25,15 @@ export type SolicitationError =
   | { readonly kind: "option-length"; readonly at: number; readonly got: number }
   | { readonly kind: "multicast-target"; readonly target: Ip }
   | { readonly kind: "multicast-source"; readonly source: Ip }
-  /** An IPv4 address in IPv6 form never stands on a wire. */
+  /** IPv4-mapped addresses are invalid on the wire. */
   | { readonly kind: "ipv4-mapped"; readonly address: Ip }
   | { readonly kind: "unspecified-source"; readonly rule: "destination" | "source-link-layer" }
 
-/** Of both a solicitation and an advertisement: up to the options. */
+/** The length in bytes of a solicitation or advertisement without options. */
 export const fixedLength = 24
 const unspecified = "::" as Ip
 
-/**
- * An IPv6 packet, from its version field on, that carries a Neighbour Solicitation. All of RFC 4861 §7.1.1 is checked.
- * Total: any bytes give a solicitation or a reason.
- */
+/** Decodes and validates an IPv6 packet with a Neighbor Solicitation (RFC 4861 §7.1.1). Never throws. */
 export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, SolicitationError> {
   const body = icmpv6Body(packet)
   if (!body.ok) return body
@@ -49,7 +46,7 @@ export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, Sol
   if (icmpv6Checksum(source, destination, message) !== 0) return err({ kind: "checksum" })
   const option = linkLayerOption(message.subarray(fixedLength), options.sourceLinkLayerAddress)
   if (!option.ok) return option
-  return checked({
+  return validate({
     source: ipAt(source),
     destination: ipAt(destination),
     target: ipAt(message.subarray(8, fixedLength)),
@@ -57,7 +54,7 @@ export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, Sol
   })
 }
 
-/** RFC 4861 §7.1.1: no router touched it (hop limit 255), and the length is what the IP header says. */
+/** Returns the ICMPv6 message of an IPv6 packet. The hop limit must be 255 (RFC 4861 §7.1.1). */
 export function icmpv6Body(packet: Uint8Array): Result<Uint8Array, SolicitationError> {
   if (packet.length < headerLengthIpv6) return err({ kind: "truncated", need: headerLengthIpv6, got: packet.length })
   const view = new DataView(packet.buffer, packet.byteOffset, packet.byteLength)
@@ -76,7 +73,7 @@ export function icmpv6Body(packet: Uint8Array): Result<Uint8Array, SolicitationE
 export const carriesNonce = (frame: Uint8Array): boolean =>
   frame[headerLength + headerLengthIpv6 + fixedLength + 8] === options.nonce
 
-/** RFC 4861 §4.6: lengths in units of eight bytes, none of them zero. Options of another type are passed over. */
+/** Returns the MAC in the first option of this type, if any. Fails for an invalid option length (RFC 4861 §4.6). */
 export function linkLayerOption(bytes: Uint8Array, type: number): Result<Uint8Array | undefined, SolicitationError> {
   let found: Uint8Array | undefined
   for (let at = 0; at < bytes.length; ) {
@@ -88,7 +85,7 @@ export function linkLayerOption(bytes: Uint8Array, type: number): Result<Uint8Ar
   return ok(found)
 }
 
-function checked(solicitation: Solicitation): Result<Solicitation, SolicitationError> {
+function validate(solicitation: Solicitation): Result<Solicitation, SolicitationError> {
   const { source, destination, target, sourceLinkLayer } = solicitation
   for (const address of [source, destination, target]) {
     if (familyOf(address) === "ipv4") return err({ kind: "ipv4-mapped", address })

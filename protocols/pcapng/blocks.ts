@@ -20,6 +20,7 @@ function blockOf(type: number, bodyLength: number, fill: (view: DataView, bytes:
   return bytes
 }
 
+/** Encodes the Section Header Block that starts a file. */
 export const sectionHeader = (): Uint8Array =>
   blockOf(block.section, 16, (view) => {
     view.setUint32(0, 0x1a2b3c4d, true)
@@ -28,12 +29,12 @@ export const sectionHeader = (): Uint8Array =>
     view.setBigInt64(8, -1n, true)
   })
 
-/** The first has the number 0, the next 1, and so on. */
-export function interfaceDescription(name: string, longestFrame: number): Uint8Array {
+/** Encodes an Interface Description Block. Interfaces are numbered from 0 in the order of their blocks. */
+export function interfaceDescription(name: string, snapLength: number): Uint8Array {
   const text = new TextEncoder().encode(name)
   return blockOf(block.interface, 8 + 4 + padded(text.length) + 4, (view, bytes) => {
     view.setUint16(0, ethernet, true)
-    view.setUint32(4, longestFrame, true)
+    view.setUint32(4, snapLength, true)
     view.setUint16(8, option.name, true)
     view.setUint16(10, text.length, true)
     bytes.set(text, 12)
@@ -41,8 +42,8 @@ export function interfaceDescription(name: string, longestFrame: number): Uint8A
   })
 }
 
-/** `atMs`: Unix milliseconds, with fractions. */
-export const packet = (interfaceNumber: number, atMs: number, frame: Uint8Array): Uint8Array =>
+/** Encodes an Enhanced Packet Block. `atMs` is in Unix milliseconds, with fractions. */
+export const encodePacketBlock = (interfaceNumber: number, atMs: number, frame: Uint8Array): Uint8Array =>
   blockOf(block.packet, 20 + frame.length, (view, bytes) => {
     const microseconds = BigInt(Math.round(atMs * 1000))
     view.setUint32(0, interfaceNumber, true)

@@ -1,22 +1,23 @@
 import { decodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
 import { type Ip, ipFromBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { flagBits, protocolNumbers, type Segment, tcpHeaderLength } from "./packet.ts"
+import { flagBits, protocolNumbers, type TcpSegment, tcpHeaderLength } from "./packet.ts"
 
-/** Between whom a packet went. */
-export type Flow = Pick<Segment, "source" | "destination" | "sourcePort" | "destinationPort">
+/** The addresses and ports of a packet. */
+export type Flow = Pick<TcpSegment, "source" | "destination" | "sourcePort" | "destinationPort">
 
-export type Answer =
+/** A response to a port probe. */
+export type ProbeResponse =
   | {
       readonly kind: "segment"
-      readonly segment: Segment
-      /** Whose frame brought it; a view into the frame. */
+      readonly segment: TcpSegment
+      /** The source MAC, as a view into the frame. */
       readonly mac: Uint8Array
     }
   /** ICMP: a packet did not arrive. */
   | { readonly kind: "undelivered"; readonly by: Ip; readonly why: string; readonly flow: Flow; readonly isUdp?: true }
 
-export type AnswerError =
+export type ProbeResponseError =
   | Truncated
   | { readonly kind: "ether-type"; readonly got: number }
   | { readonly kind: "ip-version"; readonly got: number }
@@ -33,8 +34,8 @@ interface Packet {
   readonly payload: Uint8Array
 }
 
-/** Total: any bytes give an answer or a reason. */
-export function decodeAnswer(bytes: Uint8Array): Result<Answer, AnswerError> {
+/** Decodes a frame with a TCP segment, or with an ICMP error about a TCP or UDP packet. Never throws. */
+export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, ProbeResponseError> {
   const frame = decodeFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source: mac, payload } = frame.value
@@ -64,7 +65,7 @@ export function decodeAnswer(bytes: Uint8Array): Result<Answer, AnswerError> {
   return ok({ kind: "segment", segment, mac })
 }
 
-function decodePacket(bytes: Uint8Array): Result<Packet, AnswerError> {
+function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
   const version = (bytes[0] ?? 0) >> 4
   if (version === 6) {
     if (bytes.length < 40) return err({ kind: "truncated", need: 40, got: bytes.length })
@@ -95,7 +96,7 @@ const reasonsIpv4: Reasons = {
   3: {
     0: icmpReasons.noRoute,
     1: "the host does not answer",
-    2: "the host does not speak TCP",
+    2: "protocol unreachable",
     3: icmpReasons.portClosed,
     9: icmpReasons.prohibited,
     10: icmpReasons.prohibited,
@@ -115,19 +116,19 @@ const reasonsIpv6: Reasons = {
   3: { other: "the packet went in a circle" },
 }
 
-/** RFC 792, RFC 4443 §3: eight bytes, then the beginning of the packet that did not arrive. */
-function decodeIcmp({ source: by, payload }: Packet, reasons: Reasons): Result<Answer, AnswerError> {
+/** Decodes an ICMP error: an 8-byte header, then the start of the original packet (RFC 792, RFC 4443 §3). */
+function decodeIcmp({ source: by, payload }: Packet, reasons: Reasons): Result<ProbeResponse, ProbeResponseError> {
   if (payload.length < 8) return err({ kind: "truncated", need: 8, got: payload.length })
   const [type = 0, code = 0] = payload
   const known = reasons[type]
   if (known === undefined) return err({ kind: "icmp-type", got: type })
-  const about = decodePacket(payload.subarray(8))
-  if (!about.ok) return about
-  const { source, destination, protocol, payload: begun } = about.value
+  const original = decodePacket(payload.subarray(8))
+  if (!original.ok) return original
+  const { source, destination, protocol, payload: transportHeader } = original.value
   const isUdp = protocol === protocolNumbers.udp
   if (protocol !== protocolNumbers.tcp && !isUdp) return err({ kind: "protocol", got: protocol })
-  if (begun.length < 4) return err({ kind: "truncated", need: 4, got: begun.length })
-  const view = new DataView(begun.buffer, begun.byteOffset, begun.byteLength)
+  if (transportHeader.length < 4) return err({ kind: "truncated", need: 4, got: transportHeader.length })
+  const view = new DataView(transportHeader.buffer, transportHeader.byteOffset, transportHeader.byteLength)
   const flow = { source, destination, sourcePort: view.getUint16(0), destinationPort: view.getUint16(2) }
   return ok({ kind: "undelivered", by, why: known[code] ?? known.other, flow, ...(isUdp && { isUdp }) })
 }

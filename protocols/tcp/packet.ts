@@ -2,10 +2,10 @@ import { internetChecksum } from "../checksum.ts"
 import { encodeFrame, etherTypes } from "../ethernet/frame.ts"
 import { familyOf, type Ip, ipToBytes } from "../ip.ts"
 
-/** RFC 9293 §3.1, without options and data. */
-export interface Segment {
+/** A TCP segment without options and data (RFC 9293 §3.1). */
+export interface TcpSegment {
   readonly source: Ip
-  /** Of the same family. */
+  /** Must have the same family as `source`. */
   readonly destination: Ip
   readonly sourcePort: number
   readonly destinationPort: number
@@ -19,32 +19,32 @@ export interface Segment {
 export const flagBits = { syn: 2, rst: 4, ack: 16 } as const
 export const protocolNumbers = { icmp: 1, tcp: 6, udp: 17, icmpv6: 58 } as const
 export const tcpHeaderLength = 20
-/** RFC 5082 §3: so that a router with TTL security takes it as well. */
+/** Routers with TTL security accept only this value (RFC 5082 §3). */
 const hopLimit = 255
 const window = 64_240
 
-/** The whole frame. Both MACs are six bytes. */
-export function segmentFrame(to: Uint8Array, from: Uint8Array, segment: Segment): Uint8Array {
+/** Encodes a TCP segment in an Ethernet frame. Both MACs are six bytes. */
+export function segmentFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment): Uint8Array {
   return ipFrame(to, from, segment, "tcp")
 }
 
 /** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
-export function emptyDatagramFrame(to: Uint8Array, from: Uint8Array, flow: Segment): Uint8Array {
+export function emptyDatagramFrame(to: Uint8Array, from: Uint8Array, flow: TcpSegment): Uint8Array {
   return ipFrame(to, from, flow, "udp")
 }
 
-function ipFrame(to: Uint8Array, from: Uint8Array, segment: Segment, protocol: "tcp" | "udp"): Uint8Array {
-  const six = familyOf(segment.source) === "ipv6"
+function ipFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment, protocol: "tcp" | "udp"): Uint8Array {
+  const isIpv6 = familyOf(segment.source) === "ipv6"
   const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
   const content = (protocol === "tcp" ? encodeTcp : encodeUdp)(segment, source, destination)
-  const header = (six ? headerIpv6 : headerIpv4)(source, destination, content.length, protocolNumbers[protocol])
+  const header = (isIpv6 ? headerIpv6 : headerIpv4)(source, destination, content.length, protocolNumbers[protocol])
   const payload = new Uint8Array(header.length + content.length)
   payload.set(header)
   payload.set(content, header.length)
-  return encodeFrame({ destination: to, source: from, etherType: six ? etherTypes.ipv6 : etherTypes.ipv4, payload })
+  return encodeFrame({ destination: to, source: from, etherType: isIpv6 ? etherTypes.ipv6 : etherTypes.ipv4, payload })
 }
 
-function encodeTcp(segment: Segment, source: Uint8Array, destination: Uint8Array): Uint8Array {
+function encodeTcp(segment: TcpSegment, source: Uint8Array, destination: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(tcpHeaderLength)
   const view = new DataView(bytes.buffer)
   view.setUint16(0, segment.sourcePort)
@@ -60,7 +60,11 @@ function encodeTcp(segment: Segment, source: Uint8Array, destination: Uint8Array
   return bytes
 }
 
-function encodeUdp({ sourcePort, destinationPort }: Segment, source: Uint8Array, destination: Uint8Array): Uint8Array {
+function encodeUdp(
+  { sourcePort, destinationPort }: TcpSegment,
+  source: Uint8Array,
+  destination: Uint8Array,
+): Uint8Array {
   const bytes = new Uint8Array(8)
   const view = new DataView(bytes.buffer)
   view.setUint16(0, sourcePort)
@@ -71,7 +75,7 @@ function encodeUdp({ sourcePort, destinationPort }: Segment, source: Uint8Array,
   return bytes
 }
 
-/** RFC 791 §3.1. Not to be fragmented. */
+/** Encodes an IPv4 header with the Don't Fragment flag (RFC 791 §3.1). */
 function headerIpv4(source: Uint8Array, destination: Uint8Array, length: number, protocol: number): Uint8Array {
   const bytes = new Uint8Array(20)
   const view = new DataView(bytes.buffer)

@@ -6,7 +6,7 @@ import { type Lab, startLab } from "../../lab/lab.ts"
 import { layout as layoutOf, nodeAs, routerAs } from "../../lab/layout.ts"
 import { until } from "../../lab/wait.ts"
 import { bgp, layer2, peer, pool } from "../e2e/diagnose/broken-services.ts"
-import { lookAt } from "../e2e/diagnose/look.ts"
+import { diagnoseLab } from "../e2e/diagnose/diagnose-lab.ts"
 import { servingNodes } from "./client.ts"
 import { addVlan, shell } from "./wiring.ts"
 
@@ -21,7 +21,7 @@ test.before(async () => {
 })
 test.after.always(() => lab?.stop())
 
-const diagnose = async (name: string) => (await lookAt(lab, name))[0]
+const diagnose = async (name: string) => (await diagnoseLab(lab, name))[0]
 
 test.serial("a VLAN without node addresses raises no alarm, until the announcing node loses it", async (t) => {
   await addVlan(layout)

@@ -1,5 +1,5 @@
 import { styleText } from "node:util"
-import { filled } from "../../admin/status/table.ts"
+import { wrapText } from "../../admin/status/table.ts"
 import type { ServiceModel, Severity, TimelineEvent, ViewModel } from "../model/view-model.ts"
 import { type Column, truncateLine, fitTable } from "./columns.ts"
 import { ageOf, announcersOf, statusOf } from "./service-text.ts"
@@ -96,7 +96,7 @@ function problemLines({ health, nodes }: ViewModel, state: ViewState, width: num
   return [...health.problems, ...notes]
     .filter(({ text }) => matchesFilter(state, text))
     .flatMap(({ text, severity }) =>
-      filled(text, width, markers[severity], "  ").map((line) => paint(severity, truncateLine(line, width))),
+      wrapText(text, width, markers[severity], "  ").map((line) => paint(severity, truncateLine(line, width))),
     )
 }
 

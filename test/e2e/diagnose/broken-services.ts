@@ -4,10 +4,7 @@ import type { Layout } from "../../../lab/layout.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
-/**
- * Services that do not work, each for a reason of its own, side by side in one lab. Those that have what another wants begin with
- * `first`: they come first also where the controller sees all at once.
- */
+/** A Service that is broken by its configuration. Services that must get an address first have names that sort first. */
 export interface BrokenService {
   readonly cause: Cause
   /** The first line behind the name; `ADDRESS` stands for its address. */
@@ -22,7 +19,7 @@ const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"):
   spec,
 })
 
-/** Given only to those who ask for it. */
+/** A pool without automatic assignment. */
 export const pool = (name: string, address: string, more: object = {}): KubeObject =>
   custom("IPAddressPool", name, { addresses: [address], autoAssign: false, ...more })
 
@@ -35,14 +32,17 @@ export const bgp = (name: string, more: object = {}): KubeObject =>
 export const peer = (name: string, more: object): KubeObject =>
   custom("BGPPeer", name, { myASN: 64512, peerASN: 64999, ...more }, "v1beta2")
 
-interface Asking {
+interface ServiceOptions {
   readonly annotations?: Readonly<Record<string, string>>
   readonly labels?: Readonly<Record<string, string>>
   readonly spec?: object
 }
 
 /** Without a selector the lab gives it no endpoints. */
-export const service = (name: string, { annotations = {}, labels = {}, spec = {} }: Asking = {}): KubeObject => ({
+export const service = (
+  name: string,
+  { annotations = {}, labels = {}, spec = {} }: ServiceOptions = {},
+): KubeObject => ({
   apiVersion: "v1",
   kind: "Service",
   metadata: {
@@ -75,8 +75,8 @@ export const slice = (name: string, endpoints: readonly At[], port = 80): KubeOb
   ),
 })
 
-/** Of the segment, and no host's. */
-const nobody = "192.0.2.99"
+/** An unused address on the segment. */
+const unusedAddress = "192.0.2.99"
 
 const own = { spec: { selector: null } }
 
@@ -268,13 +268,13 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
     },
     "no-answer": {
       cause: "endpoints-silent",
-      line: `does not answer at ADDRESS: ${nobody} does not answer on port 80`,
-      objects: [service("no-answer", own), slice("no-answer", [{ address: nobody }])],
+      line: `does not answer at ADDRESS: ${unusedAddress} does not answer on port 80`,
+      objects: [service("no-answer", own), slice("no-answer", [{ address: unusedAddress }])],
     },
     "one-silent": {
       cause: "some-endpoints-silent",
-      line: `is unreliable at ADDRESS: ${nobody} does not answer on port 80`,
-      objects: [service("one-silent", own), slice("one-silent", [...everywhere, { address: nobody }])],
+      line: `is unreliable at ADDRESS: ${unusedAddress} does not answer on port 80`,
+      objects: [service("one-silent", own), slice("one-silent", [...everywhere, { address: unusedAddress }])],
     },
     "one-refuses": {
       cause: "some-endpoints-refuse",

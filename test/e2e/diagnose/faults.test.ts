@@ -1,4 +1,4 @@
-// Faults are put into a lab. `troupe diagnose` names each of them, and no longer when it is mended.
+// Injects faults into a lab. `troupe diagnose` must name each one, and pass after the repair.
 import type { ExecutionContext } from "ava"
 import { reachable } from "../../../decisions/service-conditions.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
@@ -10,7 +10,7 @@ import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { brokenServices } from "./broken-services.ts"
 import { injectedFaults, rule } from "./injected-faults.ts"
-import { lookAt } from "./look.ts"
+import { diagnoseLab } from "./diagnose-lab.ts"
 
 const test = labTest("bird", "birdc", "nft")
 /** `FAULTS=proxy_arp npm test -- …` tries the faults with that in their name. */
@@ -34,7 +34,7 @@ test("each fault of a lab is named", async (t) => {
   }
 })
 
-/** Nobody hears the replies for this Service for as long as the lab runs. Gives what has to be true of it in the end. */
+/** Creates a Service whose ARP replies are dropped. Returns a function that waits for its Reachable condition. */
 async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
   const address = await actions.addService(lab, "unheard")
   await actions.arpAnswerer(lab, address)
@@ -59,7 +59,7 @@ async function sideBySide(t: ExecutionContext, lab: Lab): Promise<void> {
   const causes = () =>
     Object.keys(broken).map((name) => `${name}: ${found.find(({ service }) => service === `default/${name}`)?.cause}`)
   await until("every fault to be named", 20_000, async () => {
-    found = await lookAt(lab)
+    found = await diagnoseLab(lab)
     return causes().join() === expected.join()
   }).catch(() => undefined)
   t.deepEqual(causes(), expected)
@@ -71,7 +71,7 @@ async function sideBySide(t: ExecutionContext, lab: Lab): Promise<void> {
   }
 }
 
-/** The network breaks, is seen to be broken, is mended, and is seen to be so. */
+/** Injects and repairs each network fault in turn. */
 async function oneByOne(t: ExecutionContext, lab: Lab, web: string, unheard: () => Promise<string>): Promise<void> {
   const name = await actions.arpAnswerer(lab, web)
   const leader = hostOf(lab.layout, name)
@@ -87,14 +87,14 @@ async function oneByOne(t: ExecutionContext, lab: Lab, web: string, unheard: () 
     const known = wrong.length
     let found: Diagnosis | undefined
     const isNamed = async () => {
-      found = (await lookAt(lab, service, from))[0]
+      found = (await diagnoseLab(lab, service, from))[0]
       return found?.cause === cause && line.test(found.line.replace(`default/${service} `, ""))
     }
     await inject()
     await until(fault, 15_000, isNamed).catch(() => wrong.push(`${fault}: ${found?.cause}, ${found?.line}`))
     await mend?.()
     const isQuiet = async () => {
-      found = (await lookAt(lab, service, from))[0]
+      found = (await diagnoseLab(lab, service, from))[0]
       return found?.state === "works"
     }
     if (mend !== undefined)

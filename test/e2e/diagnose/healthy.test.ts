@@ -1,4 +1,4 @@
-// No word of alarm where all is well, whatever the cluster looks like.
+// Healthy clusters raise no alarm.
 import fs from "node:fs"
 import type { ExecutionContext } from "ava"
 import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
@@ -15,7 +15,7 @@ import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { rule } from "./injected-faults.ts"
-import { lookAt } from "./look.ts"
+import { diagnoseLab } from "./diagnose-lab.ts"
 import { listen } from "./scenario.ts"
 import { fileURLToPath } from "node:url"
 
@@ -54,7 +54,7 @@ test("three nodes, and Services of many shapes: before and after a fail-over, fr
     await isQuiet(t, lab, all)
     await throughTheApi(t, lab)
 
-    // The next node has the address now, and nobody hears the one before.
+    // Fail over by killing the announcing speaker.
     const leader = await actions.arpAnswerer(lab, web)
     await lab.processes.kill(leader)
     await actions.arpAnswerer(lab, web, { not: leader })
@@ -86,7 +86,7 @@ async function isQuiet(
   let found: readonly Diagnosis[] = []
   const alarms = () => found.flatMap(({ state, line }) => (state === "works" ? [] : line))
   await until("no alarm", 20_000, async () => {
-    found = await lookAt(lab)
+    found = await diagnoseLab(lab)
     return found.length === services && alarms().length === 0
   }).catch(() => undefined)
   t.deepEqual(alarms(), [])
@@ -147,7 +147,7 @@ function otherShapes(): readonly KubeObject[] {
   ]
 }
 
-/** With a kubeconfig and port forwarding. Without the right to that, the objects have to do. */
+/** Diagnoses through port forwarding, without and with the right to it. */
 async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
   const gateway = await podGateway(lab.kube.url, "a-token")
   const kubeconfigFile = `${temporaryDirectory()}/kubeconfig`

@@ -35,7 +35,7 @@ export async function sh(host: Host, script: string): Promise<void> {
   if (ran.code !== 0) throw new Error(`${host.name}: ${script}: ${ran.error}`)
 }
 
-/** A firewall rule and its end. */
+/** Returns functions that add and remove a firewall rule. */
 export const rule = (
   host: Host,
   family: "bridge" | "inet",
@@ -174,7 +174,7 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
       cause: "router-has-no-route",
       line: /^does not answer at [\d.]+: router has no route to the address, although the BGP session is up$/,
       inject: async () => {
-        // It says that there is no route to whoever asks, however often.
+        // Disable the rate limit of ICMP errors.
         await sh(router, "echo 0 > /proc/sys/net/ipv4/icmp_ratelimit")
         await birdc("disable", "kernel4")
       },

@@ -6,7 +6,7 @@ import { layout } from "../../../lab/layout.ts"
 import { serviceIps } from "../../../lab/observe.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
-import { lookAt } from "./look.ts"
+import { diagnoseLab } from "./diagnose-lab.ts"
 import { reportedFaults } from "./reported-faults.ts"
 import { Scenario } from "./scenario.ts"
 
@@ -36,9 +36,9 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
     lab.layout.nodes.map(({ name }) => name),
   )
 
-  const all = await lookAt(lab)
+  const all = await diagnoseLab(lab)
   const wrong = faults.map(async ([name, { verdict, line = /./, from }]) => {
-    const found = (from === undefined ? all : await lookAt(lab, name, from)).find(
+    const found = (from === undefined ? all : await diagnoseLab(lab, name, from)).find(
       ({ service }) => service === `default/${name}`,
     )
     return verdictOf(found) === verdict && line.test(found?.line ?? "") ? [] : `${verdictOf(found)}: ${found?.line}`
@@ -51,7 +51,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
       (await lab.kube.list("/api/v1/namespaces/default/services")).some((one) => serviceIps(one).includes(last)),
     )
   }
-  const [contested] = await lookAt(lab, "contested")
+  const [contested] = await diagnoseLab(lab, "contested")
   t.regex(contested?.line ?? "", /another program \("k3s"\) also writes status\.loadBalancer/)
   for (const text of [/field manager "k3s"/, /is a port of br1 .* Name br1/])
     await until(`an Event with ${text}`, 20_000, async () =>

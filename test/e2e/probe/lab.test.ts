@@ -1,7 +1,7 @@
 // What the speakers of a lab see of two Services, one that layer 2 announces and one that BGP does: while all is well, and
 // with one fault at a time.
 import fs from "node:fs"
-import type { Answers, Question } from "../../../diagnosis/observations.ts"
+import type { ProbeValues, ProbeName } from "../../../diagnosis/observations.ts"
 import { requestProbe } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
@@ -15,7 +15,7 @@ import { labTest } from "../../support/lab/support.ts"
 const filterProgram = "/usr/sbin/nft"
 const test = labTest("bird", filterProgram)
 
-test("each question, in a healthy cluster and in one with a fault", async (t) => {
+test("each probe, in a healthy cluster and with a fault", async (t) => {
   t.timeout(240_000)
   // A speaker that takes over for a silent leader would mend what is broken here.
   const options = { speakerFlags: ["--layer2-liveness=false"] }
@@ -34,7 +34,7 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
     const found = await see(lab, asker, "default/web", "answerers")
     for (const address of [web, web6]) {
       const answers = found.find((one) => one.address === address)
-      t.like(answers, { interface: "eth0", toLeaderAlone: undefined })
+      t.like(answers, { interface: "eth0", byUnicast: undefined })
       t.deepEqual([...macs(answers?.byBroadcast.replies ?? [])], [macOf(leader)])
     }
     const asking = await see(lab, leader, "default/web", "clients")
@@ -60,8 +60,8 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
     }`,
     )
     const [lost] = await see(lab, other, "default/web", "answerers")
-    t.deepEqual([lost?.byBroadcast.replies, lost?.toLeaderAlone], [[], { requestsSent: 1, replies: [] }])
-    t.deepEqual([...macs(lost?.forLeadersOwnAddress?.replies ?? [])], [macOf(leader)])
+    t.deepEqual([lost?.byBroadcast.replies, lost?.byUnicast], [[], { requestsSent: 1, replies: [] }])
+    t.deepEqual([...macs(lost?.forNodeAddress?.replies ?? [])], [macOf(leader)])
     const [unheard] = await see(lab, leader, "default/web", "requestsHeard")
     t.like(
       unheard?.probes.find(({ mac }) => mac === macOf(other)),
@@ -76,7 +76,7 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
     t.true(double?.byBroadcast.replies.some(({ node }) => node === undefined))
     await inside(lab, "client", "ip", "addr", "del", `${web}/32`, "dev", "eth0")
 
-    // The router's kernel answers for whatever it has a route to. Such answers come only to whoever says who asks.
+    // Proxy ARP on the router answers only requests that have a sender address.
     await inside(lab, "router", "ip", "route", "add", `${web}/32`, "dev", "wan")
     await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=1")
     const [proxied] = await see(lab, asker, "default/web", "answerers")
@@ -105,7 +105,7 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
     const [unrouted] = await see(lab, asker, "default/shop", "routers")
     t.like(unrouted, { outcome: "unreachable", peer: "router", unreachable: { by: lab.layout.router.address } })
 
-    // The way back to the client is another interface than the way in.
+    // The return route uses another interface.
     const { cidr, client } = lab.layout.subnets.wan
     const before = await see(lab, other, "default/shop", "returnPath")
     t.like(before.arriving[0], { interface: "eth0", rpFilter: 0 })
@@ -120,7 +120,7 @@ test("each question, in a healthy cluster and in one with a fault", async (t) =>
     t.like(eth0, { rpFilter: 1 })
     t.like(
       eth0?.sources.find(({ prefix }) => prefix === cidr),
-      { accepted: false, backBy: "eth1" },
+      { accepted: false, returnInterface: "eth1" },
       client,
     )
     t.like((await see(lab, other, "default/shop", "interfaces")).interfaces[0], {
@@ -165,12 +165,17 @@ const neighbourByIpv6 = `protocol bgp six {
 }
 `
 
-/** What that node sees; an answer that says that it could not look fails the test with its reason. */
-async function see<Name extends Question>(lab: Lab, node: string, service: string, name: Name): Promise<Answers[Name]> {
+/** Runs one probe on a node. Throws if it returns an error. */
+async function see<Name extends ProbeName>(
+  lab: Lab,
+  node: string,
+  service: string,
+  name: Name,
+): Promise<ProbeValues[Name]> {
   const { answers } = await requestProbe(debugSocket(lab.layout, node), service, [name])
-  const looked = answers[name]
-  if (looked !== undefined && "seen" in looked) return looked.seen
-  throw new Error(`${node}, ${name}: ${JSON.stringify(looked)}`)
+  const result = answers[name]
+  if (result !== undefined && "seen" in result) return result.seen
+  throw new Error(`${node}, ${name}: ${JSON.stringify(result)}`)
 }
 
 async function inside(lab: Lab, host: string, ...command: readonly string[]): Promise<void> {

@@ -2,7 +2,7 @@ import type { Layer2Command, Layer2Report } from "../../../actors/layer2/message
 import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
 import type { BfdCommand, BfdReport } from "../../../actors/bfd/messages.ts"
 import type { BgpCommand, BgpReport, SessionReport } from "../../../actors/session/messages.ts"
-import type { Look } from "../../../actors/probe/messages.ts"
+import type { ObserverRequest } from "../../../actors/probe/messages.ts"
 import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
 import type { GossipCommand, Member, Members } from "../../../cluster/messages.ts"
 import type { SpeakerPodFacts } from "../../../config/facts.ts"
@@ -44,7 +44,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
   const bgp = recorder<BgpCommand, BgpReport>()
   const gossip = recorder<GossipCommand, Members>()
   const bfd = recorder<BfdCommand, BfdReport>()
-  const observer = recorder<Look, never>()
+  const observer = recorder<ObserverRequest, never>()
   const { gossip: withGossip, seed: _, before, ...config } = over
 
   for (const name of ["alpha", "bravo", "charlie"]) cluster.putNode(node(name))

@@ -2,18 +2,18 @@ import test from "ava"
 import fc from "fast-check"
 import { combineAttempts } from "../../../diagnosis/attempts.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
-import { knowledgeOf } from "../../../admin/diagnose/knowledge.ts"
+import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { Cause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/judge.ts"
-import type { Known, Network } from "../../../diagnosis/known.ts"
+import type { DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
 import type {
-  Answers,
-  AnswerersSeen,
-  Attempt,
-  EndpointSeen,
-  InterfaceSeen,
+  ProbeValues,
+  ResolutionObservation,
+  ConnectionAttempt,
+  ObservedEndpoint,
+  ObservedInterface,
   Observations,
-  ReplySeen,
+  ObservedReply,
   SessionAttempts,
 } from "../../../diagnosis/observations.ts"
 import { type JsonObject, objectAt } from "../../../kubernetes/client/json.ts"
@@ -40,29 +40,29 @@ const macs: Readonly<Record<string, string>> = {
 }
 const macOf = (node: string): string => macs[node] ?? ""
 
-const reply = (node: string, afterMs = 0.2): ReplySeen => ({ mac: macOf(node), node, afterMs })
-const stranger: ReplySeen = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
-const asked = (replies: readonly ReplySeen[]) => ({ requestsSent: 3, replies })
-const three = (one: ReplySeen) => [one, one, one]
+const reply = (node: string, afterMs = 0.2): ObservedReply => ({ mac: macOf(node), node, afterMs })
+const stranger: ObservedReply = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
+const asked = (replies: readonly ObservedReply[]) => ({ requestsSent: 3, replies })
+const three = (one: ObservedReply) => [one, one, one]
 
-const answerers = (node: string, leader: string, more: Partial<AnswerersSeen> = {}): AnswerersSeen => ({
+const answerers = (node: string, leader: string, more: Partial<ResolutionObservation> = {}): ResolutionObservation => ({
   address,
   interface: "eth0",
   ownMac: macOf(node),
   isInSubnet: true,
   byBroadcast: asked(three(reply(leader))),
-  toLeaderAlone: asked(three(reply(leader))),
-  forLeadersOwnAddress: { ...asked(three(reply(leader))), address: "192.0.2.12" },
+  byUnicast: asked(three(reply(leader))),
+  forNodeAddress: { ...asked(three(reply(leader))), address: "192.0.2.12" },
   ...more,
 })
 
-const accepted: Attempt = { outcome: "accepted", afterMs: 0.4 }
-const refused: Attempt = { outcome: "refused", afterMs: 0.4 }
-const silent: Attempt = { outcome: "silent", afterMs: 500 }
+const accepted: ConnectionAttempt = { outcome: "accepted", afterMs: 0.4 }
+const refused: ConnectionAttempt = { outcome: "refused", afterMs: 0.4 }
+const silent: ConnectionAttempt = { outcome: "silent", afterMs: 500 }
 
-const pods = (outcomes: readonly Attempt[]): Answers["endpoints"] => ({
+const pods = (outcomes: readonly ConnectionAttempt[]): ProbeValues["endpoints"] => ({
   endpoints: nodes.map(
-    (node, i): EndpointSeen => ({
+    (node, i): ObservedEndpoint => ({
       address: `10.1.0.${i + 1}`,
       port: 80,
       node,
@@ -73,7 +73,7 @@ const pods = (outcomes: readonly Attempt[]): Answers["endpoints"] => ({
   leftOut: 0,
 })
 
-const eth0 = (more: Partial<InterfaceSeen> = {}): InterfaceSeen => ({
+const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
   name: "eth0",
   mac: "",
   up: true,
@@ -87,20 +87,25 @@ const eth0 = (more: Partial<InterfaceSeen> = {}): InterfaceSeen => ({
   ...more,
 })
 
-const interfaces = (...seen: InterfaceSeen[]): Answers["interfaces"] => ({
+const interfaces = (...seen: ObservedInterface[]): ProbeValues["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbours: [],
   neighboursLeftOut: 0,
 })
 
-const returnPath = (accepts: boolean, drops = 0): Answers["returnPath"] => ({
+const returnPath = (accepts: boolean, drops = 0): ProbeValues["returnPath"] => ({
   arriving: [
     {
       interface: "eth0",
       rpFilter: 1,
       sources: [
-        { prefix: "203.0.113.0/30", accepted: accepts, backBy: accepts ? "eth0" : "eth1", gateway: "10.0.0.1" },
-        { prefix: "192.0.2.0/24", accepted: true, backBy: "eth0" },
+        {
+          prefix: "203.0.113.0/30",
+          accepted: accepts,
+          returnInterface: accepts ? "eth0" : "eth1",
+          gateway: "10.0.0.1",
+        },
+        { prefix: "192.0.2.0/24", accepted: true, returnInterface: "eth0" },
       ],
       sourcesLeftOut: 0,
     },
@@ -109,7 +114,7 @@ const returnPath = (accepts: boolean, drops = 0): Answers["returnPath"] => ({
   reversePathDropsNow: drops,
 })
 
-type Seen = { readonly [Name in keyof Answers]?: Answers[Name] }
+type Seen = { readonly [Name in keyof ProbeValues]?: ProbeValues[Name] }
 const by = (node: string, seen: Seen): Observations => ({
   service: "default/web",
   node,
@@ -118,14 +123,14 @@ const by = (node: string, seen: Seen): Observations => ({
   answers: Object.fromEntries(Object.entries(seen).map(([name, one]) => [name, { seen: one }])),
 })
 
-function judge(objects: readonly JsonObject[], network: Network, client?: string) {
+function judge(objects: readonly JsonObject[], network: NetworkEvidence, client?: string) {
   return diagnose({ ...knownOf(objects, client), network })
 }
 
 const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interface: "eth0" }
 
-function knownOf(objects: readonly JsonObject[], client?: string): Known {
-  const knowledge = knowledgeOf({
+function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
+  const knowledge = buildDiagnosisIndex({
     objects: set(...objects),
     home,
     loadBalancerClass: "",
@@ -156,17 +161,17 @@ const {
 /** What a healthy segment looks like, with this instead. */
 function segment(
   changes: {
-    readonly found?: Partial<AnswerersSeen>
-    readonly ingress?: Attempt & { readonly protocol?: string }
-    readonly pods?: readonly Attempt[]
-    readonly podsAtHome?: readonly Attempt[]
+    readonly found?: Partial<ResolutionObservation>
+    readonly ingress?: ConnectionAttempt & { readonly protocol?: string }
+    readonly pods?: readonly ConnectionAttempt[]
+    readonly podsAtHome?: readonly ConnectionAttempt[]
     readonly heard?: { readonly requests: number; readonly replies: number }
-    readonly interfaces?: Answers["interfaces"]
-    readonly own?: Answers["interfaces"]
-    readonly returnPath?: Answers["returnPath"]
+    readonly interfaces?: ProbeValues["interfaces"]
+    readonly own?: ProbeValues["interfaces"]
+    readonly returnPath?: ProbeValues["returnPath"]
     readonly clients?: readonly string[]
   } = {},
-): Network {
+): NetworkEvidence {
   const others = [one, two].map((node) =>
     by(node, {
       answerers: [answerers(node, leader, changes.found)],
@@ -191,11 +196,11 @@ function segment(
     requestsHeard: [{ address, requestsReceived: 9, repliesSent: 9, probes }],
     clients: (changes.clients ?? []).map((client, i) => ({ address, client, lastAgoMs: 12_000 * (i + 1) })),
   })
-  return { kind: "asked", observations: [...others, own] }
+  return { kind: "probed", observations: [...others, own] }
 }
 
-const deaf = { byBroadcast: asked([]), toLeaderAlone: asked([]) }
-const faults: Readonly<Record<string, readonly [Cause, Network, string]>> = {
+const deaf = { byBroadcast: asked([]), byUnicast: asked([]) }
+const faults: Readonly<Record<string, readonly [Cause, NetworkEvidence, string]>> = {
   "ARP replies are lost": [
     "arp-replies-lost",
     segment({ found: deaf }),
@@ -218,7 +223,7 @@ const faults: Readonly<Record<string, readonly [Cause, Network, string]>> = {
   ],
   "the nodes are on two segments": [
     "segment-split",
-    segment({ found: { ...deaf, forLeadersOwnAddress: { ...asked([]), address: "192.0.2.12" } } }),
+    segment({ found: { ...deaf, forNodeAddress: { ...asked([]), address: "192.0.2.12" } } }),
     `does not answer at ${address}: ${one} and ${two} cannot reach ${leader} by ARP on eth0`,
   ],
   "another host has the address": [
@@ -299,7 +304,7 @@ test("the user may not read BGP sessions: the condition of the Service says what
   const message = `default/web does not answer at ${address}: the BGP session to tor (192.0.2.1)`
   const condition = { type: "troupe.dev/Reachable", status: "False", reason: "NoSession", message }
   const said = { ...web, status: { ...objectAt(web, "status"), conditions: [condition] } }
-  const network = { kind: "not-asked", because: "you may not forward ports" } as const
+  const network = { kind: "skipped", because: "you may not forward ports" } as const
   const byBgp = judge([...routed.filter((object) => object !== web), said], network)
   t.like(byBgp, { state: "broken", cause: "bgp-session-down", line: message })
   // This condition is about BGP, not about ARP.
@@ -314,13 +319,13 @@ const routed = [
   endpoints("web", ...nodes),
   web,
 ]
-const unreachable: Attempt = {
+const unreachable: ConnectionAttempt = {
   outcome: "unreachable",
   afterMs: 1,
   unreachable: { by: "192.0.2.1", why: "no route to the network" },
 }
-const byRouter = (outcome: Attempt, back = returnPath(true)): Network => ({
-  kind: "asked",
+const byRouter = (outcome: ConnectionAttempt, back = returnPath(true)): NetworkEvidence => ({
+  kind: "probed",
   observations: nodes.map((node) =>
     by(node, {
       routers: [
@@ -363,7 +368,7 @@ test("reverse path filter: certain for a client that is named, probable where pa
     `default/web does not answer 203.0.113.2 at ${address}: the reverse path filter on eth0 of n1 drops client traffic`,
   )
   t.like(judge(routed, filtered), { cause: "reverse-path-filter", certainty: "probable" })
-  // Ways that nobody takes are no fault.
+  // A filtered route without traffic is no failure.
   t.is(judge(routed, byRouter(accepted, returnPath(false, 0))).state, "works")
   t.is(judge(routed, byRouter(accepted), "203.0.113.2").state, "works")
 })
@@ -378,9 +383,9 @@ test("the commands for an interface work for a VLAN, too: its name has a dot", (
   t.is(proxy.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.eth0/100.proxy_arp=0")
 })
 
-test("nobody is told to replace a default route: the route to the clients comes beside it", (t) => {
+test("the advice never replaces a default route", (t) => {
   const [arriving] = returnPath(false, 9).arriving
-  const sources = [{ prefix: "0.0.0.0/0", accepted: false, backBy: "eth1", gateway: "10.0.0.1" }]
+  const sources = [{ prefix: "0.0.0.0/0", accepted: false, returnInterface: "eth1", gateway: "10.0.0.1" }]
   const back = { ...returnPath(false, 9), arriving: arriving ? [{ ...arriving, sources }] : [] }
   const found = judge(routed, byRouter(silent, back), "203.0.113.2")
   t.is(found.cause, "reverse-path-filter")
@@ -393,13 +398,13 @@ test("an address outside the nodes' subnets works only if a client has resolved 
   t.is(judge(layer2, segment({ ...outside, clients: ["10.0.0.1"] })).state, "works")
 })
 
-test("no way back to the client", (t) => {
+test("no return route to the client", (t) => {
   const found = judge(routed, byRouter(accepted), "198.18.0.1")
   t.is(found.cause, "no-return-route")
 })
 
-test("the way back is looked at for the client that asked last, if nobody names one", (t) => {
-  const wayTo = (network: Network, client?: string) =>
+test("without --from, the return path is checked for the last client", (t) => {
+  const wayTo = (network: NetworkEvidence, client?: string) =>
     judge(layer2, network, client).steps.find(({ step }) => step === "return-path")
   t.like(wayTo(segment({ clients: ["203.0.113.2", "203.0.113.1"] })), {
     result: "passed",
@@ -429,27 +434,27 @@ test("healthy", (t) => {
   const elsewhere = answerers(one, leader, {
     interface: "eth1",
     ...deaf,
-    forLeadersOwnAddress: { ...asked([]), address: "192.0.2.12" },
+    forNodeAddress: { ...asked([]), address: "192.0.2.12" },
   })
   const both = segment()
-  if (both.kind === "not-asked") throw new Error("it was asked")
+  if (both.kind === "skipped") throw new Error("it was asked")
   const more = both.observations.map((seen) =>
     seen.node === one
       ? { ...seen, answers: { ...seen.answers, answerers: { seen: [elsewhere, answerers(one, leader)] } } }
       : seen,
   )
-  t.is(judge(layer2, { kind: "asked", observations: more }).state, "works")
+  t.is(judge(layer2, { kind: "probed", observations: more }).state, "works")
 })
 
-test("a Service that no speaker could look at is not said to work", (t) => {
-  const late = { couldNotLook: { reason: "failed", because: "the probe timed out" } } as const
+test("a Service that could not be probed is unknown", (t) => {
+  const late = { error: { reason: "failed", because: "the probe timed out" } } as const
   const whole = segment()
-  if (whole.kind === "not-asked") throw new Error("it was asked")
+  if (whole.kind === "skipped") throw new Error("it was asked")
   const observations = whole.observations.map((seen) => ({
     ...seen,
     answers: { ...seen.answers, ...(seen.node !== leader && { answerers: late, ingress: late }) },
   }))
-  const found = judge(layer2, { kind: "asked", observations })
+  const found = judge(layer2, { kind: "probed", observations })
   t.is(found.state, "unknown")
   t.regex(
     found.line,
@@ -457,7 +462,7 @@ test("a Service that no speaker could look at is not said to work", (t) => {
   )
 })
 
-type Tries = readonly [unsigned: Attempt, other: Attempt, closed: Attempt]
+type Tries = readonly [unsigned: ConnectionAttempt, other: ConnectionAttempt, closed: ConnectionAttempt]
 const sessionFaults: Readonly<Record<string, readonly [Cause, "none" | "md5", Tries]>> = {
   "a wrong password": ["bgp-wrong-password", "md5", [silent, accepted, refused]],
   "a password that the BGPPeer lacks": ["bgp-password-missing", "none", [silent, accepted, refused]],
@@ -494,7 +499,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
       metadata: { name: node, namespace: home },
       status: { node, peerName: "tor", peer: "192.0.2.1", bgpStatus: "Connect" },
     }))
-    const found = judge([...routed, ...states], { kind: "asked", observations })
+    const found = judge([...routed, ...states], { kind: "probed", observations })
     t.is(found.cause, cause)
     t.regex(found.steps.find(({ result }) => result === "failed")?.text ?? "", /\(lost 12m ago\)$/)
     t.true(
@@ -508,7 +513,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
     )
   })
 
-/** By the reason of the condition: what the next node in line guesses, or the node that leads knows. */
+/** The expected finding for each reason of the Reachable condition. */
 const saidBySpeakers: readonly (readonly [string, Cause, string])[] = [
   ["NoReply", "arp-unanswered", `ARP requests get no reply from ${leader}`],
   ["RepliesLost", "arp-replies-lost", `the ARP replies of ${leader} are lost on the way`],
@@ -516,14 +521,14 @@ const saidBySpeakers: readonly (readonly [string, Cause, string])[] = [
   ["NotAnswering", "leader-does-not-reply", `${leader} gets the ARP requests and does not answer them`],
 ]
 for (const [reason, cause, because] of saidBySpeakers)
-  test(`nobody has looked at the network, and the Service has the word of speakers: ${reason}`, (t) => {
+  test(`without probes, the Reachable condition counts: ${reason}`, (t) => {
     const message = `default/web does not answer at ${address}: ${because}`
     const status = {
       ...objectAt(web, "status"),
       conditions: [{ type: "troupe.dev/Reachable", status: "False", reason, message }],
     }
     const found = judge([...layer2.filter((object) => object !== web), { ...web, status }], {
-      kind: "not-asked",
+      kind: "skipped",
       because: "you may not forward ports",
     })
     t.like(found, { state: "broken", cause, certainty: "probable", line: message })
@@ -532,7 +537,7 @@ for (const [reason, cause, because] of saidBySpeakers)
 
 test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a Service that works", (t) => {
   const network = segment({ found: { byBroadcast: asked([reply(leader), reply(one)]) } })
-  const cut: Known = { ...knownOf(layer2), gossipCuts: [[one, leader]] }
+  const cut: DiagnosisInput = { ...knownOf(layer2), gossipCuts: [[one, leader]] }
   t.is(judge(layer2, network).certainty, "probable")
   t.notRegex(JSON.stringify(judge(layer2, network)), /7946/)
   t.regex(JSON.stringify(diagnose({ ...cut, network }).candidates), /7946/)
@@ -567,7 +572,7 @@ const anyAttempt = mostly(accepted, refused, silent, unreachable)
 const anyReturnPath = mostly(returnPath(true), returnPath(false), returnPath(false, 9))
 const anySegment = fc
   .record({
-    found: mostly<Partial<AnswerersSeen>>(
+    found: mostly<Partial<ResolutionObservation>>(
       {},
       deaf,
       { isInSubnet: false },
@@ -608,18 +613,18 @@ for (const [name, objects, anyNetwork] of [
       (known, networks, removals) => {
         // Each node has a view of its own.
         let answers = networks
-          .flatMap((network, i) => (network.kind === "asked" ? (network.observations[i] ?? []) : []))
+          .flatMap((network, i) => (network.kind === "probed" ? (network.observations[i] ?? []) : []))
           .flatMap((observed) =>
-            Object.entries(observed.answers).map(([question, answer]) => ({
+            Object.entries(observed.answers).map(([probeName, answer]) => ({
               ...observed,
-              answers: { [question]: answer },
+              answers: { [probeName]: answer },
             })),
           )
-        let before = diagnose({ ...known, network: { kind: "asked", observations: answers } })
+        let before = diagnose({ ...known, network: { kind: "probed", observations: answers } })
         states.add(before.certainty ?? before.state)
         for (const index of removals) {
           answers = answers.toSpliced(index % answers.length, 1)
-          const after = diagnose({ ...known, network: { kind: "asked", observations: answers } })
+          const after = diagnose({ ...known, network: { kind: "probed", observations: answers } })
           if (after.state === "works" && before.state !== "works") return false
           if (after.certainty === "certain" && (before.certainty !== "certain" || before.cause !== after.cause))
             return false

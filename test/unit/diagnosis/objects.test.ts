@@ -1,5 +1,5 @@
 import test from "ava"
-import { type Gathered, knowledgeOf } from "../../../admin/diagnose/knowledge.ts"
+import { type ClusterState, buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import { describeAll, describeDiagnosis } from "../../../admin/diagnose/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
 import type { Cause } from "../../../diagnosis/diagnosis.ts"
@@ -22,8 +22,8 @@ import {
 
 /** What the objects of a cluster show alone, without a word of any speaker. */
 
-const judge = (objects: readonly JsonObject[], more: Partial<Gathered> = {}) => {
-  const knowledge = knowledgeOf({
+const judge = (objects: readonly JsonObject[], more: Partial<ClusterState> = {}) => {
+  const knowledge = buildDiagnosisIndex({
     objects: set(...objects),
     home,
     loadBalancerClass: "",

@@ -1,14 +1,14 @@
 import test from "ava"
 import fc from "fast-check"
 import { parsePrefix, type Prefix } from "../../../protocols/prefix.ts"
-import { cover } from "../../../protocols/prefix-cover.ts"
+import { aggregatePrefixes } from "../../../protocols/prefix-cover.ts"
 
 const prefix = (text: string): Prefix => {
   const parsed = parsePrefix(text)
   if (parsed === undefined) throw new Error(text)
   return parsed
 }
-const covered = (...texts: string[]): string[] => cover(texts.map(prefix)).map(({ text }) => text)
+const covered = (...texts: string[]): string[] => aggregatePrefixes(texts.map(prefix)).map(({ text }) => text)
 
 for (const [given, want] of [
   [[], []],
@@ -41,10 +41,10 @@ test("exactly the same addresses, in no more prefixes", (t) => {
   }
   fc.assert(
     fc.property(fc.array(small, { maxLength: 40 }), (given) => {
-      const made = cover(given)
+      const made = aggregatePrefixes(given)
       t.deepEqual(addresses(made), addresses(given))
       t.true(made.length <= given.length)
-      t.deepEqual(cover(made), made)
+      t.deepEqual(aggregatePrefixes(made), made)
     }),
   )
 })

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { Explanation } from "../../../admin/planning/explain.ts"
-import type { Advice, Diagnosis, Step } from "../../../diagnosis/diagnosis.ts"
+import type { Advice, Diagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
 import type { Timeline, ServiceModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
@@ -163,7 +163,7 @@ function DiagnosisResult({
     <p class=${`verdict ${state === "works" ? "good" : state === "broken" ? "bad" : ""}`}>${line}</p>
     <ol class="steps">
       ${steps.map(
-        ({ step, result, text }: Step) => html`
+        ({ step, result, text }: DiagnosisStep) => html`
           <li>
             <i class=${`mark ${resultClasses[result]}`} role="img" aria-label=${result}></i>
             <b>${step}</b><span>${text}</span>

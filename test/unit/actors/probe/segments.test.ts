@@ -1,10 +1,10 @@
 import test from "ava"
-import type { Link } from "../../../../actors/probe/looking.ts"
-import type { Leader } from "../../../../actors/probe/messages.ts"
+import type { ProbeLink } from "../../../../actors/probe/context.ts"
+import type { AnnouncingNode } from "../../../../actors/probe/messages.ts"
 import { linksFor } from "../../../../actors/probe/segments.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 
-const link = (name: string, canAnnounce: boolean, ...addresses: readonly string[]): Link => ({
+const link = (name: string, canAnnounce: boolean, ...addresses: readonly string[]): ProbeLink => ({
   name,
   index: 1,
   mac: new Uint8Array(6),
@@ -16,7 +16,7 @@ const link = (name: string, canAnnounce: boolean, ...addresses: readonly string[
   canAnnounce,
   addresses: addresses.map((address) => ({ address, prefixLength: 24, tentative: false })),
 })
-const leader = (over: Partial<Leader> = {}): Leader => ({
+const leader = (over: Partial<AnnouncingNode> = {}): AnnouncingNode => ({
   node: "node-2",
   isThisNode: false,
   addresses: ["10.0.0.2"],
@@ -24,7 +24,8 @@ const leader = (over: Partial<Leader> = {}): Leader => ({
   ...over,
 })
 const links = [link("lo", false, "127.0.0.1"), link("eth0", true, "10.0.0.1"), link("eth1", true, "192.0.2.1")]
-const named = (address: string, of: Leader | undefined) => linksFor(ip(address), links, of).map(({ name }) => name)
+const named = (address: string, of: AnnouncingNode | undefined) =>
+  linksFor(ip(address), links, of).map(({ name }) => name)
 
 test("an address is asked for where its clients are, else where the leader is, else everywhere", (t) => {
   t.deepEqual(named("192.0.2.200", leader()), ["eth1"])

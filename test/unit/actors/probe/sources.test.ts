@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { condensed, exampleOf } from "../../../../actors/probe/sources.ts"
+import { condenseSources, pickSampleAddress } from "../../../../actors/probe/sources.ts"
 import { type Prefix, parsePrefix, prefixContains } from "../../../../protocols/prefix.ts"
 
 const prefix = (text: string): Prefix => {
@@ -19,7 +19,7 @@ test("an example lies in its own prefix and in none of the narrower ones", (t) =
   fc.assert(
     fc.property(few, (all) => {
       for (const one of all) {
-        const example = exampleOf(one, all)
+        const example = pickSampleAddress(one, all)
         if (example === undefined) continue
         const narrower = all.filter((other) => other.length > one.length && prefixContains(other, example))
         if (!prefixContains(one, example) || narrower.length > 0) return false
@@ -27,10 +27,10 @@ test("an example lies in its own prefix and in none of the narrower ones", (t) =
       return true
     }),
   )
-  t.is(String(exampleOf(prefix("10.0.0.0/8"), [prefix("10.0.0.0/9")])), "10.128.0.0")
-  t.is(exampleOf(prefix("10.0.0.0/8"), [prefix("10.0.0.0/9"), prefix("10.128.0.0/9")]), undefined)
-  t.is(String(exampleOf(prefix("0.0.0.0/0"), [])), "1.0.0.0")
-  t.is(String(exampleOf(prefix("10.9.0.0/24"), [], new Set(["10.9.0.1", "10.9.0.2"]))), "10.9.0.3")
+  t.is(String(pickSampleAddress(prefix("10.0.0.0/8"), [prefix("10.0.0.0/9")])), "10.128.0.0")
+  t.is(pickSampleAddress(prefix("10.0.0.0/8"), [prefix("10.0.0.0/9"), prefix("10.128.0.0/9")]), undefined)
+  t.is(String(pickSampleAddress(prefix("0.0.0.0/0"), [])), "1.0.0.0")
+  t.is(String(pickSampleAddress(prefix("10.9.0.0/24"), [], new Set(["10.9.0.1", "10.9.0.2"]))), "10.9.0.3")
 })
 
 test("a list of sources says the same of every client after it was condensed", (t) => {
@@ -38,17 +38,17 @@ test("a list of sources says the same of every client after it was condensed", (
     all.map(({ text }, i) => ({
       prefix: text,
       accepted: accepted[i] === true,
-      backBy: i % 2 === 0 ? "eth0" : "eth1",
+      returnInterface: i % 2 === 0 ? "eth0" : "eth1",
     })),
   )
-  const fateOf = (list: ReturnType<typeof condensed>, client: Prefix) => {
+  const fateOf = (list: ReturnType<typeof condenseSources>, client: Prefix) => {
     const found = list.filter((source) => prefixContains(prefix(source.prefix), client.address))
     const [longest] = found.toSorted((a, b) => prefix(b.prefix).length - prefix(a.prefix).length)
-    return longest && `${longest.accepted} ${longest.backBy}`
+    return longest && `${longest.accepted} ${longest.returnInterface}`
   }
   fc.assert(
     fc.property(sources, few, (list, clients) =>
-      clients.every((client) => fateOf(list, client) === fateOf(condensed(list), client)),
+      clients.every((client) => fateOf(list, client) === fateOf(condenseSources(list), client)),
     ),
   )
   t.pass()

@@ -1,13 +1,13 @@
 import test from "ava"
-import type { Probed, ProbeCommand } from "../../../../actors/probe/messages.ts"
+import type { ProbeReply, ProbeCommand } from "../../../../actors/probe/messages.ts"
 import { endpoints, service } from "../../../support/announcer/facts.ts"
 import { type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
 /** The observer of the harness answers at once, and has seen nothing. */
 const ask = ({ system, root }: Speaker, key: string): Promise<unknown> =>
-  system.ask<ProbeCommand, Probed>(
+  system.ask<ProbeCommand, ProbeReply>(
     root,
-    (replyTo) => ({ kind: "ask", service: key, questions: ["ingress"], replyTo }),
+    (replyTo) => ({ kind: "ask", service: key, probeNames: ["ingress"], replyTo }),
     10_000,
   )
 
@@ -24,7 +24,7 @@ test("the probe thread runs on demand and gets only one Service", async (t) => {
   await it.quiet()
   t.is(it.observer.length, 1)
   t.like(it.observer[0]?.[0], {
-    questions: ["ingress"],
+    probeNames: ["ingress"],
     subject: {
       addresses: ["192.0.2.10"],
       ports: [{ protocol: "TCP", port: 80 }],

@@ -31,7 +31,7 @@ for (const [name, frame, expected] of rows) {
   })
 }
 
-test("what answers our announcement comes to us alone, and is no announcement itself", (t) => {
+test("a unicast reply to an announcement is not gratuitous", (t) => {
   const answer = respond(gratuitousFrames(a, vip)[0], b, new Map([[vip, "here"]]))
   const claim = decodeArpClaim(answer.decision === "reply" ? answer.frame : new Uint8Array())
   t.deepEqual(claim.ok && { ...claim.value, mac: formatMac(claim.value.mac) }, {
@@ -41,7 +41,7 @@ test("what answers our announcement comes to us alone, and is no announcement it
   })
 })
 
-test("a question is answered by whoever has the address, to the one who asked", (t) => {
+test("the owner of an address replies to the sender of the request", (t) => {
   for (const senderIp of [ip("10.9.0.1"), undefined]) {
     for (const to of [b, undefined]) {
       const answer = respond(arpRequestFrame({ mac: a, senderIp, target: vip, to }), b, new Map([[vip, "here"]]))

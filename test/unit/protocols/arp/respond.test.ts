@@ -3,14 +3,14 @@ import fc from "fast-check"
 import { gratuitousFrames } from "../../../../protocols/arp/gratuitous.ts"
 import { arpFrame, decodeArp, operations } from "../../../../protocols/arp/packet.ts"
 import { type ArpVerdict, respond } from "../../../../protocols/arp/respond.ts"
-import type { Answers } from "../../../../protocols/ethernet/answers.ts"
+import type { ResponderTable } from "../../../../protocols/ethernet/answers.ts"
 import { decodeFrame } from "../../../../protocols/ethernet/frame.ts"
 import { broadcastMac } from "../../../../protocols/ethernet/mac.ts"
 import { bytes, captured, ip, mac } from "../../../support/arp/frames.ts"
 
 const asker = mac("02:00:00:00:00:0a")
 const ours = mac("02:00:00:00:00:0c")
-const answers: Answers = new Map([
+const answers: ResponderTable = new Map([
   [ip("10.9.0.2"), "here"],
   [ip("10.9.0.3"), "elsewhere"],
 ])

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import type { Answers } from "../../../../protocols/ethernet/answers.ts"
+import type { ResponderTable } from "../../../../protocols/ethernet/answers.ts"
 import { unsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
 import { icmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
 import { type NdpVerdict, respond } from "../../../../protocols/ndp/respond.ts"
@@ -8,7 +8,7 @@ import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
 
 const ours = mac("02:00:00:00:00:0b")
-const answers = (entries: Record<string, "here" | "elsewhere">): Answers =>
+const answers = (entries: Record<string, "here" | "elsewhere">): ResponderTable =>
   new Map(Object.entries(entries).map(([text, where]) => [ip(text), where]))
 
 test("a captured solicitation gets the very bytes with which a Linux host answered it", (t) => {
@@ -18,7 +18,7 @@ test("a captured solicitation gets the very bytes with which a Linux host answer
   t.deepEqual([verdict.target, verdict.senderIp], [ip("fd00:9::2"), ip("fd00:9::1")])
 })
 
-test("whoever asks whether it may take our address is told to all nodes that it is ours (RFC 4861 §7.2.4)", (t) => {
+test("duplicate address detection is answered to all nodes (RFC 4861 §7.2.4)", (t) => {
   const verdict = respond(bytes(captured.duplicateDetection), ours, answers({ "fd00:9::1": "here" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame, unsolicitedFrame(ours, ip("fd00:9::1")))
@@ -66,7 +66,13 @@ toAnother.set(mac("02:00:00:00:00:dd"), 0)
 const ipv4 = solicitation.slice()
 ipv4[12] = 8
 ipv4[13] = 0
-const drops: readonly [name: string, frame: Uint8Array, mac: Uint8Array, answers: Answers, verdict: NdpVerdict][] = [
+const drops: readonly [
+  name: string,
+  frame: Uint8Array,
+  mac: Uint8Array,
+  answers: ResponderTable,
+  verdict: NdpVerdict,
+][] = [
   [
     "no address of ours",
     solicitation,

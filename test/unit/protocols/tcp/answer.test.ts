@@ -3,8 +3,8 @@ import fc from "fast-check"
 import { internetChecksum } from "../../../../protocols/checksum.ts"
 import { encodeFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
 import { type Ip, ipFromBytes, ipToBytes } from "../../../../protocols/ip.ts"
-import { decodeAnswer } from "../../../../protocols/tcp/answer.ts"
-import { type Segment, segmentFrame } from "../../../../protocols/tcp/packet.ts"
+import { decodeProbeResponse } from "../../../../protocols/tcp/answer.ts"
+import { type TcpSegment, segmentFrame } from "../../../../protocols/tcp/packet.ts"
 import { outcomeOf } from "../../../../actors/probe/handshakes.ts"
 
 const [us, them] = [Uint8Array.of(2, 0, 0, 0, 0, 1), Uint8Array.of(2, 0, 0, 0, 0, 2)]
@@ -15,7 +15,7 @@ const addresses = fc
   .chain((length) => fc.tuple(...[0, 1].map(() => fc.uint8Array({ minLength: length, maxLength: length }))))
   .map((pair) => pair.map((bytes) => ipFromBytes(bytes) as Ip))
   .filter(([a = "", b = ""]) => a.includes(":") === b.includes(":"))
-const segments: fc.Arbitrary<Segment> = fc
+const segments: fc.Arbitrary<TcpSegment> = fc
   .record({
     addresses,
     sourcePort: port,
@@ -32,7 +32,7 @@ const segments: fc.Arbitrary<Segment> = fc
     ...rest,
   }))
 
-const syn = (over: Partial<Segment> = {}): Segment => ({
+const syn = (over: Partial<TcpSegment> = {}): TcpSegment => ({
   source: "192.0.2.11" as Ip,
   destination: "192.0.2.200" as Ip,
   sourcePort: 61_440,
@@ -49,7 +49,7 @@ test("a segment comes out as it went in, with right checksums", (t) => {
   fc.assert(
     fc.property(segments, (segment) => {
       const frame = segmentFrame(them, us, segment)
-      const answer = decodeAnswer(frame)
+      const answer = decodeProbeResponse(frame)
       t.deepEqual(answer, { ok: true, value: { kind: "segment", segment, mac: us } })
       const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
       const headerLength = source.length === 4 ? 20 : 40
@@ -61,21 +61,24 @@ test("a segment comes out as it went in, with right checksums", (t) => {
 })
 
 test("any bytes give an answer or a reason; a frame that is cut off gives a reason", (t) => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => typeof decodeAnswer(bytes).ok === "boolean"))
+  fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => typeof decodeProbeResponse(bytes).ok === "boolean"),
+  )
   const etherType = fc.constantFrom(etherTypes.ipv4, etherTypes.ipv6)
   fc.assert(
     fc.property(etherType, fc.uint8Array({ maxLength: 120 }), (type, payload) => {
       payload[0] = type === etherTypes.ipv4 ? 0x45 : 0x60
       const frame = encodeFrame({ destination: us, source: them, etherType: type, payload })
-      return typeof decodeAnswer(frame).ok === "boolean"
+      return typeof decodeProbeResponse(frame).ok === "boolean"
     }),
   )
   const whole = segmentFrame(them, us, syn())
-  for (let length = 0; length < 54; length++) t.false(decodeAnswer(whole.subarray(0, length)).ok, `${length} bytes`)
+  for (let length = 0; length < 54; length++)
+    t.false(decodeProbeResponse(whole.subarray(0, length)).ok, `${length} bytes`)
 })
 
 /** What a router sends back: RFC 792, RFC 4443 §3.1. */
-function icmp(by: Ip, type: number, code: number, about: Segment): Uint8Array {
+function icmp(by: Ip, type: number, code: number, about: TcpSegment): Uint8Array {
   const six = by.includes(":")
   const original = segmentFrame(them, us, about).subarray(14, 14 + (six ? 40 : 20) + 8)
   const frame = segmentFrame(us, them, { ...syn(), source: by, destination: about.source })
@@ -84,7 +87,7 @@ function icmp(by: Ip, type: number, code: number, about: Segment): Uint8Array {
   return Uint8Array.from([...head, type, code, 0, 0, 0, 0, 0, 0, ...original])
 }
 
-test("what comes back says what became of the attempt; what belongs to another one says nothing", (t) => {
+test("responses are matched to their probe, and others are ignored", (t) => {
   const asked = syn()
   const back = {
     ...asked,
@@ -94,7 +97,7 @@ test("what comes back says what became of the attempt; what belongs to another o
     destinationPort: 61_440,
   }
   const outcome = (frame: Uint8Array, of = asked) => {
-    const answer = decodeAnswer(frame)
+    const answer = decodeProbeResponse(frame)
     return answer.ok ? outcomeOf(of, answer.value) : answer.error
   }
   // The number after the last is the first.

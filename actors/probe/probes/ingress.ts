@@ -1,9 +1,9 @@
-import type { IngressSeen, Looked } from "../../../diagnosis/observations.ts"
+import type { PortObservation, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip, parseIp } from "../../../protocols/ip.ts"
 import { probePorts } from "../handshakes.ts"
-import { hindered, type Link, type Looking, seen, together } from "../looking.ts"
-import { openNeighbourhood, ownAddress } from "../neighbourhood.ts"
+import { probeError, type ProbeLink, type ProbeContext, succeed, combineResults } from "../context.ts"
+import { openResolver, ownAddress } from "../resolver.ts"
 import { macOn, pathTo, sourceOn } from "../router-path.ts"
 import { probeAnswerers } from "./answerers.ts"
 
@@ -11,12 +11,12 @@ const maxMacs = 8
 
 interface NextHop {
   readonly address: Ip
-  readonly link: Link
+  readonly link: ProbeLink
   readonly mac: Uint8Array
 }
 
 /** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
-export async function probeIngress(context: Looking): Promise<Looked<readonly IngressSeen[]>> {
+export async function probeIngress(context: ProbeContext): Promise<ProbeResult<readonly PortObservation[]>> {
   const answerers = await probeAnswerers(context)
   if (!("seen" in answerers)) return answerers
   const nextHops = answerers.seen.flatMap((answer): NextHop[] => {
@@ -30,7 +30,7 @@ export async function probeIngress(context: Looking): Promise<Looked<readonly In
 }
 
 /** Probes each port of the Service on one BGP next hop, directly. A router with ECMP would choose the node itself. */
-export async function probeNextHop(context: Looking): Promise<Looked<readonly IngressSeen[]>> {
+export async function probeNextHop(context: ProbeContext): Promise<ProbeResult<readonly PortObservation[]>> {
   const { sessions, nextHopAddresses, addresses } = context.subject
   // Other interfaces do not carry client traffic, and may rightly drop it.
   const links = sessions
@@ -39,7 +39,8 @@ export async function probeNextHop(context: Looking): Promise<Looked<readonly In
   const [path] = nextHopAddresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((peer) => links.filter((link) => ownAddress(link, peer) !== undefined).map((link) => ({ link, peer })))
-  if (path === undefined) return hindered("not-applicable", "the node's address is not on the segment of a BGP session")
+  if (path === undefined)
+    return probeError("not-applicable", "the node's address is not on the segment of a BGP session")
   const mac = await macOn(path, context)
   if (!("seen" in mac)) return mac
   const ips = addresses.flatMap((text) => parseIp(text) ?? [])
@@ -49,8 +50,11 @@ export async function probeNextHop(context: Looking): Promise<Looked<readonly In
   )
 }
 
-async function probeThrough(nextHops: readonly NextHop[], context: Looking): Promise<Looked<readonly IngressSeen[]>> {
-  const probes = nextHops.map(async ({ address, link, mac }): Promise<Looked<readonly IngressSeen[]>> => {
+async function probeThrough(
+  nextHops: readonly NextHop[],
+  context: ProbeContext,
+): Promise<ProbeResult<readonly PortObservation[]>> {
+  const probes = nextHops.map(async ({ address, link, mac }): Promise<ProbeResult<readonly PortObservation[]>> => {
     const source = sourceOn(link, familyOf(address), address)
     const send = () => probePorts(link, { source, destination: address, mac }, context)
     let probed = await send()
@@ -60,17 +64,17 @@ async function probeThrough(nextHops: readonly NextHop[], context: Looking): Pro
       probed = await send()
     }
     if (!("seen" in probed)) return probed
-    return seen(probed.seen.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
+    return succeed(probed.seen.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
   })
-  const all = together(await Promise.all(probes))
-  return "seen" in all ? seen(all.seen.flat()) : all
+  const all = combineResults(await Promise.all(probes))
+  return "seen" in all ? succeed(all.seen.flat()) : all
 }
 
 /**
  * Sends this node's MAC to the probed node in a unicast gratuitous ARP. That node may be unable to resolve it: its request can
  * have the Service address as sender, which this node's kernel drops if the address is local here too.
  */
-async function announceSelf(link: Link, source: Ip, mac: Uint8Array, context: Looking): Promise<void> {
-  const opened = openNeighbourhood(link, "ipv4", context)
-  if (opened.ok) await opened.value.ask(source, formatMac(mac), true).finally(() => opened.value.close())
+async function announceSelf(link: ProbeLink, source: Ip, mac: Uint8Array, context: ProbeContext): Promise<void> {
+  const opened = openResolver(link, "ipv4", context)
+  if (opened.ok) await opened.value.request(source, formatMac(mac), true).finally(() => opened.value.close())
 }

@@ -1,38 +1,41 @@
 import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
-import type { Known } from "../../known.ts"
+import type { DiagnosisInput } from "../../input.ts"
 import { list } from "../../words.ts"
 import { missingInterface } from "../interfaces.ts"
-import { nodesDropped } from "./nodes.ts"
-import { layer2Because } from "./reasons.ts"
+import { explainIneligibleNodes } from "./nodes.ts"
+import { layer2ReasonsOf } from "./reasons.ts"
 
-/** The node that leads has none of the interfaces that it should answer on. */
-export function interfaceMissing(known: Known): Omit<Finding, "effect"> | undefined {
-  const found = [...known.announced.verdicts].flatMap(([node, verdict]) =>
-    layer2Because(verdict).flatMap((reason) =>
+/** Finds an elected node that has none of the named interfaces. */
+export function interfaceMissing(input: DiagnosisInput): Omit<Finding, "effect"> | undefined {
+  const found = [...input.announced.verdicts].flatMap(([node, verdict]) =>
+    layer2ReasonsOf(verdict).flatMap((reason) =>
       reason.rule === "interfaces-missing" ? [{ node, missing: reason.interfaces }] : [],
     ),
   )[0]
   if (found === undefined) return undefined
   const { node, missing } = found
-  return { ...missingInterface(known, node, missing), measured: `${node} is elected but cannot answer` }
+  return { ...missingInterface(input, node, missing), measured: `${node} is elected but cannot answer` }
 }
 
-/** Why no node answers ARP and NDP for the Service. Undefined: the rules for layer 2 do not say why. */
-export function layer2Nobody(known: Known, verdicts: readonly ServiceVerdict[]): Omit<Finding, "effect"> | undefined {
-  const { home, pool } = known
-  const reasons = verdicts.flatMap(layer2Because)
+/** Explains why no node announces the Service by layer 2. Returns undefined if the decisions give no reason. */
+export function explainNoLayer2(
+  input: DiagnosisInput,
+  verdicts: readonly ServiceVerdict[],
+): Omit<Finding, "effect"> | undefined {
+  const { home, pool } = input
+  const reasons = verdicts.flatMap(layer2ReasonsOf)
   const has = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${home} edit l2advertisement ${advertisements[0] ?? ""}`
-  const said = (reason: Layer2Reason) => describeLayer2Reason(reason)
+  const describe = (reason: Layer2Reason) => describeLayer2Reason(reason)
   const shared = has("shared-ip-with-service-selector")
   if (shared !== undefined)
     return {
       cause: "shared-address-and-service-selectors",
       because: "it shares its address, and its L2Advertisement has serviceSelectors",
-      measured: said(shared),
+      measured: describe(shared),
       why: [
         "One node must announce all Services that share an address. With serviceSelectors it could be several nodes.",
       ],
@@ -46,7 +49,7 @@ export function layer2Nobody(known: Known, verdicts: readonly ServiceVerdict[]):
     return {
       cause: "no-local-endpoint",
       because: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
-      measured: said(lacking),
+      measured: describe(lacking),
       fix: [
         { text: `Run the Pods on the same nodes as those of ${list(lacking.services)}, or use separate addresses` },
       ],
@@ -56,19 +59,19 @@ export function layer2Nobody(known: Known, verdicts: readonly ServiceVerdict[]):
     return {
       cause: "advertisement-for-other-services",
       because: `L2Advertisement ${list(advertisements)} does not select the Service`,
-      measured: said(others),
+      measured: describe(others),
       fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
   const dropped = new Map(
     reasons.flatMap((reason) => (reason.rule === "node-dropped" ? [[reason.node, reason.why] as const] : [])),
   )
-  if (dropped.size > 0) return nodesDropped(known, dropped, "l2advertisements")
+  if (dropped.size > 0) return explainIneligibleNodes(input, dropped, "l2advertisements")
   const uncovered = has("no-advertisement-covers-node")
   if (uncovered !== undefined)
     return {
       cause: "advertisement-for-no-node",
       because: `L2Advertisement ${list(advertisements)} selects no node that has a speaker`,
-      measured: said(uncovered),
+      measured: describe(uncovered),
       fix: [
         { text: "Correct nodeSelectors", run: edit },
         { text: "Show the labels of the nodes", run: "kubectl get nodes --show-labels" },

@@ -4,32 +4,32 @@ import { familyOf, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
 import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
-import { type Link, type Looking, pause } from "./looking.ts"
+import { type ProbeLink, type ProbeContext, pause } from "./context.ts"
 
-export interface Reply {
+export interface NeighborReply {
   readonly ip: Ip
   readonly mac: string
-  /** The sender of the question that it answers. */
+  /** The sender address of the request that this reply answers. */
   readonly to: Ip
   readonly atMs: number
 }
 
-export interface Sent {
+export interface SentRequest {
   readonly sender: Ip
   readonly atMs: number
 }
 
-const nobody = "0.0.0.0" as Ip
+const unspecified = "0.0.0.0" as Ip
 
-/** Asks by ARP or NDP on one link, and hears who answers. Close it when the question is answered. */
-export class Neighbourhood {
-  readonly #link: Link
+/** Sends ARP or NDP requests on one link and collects the replies. The caller must close it. */
+export class NeighborResolver {
+  readonly #link: ProbeLink
   readonly #environment: Environment
-  readonly #budget: Looking["budget"]
+  readonly #budget: ProbeContext["budget"]
   readonly #socket: PacketSocket
-  readonly replies: Reply[]
+  readonly replies: NeighborReply[]
 
-  constructor(link: Link, { environment, budget }: Looking, socket: PacketSocket, replies: Reply[]) {
+  constructor(link: ProbeLink, { environment, budget }: ProbeContext, socket: PacketSocket, replies: NeighborReply[]) {
     this.#link = link
     this.#environment = environment
     this.#budget = budget
@@ -42,18 +42,18 @@ export class Neighbourhood {
    * with `hasSender`; without one it changes no host's cache (RFC 5227 §2.1.1).
    * @throws {Error} if the request cannot be sent.
    */
-  async ask(target: Ip, to?: string, hasSender = false): Promise<Sent> {
+  async request(target: Ip, to?: string, hasSender = false): Promise<SentRequest> {
     const { mac } = this.#link
     const [own, destination] = [ownAddress(this.#link, target), to === undefined ? undefined : parseMac(to)]
-    const six = familyOf(target) === "ipv6"
-    const sender = six ? (own ?? ownAddress(this.#link, linkLocal)) : ((hasSender ? own : undefined) ?? nobody)
+    const isIpv6 = familyOf(target) === "ipv6"
+    const sender = isIpv6 ? (own ?? ownAddress(this.#link, linkLocal)) : ((hasSender ? own : undefined) ?? unspecified)
     if (sender === undefined) throw new Error(`${this.#link.name} has no IPv6 address`)
     await this.#budget.acquire()
     const atMs = this.#environment.clock.monotonicMs()
-    const question = { mac, senderIp: sender, target, to: destination }
-    // By it the leader's speaker knows these questions from all others.
+    const request = { mac, senderIp: sender, target, to: destination }
+    // The nonce lets the announcing speaker recognize and count probes.
     const nonce = this.#environment.random.bytes(6)
-    const sent = this.#socket.send(six ? solicitationFrame({ ...question, nonce }) : arpRequestFrame(question))
+    const sent = this.#socket.send(isIpv6 ? solicitationFrame({ ...request, nonce }) : arpRequestFrame(request))
     if (!sent.ok) throw new Error(sent.error.message)
     return { sender, atMs }
   }
@@ -63,13 +63,13 @@ export class Neighbourhood {
   }
 }
 
-export function openNeighbourhood(
-  link: Link,
+export function openResolver(
+  link: ProbeLink,
   family: "ipv4" | "ipv6",
-  context: Looking,
-): { readonly ok: true; readonly value: Neighbourhood } | { readonly ok: false; readonly error: NetworkError } {
+  context: ProbeContext,
+): { readonly ok: true; readonly value: NeighborResolver } | { readonly ok: false; readonly error: NetworkError } {
   const { environment } = context
-  const replies: Reply[] = []
+  const replies: NeighborReply[] = []
   const [frames, decode] =
     family === "ipv4"
       ? (["arp-claim", decodeArpClaim] as const)
@@ -79,15 +79,15 @@ export function openNeighbourhood(
     {
       frame(bytes) {
         const claim = decode(bytes)
-        // What is said without a question answers none.
-        if (!claim.ok || claim.value.gratuitous || replies.length >= mostReplies) return
+        // Gratuitous packets are not replies to a probe.
+        if (!claim.ok || claim.value.gratuitous || replies.length >= maxReplies) return
         const { ip, mac } = claim.value
         replies.push({ ip, mac: formatMac(mac), to: addressee(bytes, family), atMs: environment.clock.monotonicMs() })
       },
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new Neighbourhood(link, context, opened.value, replies) } : opened
+  return opened.ok ? { ok: true, value: new NeighborResolver(link, context, opened.value, replies) } : opened
 }
 
 const resolveTimeoutMs = 200
@@ -96,13 +96,13 @@ const resolveTimeoutMs = 200
  * Resolves a neighbour's MAC with at most two requests. Returns undefined if it does not reply.
  * @throws {Error} if no request can be sent.
  */
-export async function resolveMac(link: Link, target: Ip, context: Looking): Promise<string | undefined> {
-  const opened = openNeighbourhood(link, familyOf(target), context)
+export async function resolveMac(link: ProbeLink, target: Ip, context: ProbeContext): Promise<string | undefined> {
+  const opened = openResolver(link, familyOf(target), context)
   if (!opened.ok) throw new Error(opened.error.message)
   const found = () => opened.value.replies.find(({ ip }) => ip === target)?.mac
   try {
     for (let attempt = 0; attempt < 2 && found() === undefined; attempt++) {
-      await opened.value.ask(target, undefined, true)
+      await opened.value.request(target, undefined, true)
       await pause(context.environment, resolveTimeoutMs)
     }
     return found()
@@ -111,17 +111,17 @@ export async function resolveMac(link: Link, target: Ip, context: Looking): Prom
   }
 }
 
-/** Of a reply that has been decoded: the target of ARP (RFC 826), the destination of IPv6 (RFC 8200 §3). */
+/** Returns the ARP target address (RFC 826) or the IPv6 destination of a valid reply. */
 const addressee = (frame: Uint8Array, family: "ipv4" | "ipv6"): Ip =>
   ipFromBytes(frame.subarray(38, family === "ipv4" ? 42 : 54)) as Ip
 
 const linkLocal = "fe80::1" as Ip
 
-/** Anybody on the segment may answer, as often as he likes. */
-const mostReplies = 1_000
+/** Any host on the segment can flood replies. */
+const maxReplies = 1_000
 
-/** Ours in the same subnet. */
-export const ownAddress = ({ addresses }: Pick<Link, "addresses">, target: Ip): Ip | undefined =>
+/** Returns the link's address in the subnet of `target`, if it has one. */
+export const ownAddress = ({ addresses }: Pick<ProbeLink, "addresses">, target: Ip): Ip | undefined =>
   addresses
     .filter(({ address, prefixLength, tentative }) => {
       const subnet = parsePrefix(`${address}/${prefixLength}`)

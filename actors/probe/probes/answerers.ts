@@ -1,9 +1,18 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { AnswerersSeen, Asked, Looked } from "../../../diagnosis/observations.ts"
+import type { ResolutionObservation, NeighborExchange, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip, parseIp } from "../../../protocols/ip.ts"
-import { hindered, type Link, type Looking, pause, refused, seen, tenths, together } from "../looking.ts"
-import { type Neighbourhood, openNeighbourhood, ownAddress, type Sent } from "../neighbourhood.ts"
+import {
+  probeError,
+  type ProbeLink,
+  type ProbeContext,
+  pause,
+  systemError,
+  succeed,
+  roundMs,
+  combineResults,
+} from "../context.ts"
+import { type NeighborResolver, openResolver, ownAddress, type SentRequest } from "../resolver.ts"
 import { leaderOn, linksFor } from "../segments.ts"
 
 /** Linux delays a proxy ARP reply to a broadcast by up to 800 ms (`proxy_delay`). */
@@ -11,55 +20,55 @@ const proxyDelayMs = 850
 const promptMs = 20
 const replyTimeoutMs = 400
 
-const results = new WeakMap<Looking, Promise<Looked<readonly AnswerersSeen[]>>>()
+const results = new WeakMap<ProbeContext, Promise<ProbeResult<readonly ResolutionObservation[]>>>()
 
 /**
  * Finds the hosts that answer ARP or NDP for the Service's addresses. A healthy address costs one request on each segment.
  * The probe runs once for each context, so the ingress probe reuses its result.
  */
-export function probeAnswerers(context: Looking): Promise<Looked<readonly AnswerersSeen[]>> {
+export function probeAnswerers(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
   const result = results.get(context) ?? probeAll(context)
   results.set(context, result)
   return result
 }
 
-async function probeAll(context: Looking): Promise<Looked<readonly AnswerersSeen[]>> {
+async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
   const { addresses, leader } = context.subject
   // A reply would conflict with this node's own claim (RFC 5227 §2.4).
-  if (leader?.isThisNode === true) return hindered("not-known", "the announcing node cannot probe itself")
+  if (leader?.isThisNode === true) return probeError("not-known", "the announcing node cannot probe itself")
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>
-      linksFor(address, context.links, leader).map(async (link): Promise<Looked<AnswerersSeen>> => {
-        const opened = openNeighbourhood(link, familyOf(address), context)
-        if (!opened.ok) return refused(opened.error)
+      linksFor(address, context.links, leader).map(async (link): Promise<ProbeResult<ResolutionObservation>> => {
+        const opened = openResolver(link, familyOf(address), context)
+        if (!opened.ok) return systemError(opened.error)
         try {
-          return seen(await probeLink(link, address, opened.value, context))
+          return succeed(await probeLink(link, address, opened.value, context))
         } finally {
           opened.value.close()
         }
       }),
     )
-  return together(await Promise.all(probes))
+  return combineResults(await Promise.all(probes))
 }
 
 async function probeLink(
-  link: Link,
+  link: ProbeLink,
   address: Ip,
-  neighbourhood: Neighbourhood,
-  { subject: { leader }, environment }: Looking,
-): Promise<AnswerersSeen> {
-  async function collect(target: Ip, sent: Sent, waitMs = replyTimeoutMs): Promise<Asked> {
+  resolver: NeighborResolver,
+  { subject: { leader }, environment }: ProbeContext,
+): Promise<ResolutionObservation> {
+  async function collect(target: Ip, sent: SentRequest, waitMs = replyTimeoutMs): Promise<NeighborExchange> {
     await pause(environment, waitMs)
-    const replies = neighbourhood.replies
+    const replies = resolver.replies
       .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)
-      .map(({ mac, atMs }) => ({ mac, afterMs: tenths(atMs - sent.atMs) }))
+      .map(({ mac, atMs }) => ({ mac, afterMs: roundMs(atMs - sent.atMs) }))
     return { requestsSent: 1, replies }
   }
-  const request = async (target: Ip, to?: string) => collect(target, await neighbourhood.ask(target, to))
+  const request = async (target: Ip, to?: string) => collect(target, await resolver.request(target, to))
 
   // The first request has a sender address, like a client's. Proxies ignore requests without one.
-  const first = await collect(address, await neighbourhood.ask(address, undefined, true), proxyDelayMs)
+  const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = ownAddress(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
   // A late reply of the announcing node may answer a unicast request of this node's kernel or speaker instead.
@@ -75,7 +84,7 @@ async function probeLink(
   return omitUndefined({
     ...common,
     byBroadcast: { requestsSent: 2, replies: [] },
-    toLeaderAlone: mac === undefined ? undefined : await request(address, mac),
-    forLeadersOwnAddress: forNode && nodeAddress && { address: nodeAddress, ...forNode },
+    byUnicast: mac === undefined ? undefined : await request(address, mac),
+    forNodeAddress: forNode && nodeAddress && { address: nodeAddress, ...forNode },
   })
 }

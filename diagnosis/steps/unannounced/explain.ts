@@ -1,18 +1,18 @@
 import { servingEndpoints } from "../../../decisions/announcement/endpoints.ts"
 import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
-import type { Known } from "../../known.ts"
+import type { DiagnosisInput } from "../../input.ts"
 import { misplacedResource } from "../../misplaced.ts"
 import { plural, unique } from "../../words.ts"
-import { bgpNobody } from "./bgp.ts"
-import { interfaceMissing, layer2Nobody } from "./layer2.ts"
+import { explainNoBgp } from "./bgp.ts"
+import { interfaceMissing, explainNoLayer2 } from "./layer2.ts"
 
-/** Why no node announces the Service. What has to be mended first is looked at first. */
-export function nobody(known: Known): Omit<Finding, "effect"> {
-  const { announced, endpoints, home, pool, configurationFaults, silentSpeakers, service } = known
+/** Explains why no node announces the Service. Of several causes, returns the one to fix first. */
+export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect"> {
+  const { announced, endpoints, home, pool, configurationErrors, silentSpeakers, service } = input
   const verdicts = [...announced.verdicts.values()]
   if (verdicts.length === 0) {
-    if (configurationFaults.length > 0) return notInForce(known)
+    if (configurationErrors.length > 0) return notInForce(input)
     return {
       cause: "no-speaker",
       because: "no speaker is ready",
@@ -22,11 +22,11 @@ export function nobody(known: Known): Omit<Finding, "effect"> {
     }
   }
   const stopped = verdicts.find(({ decision }) => decision.kind === "stopped")
-  if (stopped !== undefined && pool === undefined) return foreignAddress(known, stopped)
+  if (stopped !== undefined && pool === undefined) return foreignAddress(input, stopped)
   const ready = servingEndpoints({ key: service.key, endpoints })
-  if (ready.length === 0) return noEndpoint(known)
+  if (ready.length === 0) return noEndpoint(input)
   const configured = (pool?.l2Advertisements.length ?? 0) + (pool?.bgpAdvertisements.length ?? 0)
-  if (configured === 0 && configurationFaults.length > 0) return { ...notInForce(known), certainty: "probable" }
+  if (configured === 0 && configurationErrors.length > 0) return { ...notInForce(input), certainty: "probable" }
   if (pool !== undefined && configured === 0)
     return {
       cause: "pool-not-advertised",
@@ -37,15 +37,15 @@ export function nobody(known: Known): Omit<Finding, "effect"> {
           text: `Create an L2Advertisement or a BGPAdvertisement in namespace ${home} with ipAddressPools: [${pool.name}]`,
         },
       ],
-      ...misplacedResource(known, ["L2Advertisement", "BGPAdvertisement"]),
+      ...misplacedResource(input, ["L2Advertisement", "BGPAdvertisement"]),
     }
-  const interfaces = interfaceMissing(known)
+  const interfaces = interfaceMissing(input)
   if (interfaces !== undefined) return interfaces
-  const byLayer2 = (pool?.l2Advertisements.length ?? 0) > 0 ? layer2Nobody(known, verdicts) : undefined
-  const found = byLayer2 ?? bgpNobody(known, verdicts)
+  const byLayer2 = (pool?.l2Advertisements.length ?? 0) > 0 ? explainNoLayer2(input, verdicts) : undefined
+  const found = byLayer2 ?? explainNoBgp(input, verdicts)
   if (found !== undefined) return found
-  return configurationFaults.length > 0
-    ? notInForce(known)
+  return configurationErrors.length > 0
+    ? notInForce(input)
     : {
         cause: "no-speaker",
         certainty: "probable",
@@ -55,25 +55,25 @@ export function nobody(known: Known): Omit<Finding, "effect"> {
       }
 }
 
-const notInForce = ({ configurationFaults, home }: Known): Omit<Finding, "effect"> => ({
+const notInForce = ({ configurationErrors, home }: DiagnosisInput): Omit<Finding, "effect"> => ({
   cause: "configuration-not-in-force",
   because: "the configuration is invalid, and the last valid one does not announce the address",
   measured: "the speakers use the last valid configuration",
-  why: configurationFaults.slice(0, 5),
+  why: configurationErrors.slice(0, 5),
   fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${home}` }],
 })
 
-function foreignAddress(known: Known, stopped: ServiceVerdict): Omit<Finding, "effect"> {
-  if (known.configurationFaults.length > 0) return notInForce(known)
+function foreignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<Finding, "effect"> {
+  if (input.configurationErrors.length > 0) return notInForce(input)
   return {
     cause: "address-in-no-pool",
     because: "the address is in no pool",
     measured: stopped.because.map(describeServiceReason).join("; "),
-    fix: [{ text: "Add the address to a pool", run: `kubectl -n ${known.home} edit ipaddresspools` }],
+    fix: [{ text: "Add the address to a pool", run: `kubectl -n ${input.home} edit ipaddresspools` }],
   }
 }
 
-function noEndpoint({ endpoints, service }: Known): Omit<Finding, "effect"> {
+function noEndpoint({ endpoints, service }: DiagnosisInput): Omit<Finding, "effect"> {
   const selector = Object.entries(service.selector).map(([key, value]) => `${key}=${value}`)
   const pods = `kubectl -n ${service.namespace} get pods${selector.length === 0 ? "" : ` -l ${selector.join(",")}`}`
   if (endpoints.length === 0)

@@ -3,24 +3,24 @@ import type { ServiceVerdict } from "../decisions/announcement/service.ts"
 import type { Endpoint, NodeFacts, ServiceFacts } from "../config/facts.ts"
 import type { Pool } from "../config/snapshot.ts"
 import type { Family, Ip } from "../protocols/ip.ts"
-import type { Observations, ServicePort, SessionSeen } from "./observations.ts"
+import type { Observations, ServicePort, ObservedSession } from "./observations.ts"
 
-/** Everything that is known of one Service when it is judged. */
-export interface Known {
+/** The state and probe results from which one Service is diagnosed. */
+export interface DiagnosisInput {
   readonly service: ServiceFacts
   readonly endpoints: readonly Endpoint[]
-  /** Names of Pods by their address. What is not in it is called by its address. */
+  /** Pod names by endpoint address. */
   readonly pods: ReadonlyMap<string, string>
-  /** Where our resources are: for commands in `fix`. */
+  /** The namespace in which Troupe is installed. */
   readonly home: string
   readonly allocation: Allocation
-  readonly announced: Announced
-  /** Of the Service's addresses. Absent: it has none, or no pool has them. */
+  readonly announced: ServiceAnnouncers
+  /** The pool of the Service's addresses, if any. */
   readonly pool?: Pool
-  /** Of the nodes that announce by BGP. Absent: nobody knows how they stand. */
-  readonly sessions?: readonly KnownSession[]
-  /** The newest configuration is not in force; each says why, with its object. Empty: it is. */
-  readonly configurationFaults: readonly string[]
+  /** The BGP sessions of the announcing nodes. Absent if their state is unknown. */
+  readonly sessions?: readonly NodeSession[]
+  /** Validation errors of the current configuration. Empty if it is valid. */
+  readonly configurationErrors: readonly string[]
   readonly controller: "runs" | "does-not-run" | "not-known"
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly pools: readonly Pool[]
@@ -38,41 +38,41 @@ export interface Known {
   readonly lostMembers: ReadonlyMap<string, readonly string[]>
   /** Pairs of nodes whose speakers both respond, although one has lost the other in gossip. */
   readonly gossipCuts: readonly (readonly [string, string])[]
-  /** Nodes whose speaker should run, and said nothing; each with its sentence. */
+  /** The error of each speaker that did not respond, by node. */
   readonly silentSpeakers: ReadonlyMap<string, string>
   readonly disruptions: readonly Disruption[]
   /** The running daemons whose history could not be read. */
   readonly missingHistories: readonly string[]
-  readonly network: Network
-  /** Unix milliseconds when all this was so. */
+  readonly network: NetworkEvidence
+  /** The time of the snapshot, in Unix milliseconds. */
   readonly nowMs: number
   /** A client's address, as given by `--from`. */
   readonly client?: Ip
 }
 
 export type Allocation =
-  /** What the controller would decide now. */
+  /** The decision that the controller would make now. */
   | { readonly kind: "decided"; readonly verdict: AllocationVerdict }
   | { readonly kind: "other-class"; readonly theirs: string }
   /** No pool is valid; each text names its object. */
   | { readonly kind: "no-valid-pools"; readonly faults: readonly string[] }
 
-/** Who announces one Service, and by which rules. */
-export interface Announced {
+/** The nodes that announce one Service, and their decisions. */
+export interface ServiceAnnouncers {
   /** The node that answers ARP and NDP. */
   readonly layer2?: { readonly node: string; readonly interfaces: "all" | readonly string[] }
-  /** In node order. */
+  /** The advertised routes, sorted by node. */
   readonly bgp: readonly { readonly node: string; readonly prefix: string; readonly peers: readonly string[] }[]
-  /** By node, for those that have a speaker and a configuration. */
+  /** The decision of each node that has a speaker and a configuration. */
   readonly verdicts: ReadonlyMap<string, ServiceVerdict>
 }
 
-/** As much of it as was told: an object of the cluster says less than a speaker. */
-export type KnownSession = { readonly node: string; readonly families?: readonly Family[] } & Pick<
-  SessionSeen,
+/** A BGP session. Fields that a BGPSessionState object lacks are optional. */
+export type NodeSession = { readonly node: string; readonly families?: readonly Family[] } & Pick<
+  ObservedSession,
   "peer" | "address" | "state"
 > &
-  Partial<SessionSeen>
+  Partial<ObservedSession>
 
 /** A recent event from the daemons' history that affected clients of the Service. */
 export interface Disruption {
@@ -83,7 +83,7 @@ export interface Disruption {
   readonly agoMs: number
 }
 
-export type Network =
-  | { readonly kind: "asked"; readonly observations: readonly Observations[] }
+export type NetworkEvidence =
+  | { readonly kind: "probed"; readonly observations: readonly Observations[] }
   /** Nothing was probed, for the reason in `because`. */
-  | { readonly kind: "not-asked"; readonly because: string }
+  | { readonly kind: "skipped"; readonly because: string }

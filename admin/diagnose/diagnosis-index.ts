@@ -2,7 +2,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { Allocation as Allocated, Announced, Known, KnownSession } from "../../diagnosis/known.ts"
+import type { Allocation as Allocated, ServiceAnnouncers, DiagnosisInput, NodeSession } from "../../diagnosis/input.ts"
 import { isObject, type JsonObject, listOf, numberOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
 import { sliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -20,34 +20,34 @@ import { lostMembersOf } from "../status/checks.ts"
 import { gossipCutsIn, withActualLeader } from "./speaker-views.ts"
 import { disruptionsIn } from "./disruptions.ts"
 
-/** All that was read and asked about a cluster. */
-export interface Gathered {
+/** The objects of a cluster and the reports of its daemons. */
+export interface ClusterState {
   readonly objects: ObjectSet
-  /** Where our resources live. */
+  /** The namespace in which Troupe is installed. */
   readonly home: string
   readonly loadBalancerClass: string
-  readonly controller: Known["controller"]
-  /** Of the speakers that were asked. */
+  readonly controller: DiagnosisInput["controller"]
+  /** The statuses of the speakers that responded. */
   readonly statuses: readonly SpeakerStatus[]
-  /** Speakers that should have answered, by node, each with a sentence. */
+  /** The error of each speaker that did not respond, by node. */
   readonly silent: ReadonlyMap<string, string>
   readonly histories?: readonly Pick<History, "name" | "nowMs" | "entries">[]
   readonly missingHistories?: readonly string[]
-  readonly misplaced?: Known["misplaced"]
+  readonly misplaced?: DiagnosisInput["misplaced"]
   readonly nowMs: number
   readonly client?: Ip
 }
 
-export interface Knowledge extends Pick<Known, "configurationFaults" | "gossipCuts"> {
+export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipCuts"> {
   readonly hasNamespace: (name: string) => boolean
-  /** In key order, those of type LoadBalancer. */
+  /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
-  /** Without the network: nobody has looked there yet. Undefined: there is no such Service. */
-  readonly about: (service: ServiceKey) => Known | undefined
+  /** Returns the input for `diagnose`, without probe results. Returns undefined if the Service does not exist. */
+  readonly about: (service: ServiceKey) => DiagnosisInput | undefined
 }
 
-/** What is known of each Service. What they have in common is worked out once. */
-export function knowledgeOf(gathered: Gathered): Knowledge {
+/** Prepares the diagnosis of any Service of the cluster. Shared facts are computed once. */
+export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const { objects, home, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
   const facts = clusterFacts(objects, home)
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: home, objects })
@@ -71,7 +71,7 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
     peers: facts.configuration.peers.map(({ name }) => name),
     missingHistories: gathered.missingHistories ?? [],
     misplaced: gathered.misplaced ?? [],
-    configurationFaults: rejected.length > 0 ? rejected : faults,
+    configurationErrors: rejected.length > 0 ? rejected : faults,
     speakers: [...statuses.map(({ node }) => node), ...silent.keys()].sort(),
     silentSpeakers: silent,
     lostMembers: new Map(statuses.map((status) => [status.node, lostMembersOf(status)])),
@@ -95,7 +95,7 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
 
   return {
     services: [...facts.services.values()].flatMap(({ key, type }) => (type === "LoadBalancer" ? [key] : [])).sort(),
-    configurationFaults: shared.configurationFaults,
+    configurationErrors: shared.configurationErrors,
     gossipCuts: shared.gossipCuts,
     hasNamespace: (namespace) => facts.configuration.namespaces.some(({ name }) => name === namespace),
     about(key) {
@@ -110,8 +110,8 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
         omitUndefined({ nodes, speakers, loadBalancerClass, live: told }),
       )
       const pool = poolFor(service)
-      const who = withActualLeader(elected, service, pool, statuses)
-      const known = sessionsOf(who, statuses, sessions)
+      const announcement = withActualLeader(elected, service, pool, statuses)
+      const known = sessionsOf(announcement, statuses, sessions)
       const spec = objectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
       // Older history belongs to a deleted Service with the same name or address.
@@ -129,11 +129,11 @@ export function knowledgeOf(gathered: Gathered): Knowledge {
         backedPorts: backedPortsIn(spec, ownSlices),
         sourceRanges: textsOf(spec["loadBalancerSourceRanges"]).map((range) => range.trim()),
         allocation: allocated(service),
-        announced: who,
+        announced: announcement,
         pool,
         ...(known.length > 0 && { sessions: known }),
         disruptions: historyKeys.flatMap((one) => disruptions.get(one) ?? []).filter(({ agoMs }) => agoMs < ageMs),
-        network: { kind: "not-asked", because: "only the state was read" },
+        network: { kind: "skipped", because: "only the state was read" },
         client,
       })
     },
@@ -159,14 +159,17 @@ const keyOf = (object: JsonObject): ServiceKey => {
   return `${textOf(namespace)}/${textOf(name)}`
 }
 
-/** How the sessions stand that carry the routes: by the speakers' own word, else by what they have written down. */
+/**
+ * Returns the sessions that carry the Service's routes, from the speakers' statuses or else from BGPSessionState
+ * objects.
+ */
 function sessionsOf(
-  { bgp }: Announced,
+  { bgp }: ServiceAnnouncers,
   statuses: readonly SpeakerStatus[],
   written: readonly SaidSession[],
-): readonly KnownSession[] {
+): readonly NodeSession[] {
   const pairs = new Set(bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node}\n${peer}`)))
-  return [...pairs].flatMap((pair): readonly KnownSession[] => {
+  return [...pairs].flatMap((pair): readonly NodeSession[] => {
     const [node = "", peer = ""] = pair.split("\n")
     const live = statuses.find((status) => status.node === node)
     const session = live?.sessions.find(({ name }) => name === peer)
@@ -188,10 +191,18 @@ function sessionsOf(
         }),
       ]
     }
-    const said = written.find((one) => one.node === node && one.peer === peer)
-    if (said === undefined) return []
-    const state = said.state === "Established" ? "established" : "idle"
-    return [{ node, peer, address: said.address, state, ...(said.lastError !== "" && { lastError: said.lastError }) }]
+    const reported = written.find((one) => one.node === node && one.peer === peer)
+    if (reported === undefined) return []
+    const state = reported.state === "Established" ? "established" : "idle"
+    return [
+      {
+        node,
+        peer,
+        address: reported.address,
+        state,
+        ...(reported.lastError !== "" && { lastError: reported.lastError }),
+      },
+    ]
   })
 }
 
@@ -208,7 +219,7 @@ function podsIn(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
 }
 
 /** Matches the ports of a Service with those of its EndpointSlices by name and protocol, as kube-proxy does. */
-function backedPortsIn(spec: JsonObject, slices: readonly JsonObject[]): Known["backedPorts"] {
+function backedPortsIn(spec: JsonObject, slices: readonly JsonObject[]): DiagnosisInput["backedPorts"] {
   const portsOf = ({ ports }: JsonObject) =>
     listOf(ports)
       .filter(isObject)

@@ -1,10 +1,10 @@
 import test from "ava"
-import type { Probed } from "../../../../actors/probe/messages.ts"
+import type { ProbeReply } from "../../../../actors/probe/messages.ts"
 import { ProbeEndpoint } from "../../../../daemon/probe.ts"
 
 const observations = { service: "default/web", node: "node-1", atMs: 0, tookMs: 1, answers: {} }
 
-function door(answer: Probed | undefined = { kind: "observed", observations }) {
+function door(answer: ProbeReply | undefined = { kind: "observed", observations }) {
   const asked: unknown[] = []
   let nowMs = 0
   const ask = (...question: unknown[]) => {
@@ -30,7 +30,7 @@ function door(answer: Probed | undefined = { kind: "observed", observations }) {
 }
 const bound = (it: ProbeEndpoint) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
 
-test("a request names a Service and questions; anything else is refused with what would be right", async (t) => {
+test("a request names a Service and probes; an invalid one gets a helpful error", async (t) => {
   const { post, asked } = door()
   t.is(await post("service=default/web&ask=endpoints,returnPath"), `200 ${JSON.stringify(observations)}`)
   t.deepEqual(asked, [["default/web", ["endpoints", "returnPath"], {}]])

@@ -1,7 +1,7 @@
 import { describeExclusion, type ExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import { canServe, hasLocalTrafficPolicy, endpointNodes } from "../../../decisions/announcement/endpoints.ts"
 import type { Cause, Finding } from "../../diagnosis.ts"
-import type { Known } from "../../known.ts"
+import type { DiagnosisInput } from "../../input.ts"
 import { list, unique, verb } from "../../words.ts"
 
 const key = (why: ExclusionReason): string => (typeof why === "string" ? why : why.kind)
@@ -34,20 +34,20 @@ const droppedCauses: Readonly<Record<string, NodeCause>> = {
 }
 
 /**
- * No node may announce. `cause` is what a person would mend first. `why` has the reason of each node. `advertisements`: the
- * resource that selects the nodes.
+ * Explains why no node is eligible, with the reason of each node as evidence. `advertisements` is the resource that
+ * selects the nodes.
  */
-export function nodesDropped(
-  known: Known,
+export function explainIneligibleNodes(
+  input: DiagnosisInput,
   all: ReadonlyMap<string, ExclusionReason>,
   advertisements: "l2advertisements" | "bgpadvertisements",
 ): Omit<Finding, "effect"> {
-  const dropped = relevantNodes(known, all)
+  const dropped = relevantNodes(input, all)
   const found = new Set([...dropped.values()].map((why) => droppedCauses[key(why)]))
   const [cause = "no-speaker"] = unique(Object.values(droppedCauses)).filter((one) => found.has(one))
   const nodes = [...dropped].flatMap(([node, why]) => (droppedCauses[key(why)] === cause ? [node] : []))
   return {
-    ...wordsFor(known, cause, nodes, advertisements),
+    ...wordsFor(input, cause, nodes, advertisements),
     cause,
     measured: "no node is eligible to announce the address",
     why: [...dropped].slice(0, 8).map(([node, why]) => `${node}: ${describeExclusion(why)}`),
@@ -56,7 +56,7 @@ export function nodesDropped(
 
 /** With `externalTrafficPolicy: Local`, the cause is whatever excludes the nodes that have an endpoint. */
 function relevantNodes(
-  { service, endpoints }: Known,
+  { service, endpoints }: DiagnosisInput,
   all: ReadonlyMap<string, ExclusionReason>,
 ): ReadonlyMap<string, ExclusionReason> {
   if (!hasLocalTrafficPolicy(service)) return all
@@ -67,7 +67,7 @@ function relevantNodes(
 }
 
 function wordsFor(
-  { service, home }: Known,
+  { service, home }: DiagnosisInput,
   cause: NodeCause,
   nodes: readonly string[],
   advertisements: string,

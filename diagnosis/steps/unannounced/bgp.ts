@@ -2,32 +2,35 @@ import { type BgpReason, describeBgpReason } from "../../../decisions/announceme
 import type { ExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
-import type { Known } from "../../known.ts"
+import type { DiagnosisInput } from "../../input.ts"
 import { misplacedResource } from "../../misplaced.ts"
 import { list } from "../../words.ts"
-import { nodesDropped } from "./nodes.ts"
-import { bgpBecause } from "./reasons.ts"
+import { explainIneligibleNodes } from "./nodes.ts"
+import { bgpReasonsOf } from "./reasons.ts"
 
-/** Why no node announces the Service by BGP. Undefined: the rules for BGP do not say why. */
-export function bgpNobody(known: Known, verdicts: readonly ServiceVerdict[]): Omit<Finding, "effect"> | undefined {
-  const { home, pool, announced } = known
-  const reasons = verdicts.flatMap(bgpBecause)
+/** Explains why no node announces the Service by BGP. Returns undefined if the decisions give no reason. */
+export function explainNoBgp(
+  input: DiagnosisInput,
+  verdicts: readonly ServiceVerdict[],
+): Omit<Finding, "effect"> | undefined {
+  const { home, pool, announced } = input
+  const reasons = verdicts.flatMap(bgpReasonsOf)
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${home} edit bgpadvertisement ${advertisements[0] ?? ""}`
   const find = (...rules: readonly BgpReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
-  const said = (reason: BgpReason) => describeBgpReason(reason)
-  if (find("advertised") !== undefined) return { ...noPeer(known), measured: "no node has a BGP peer for the route" }
+  const describe = (reason: BgpReason) => describeBgpReason(reason)
+  if (find("advertised") !== undefined) return { ...noPeer(input), measured: "no node has a BGP peer for the route" }
   const conflict = find("conflicting-local-pref", "conflicting-attribute")
   if (conflict !== undefined)
     return {
       cause: "advertisements-conflict",
       because: "two BGPAdvertisements contradict each other",
-      measured: said(conflict),
+      measured: describe(conflict),
       fix: [{ text: "Give both the same value", run: edit }],
     }
-  const faults = new Map(
+  const ineligible = new Map(
     [...announced.verdicts].flatMap(([node, verdict]) =>
-      bgpBecause(verdict).flatMap((reason): [string, ExclusionReason][] =>
+      bgpReasonsOf(verdict).flatMap((reason): [string, ExclusionReason][] =>
         reason.rule === "node-fault"
           ? [[node, reason.fault]]
           : reason.rule === "no-local-endpoints"
@@ -43,14 +46,14 @@ export function bgpNobody(known: Known, verdicts: readonly ServiceVerdict[]): Om
     return {
       cause: "advertisement-for-other-services",
       because: `BGPAdvertisement ${list(advertisements)} does not select the Service`,
-      measured: said(others),
+      measured: describe(others),
       fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
-  return faults.size > 0 ? nodesDropped(known, faults, "bgpadvertisements") : undefined
+  return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }
 
-function noPeer(known: Known): Omit<Finding, "effect" | "measured"> {
-  const { pool, peers, home } = known
+function noPeer(input: DiagnosisInput): Omit<Finding, "effect" | "measured"> {
+  const { pool, peers, home } = input
   const [dangling] = (pool?.bgpAdvertisements ?? []).flatMap(({ name, peers: named }) =>
     named.filter((peer) => !peers.includes(peer)).map((peer) => ({ name, peer })),
   )
@@ -61,7 +64,7 @@ function noPeer(known: Known): Omit<Finding, "effect" | "measured"> {
       fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${home} edit bgppeers` }],
     }
   return (
-    misplacedResource(known, ["BGPPeer"], dangling?.peer) ?? {
+    misplacedResource(input, ["BGPPeer"], dangling?.peer) ?? {
       cause: "no-bgp-peer",
       because:
         dangling === undefined

@@ -1,19 +1,24 @@
-import type { InterfaceSeen, InterfacesSeen, Looked, NeighbourSeen } from "../../../diagnosis/observations.ts"
+import type {
+  ObservedInterface,
+  InterfacesObservation,
+  ProbeResult,
+  ObservedNeighbor,
+} from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
-import { type Link, type Looking, refused, seen } from "../looking.ts"
-import { ownAddress } from "../neighbourhood.ts"
+import { type ProbeLink, type ProbeContext, systemError, succeed } from "../context.ts"
+import { ownAddress } from "../resolver.ts"
 
-const mostInterfaces = 32
+const maxInterfaces = 32
 /** In IPVS mode a node has the addresses of all Services on one interface. */
-const mostAddresses = 32
-const mostNeighbours = 1_000
+const maxAddresses = 32
+const maxNeighbours = 1_000
 /** A node with many Pods has many neighbours that are of no interest here. */
-const mostRead = 20_000
+const maxRead = 20_000
 
-/** How the kernel is set up where the Service's traffic arrives, and whom it knows there. */
-export function lookAtInterfaces({ host, links, subject }: Looking): Looked<InterfacesSeen> {
+/** Reads the settings and neighbor entries of the interfaces that may carry the Service's traffic. */
+export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeResult<InterfacesObservation> {
   const own = new Set(subject.addresses)
   const ips = subject.addresses.flatMap((text) => parseIp(text) ?? [])
   const relevant = links.filter(
@@ -21,37 +26,37 @@ export function lookAtInterfaces({ host, links, subject }: Looking): Looked<Inte
   )
   const concerned = [...new Set([...relevant, ...links.filter(({ canAnnounce }) => canAnnounce)])].slice(
     0,
-    mostInterfaces,
+    maxInterfaces,
   )
-  const interfaces: InterfaceSeen[] = []
+  const interfaces: ObservedInterface[] = []
   for (const link of concerned) {
     const settings = host.settings(link.name)
-    // Gone since the list was made.
+    // The interface was removed since it was listed.
     if (!settings.ok && settings.error.code === "ENOENT") continue
-    if (!settings.ok) return refused(settings.error)
+    if (!settings.ok) return systemError(settings.error)
     const master = links.find(({ index }) => index === link.masterIndex)?.name
     interfaces.push(omitUndefined({ ...shown(link, own), ...settings.value, restriction: link.restriction, master }))
   }
-  const neighbours = host.neighbours(mostRead)
-  if (!neighbours.ok) return refused(neighbours.error)
+  const neighbours = host.neighbours(maxRead)
+  if (!neighbours.ok) return systemError(neighbours.error)
   const names = new Map(concerned.map(({ index, name }) => [index, name]))
-  const near = neighbours.value.flatMap(({ address, interfaceIndex, mac, state }): NeighbourSeen[] => {
+  const near = neighbours.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {
     const name = names.get(interfaceIndex)
-    // Groups, and the addresses of loopback.
+    // NOARP entries are multicast and loopback addresses.
     return name === undefined || state === "noarp" ? [] : [{ address, interface: name, mac: formatMac(mac), state }]
   })
-  return seen({
+  return succeed({
     interfaces,
-    neighbours: near.slice(0, mostNeighbours),
-    neighboursLeftOut: Math.max(0, near.length - mostNeighbours),
+    neighbours: near.slice(0, maxNeighbours),
+    neighboursLeftOut: Math.max(0, near.length - maxNeighbours),
   })
 }
 
-const shown = ({ name, mac, loopback, up, canAnnounce, addresses }: Link, own: ReadonlySet<string>) => ({
+const shown = ({ name, mac, loopback, up, canAnnounce, addresses }: ProbeLink, own: ReadonlySet<string>) => ({
   name,
   mac: loopback ? "" : formatMac(mac),
   up,
   canAnnounce,
-  addresses: addresses.slice(0, mostAddresses).map(({ address, prefixLength }) => `${address}/${prefixLength}`),
+  addresses: addresses.slice(0, maxAddresses).map(({ address, prefixLength }) => `${address}/${prefixLength}`),
   serviceAddresses: addresses.map(({ address }) => address).filter((address) => own.has(address)),
 })

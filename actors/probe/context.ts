@@ -1,0 +1,64 @@
+import type {
+  ProbeError,
+  ProbeErrorReason,
+  ObservedInterface,
+  ProbeResult,
+  Observations,
+  ProbeName,
+} from "../../diagnosis/observations.ts"
+import type { HostPort, NetworkError, NetworkInterface, Environment } from "../../supervision/environment.ts"
+import { judgeInterface, type NamePattern } from "../layer2/selection.ts"
+import type { ProbeSubject } from "./messages.ts"
+import type { RequestBudget } from "./request-budget.ts"
+
+/** The input of every probe. */
+export interface ProbeContext {
+  readonly environment: Environment
+  readonly host: HostPort
+  readonly budget: RequestBudget
+  readonly subject: ProbeSubject
+  readonly links: readonly ProbeLink[]
+}
+
+/** An interface of this node, and whether its speaker can announce there. */
+export interface ProbeLink extends NetworkInterface {
+  readonly canAnnounce: boolean
+  /** The first rule that keeps the speaker from answering ARP or NDP here. */
+  readonly restriction?: ObservedInterface["restriction"]
+}
+
+export function linksOf(
+  interfaces: readonly NetworkInterface[],
+  exclude: NamePattern | undefined,
+): readonly ProbeLink[] {
+  return interfaces.map((link) => {
+    const { decision, because } = judgeInterface(link, exclude)
+    return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: because[0]?.rule }
+  })
+}
+
+export const succeed = <Seen>(value: Seen): ProbeResult<Seen> => ({ seen: value })
+
+export const probeError = (reason: ProbeErrorReason, because: string): { readonly error: ProbeError } => ({
+  error: { reason, because },
+})
+
+/** Returns the same error for all of these probes. */
+export const failAll = (probeNames: readonly ProbeName[], because: string): Observations["answers"] =>
+  Object.fromEntries(probeNames.map((name) => [name, probeError("failed", because)]))
+
+export const systemError = ({ code, message }: NetworkError): { readonly error: ProbeError } =>
+  probeError(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)
+
+/** Combines the parts of one probe. If a part could not be probed, the whole is incomplete and has that reason. */
+export function combineResults<Part>(parts: readonly ProbeResult<Part>[]): ProbeResult<readonly Part[]> {
+  const found = parts.flatMap((part) => ("seen" in part ? [part.seen] : []))
+  const failure = parts.find((part) => "error" in part)
+  return failure ?? succeed(found)
+}
+
+export const pause = (environment: Environment, ms: number): Promise<void> =>
+  new Promise((resolve) => void environment.timers.after(ms, resolve))
+
+/** Rounds to a tenth of a millisecond. */
+export const roundMs = (ms: number): number => Math.round(ms * 10) / 10

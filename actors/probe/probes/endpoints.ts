@@ -1,0 +1,60 @@
+import type {
+  ConnectionAttempt,
+  ObservedEndpoint,
+  EndpointsObservation,
+  ProbeResult,
+} from "../../../diagnosis/observations.ts"
+import type { NetworkError, Environment } from "../../../supervision/environment.ts"
+import { probeError, type ProbeContext, succeed, roundMs } from "../context.ts"
+import type { EndpointTarget } from "../messages.ts"
+
+/** The timeout for each of two attempts. The kernel would retransmit a SYN only after a second. */
+const attemptTimeoutMs = 500
+
+/** Connects to each endpoint, and closes the connection at once. */
+export async function probeEndpoints({
+  environment,
+  subject,
+}: ProbeContext): Promise<ProbeResult<EndpointsObservation>> {
+  const { endpoints, endpointsLeftOut: leftOut } = subject
+  if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
+    return probeError("not-applicable", "the Service has no TCP port")
+  const running = endpoints.map(async (endpoint): Promise<ObservedEndpoint> => {
+    const first = await connect(environment, endpoint)
+    if (first.outcome !== "silent") return { ...endpoint, ...first }
+    const second = await connect(environment, endpoint)
+    return {
+      ...endpoint,
+      ...second,
+      ...(second.outcome === "silent" && { afterMs: roundMs(first.afterMs + second.afterMs) }),
+    }
+  })
+  return succeed({ endpoints: await Promise.all(running), leftOut })
+}
+
+function connect(
+  { network, clock, timers }: Environment,
+  { address, port }: EndpointTarget,
+): Promise<ConnectionAttempt> {
+  const fromMs = clock.monotonicMs()
+  return new Promise((resolve) => {
+    const end = (outcome: Pick<ConnectionAttempt, "outcome" | "unreachable">) => {
+      cancel()
+      resolve({ ...outcome, afterMs: roundMs(clock.monotonicMs() - fromMs) })
+      connection.destroy()
+    }
+    // In this thread, the environment's timers are more accurate than Node's.
+    const cancel = timers.after(attemptTimeoutMs, () => end({ outcome: "silent" }))
+    const connection = network.connectTcp(
+      { address, port, timeoutMs: 10 * attemptTimeoutMs },
+      { opened: () => end({ outcome: "accepted" }), data: () => undefined, closed: (error) => end(failed(error)) },
+    )
+  })
+}
+
+function failed(error: NetworkError | undefined): Pick<ConnectionAttempt, "outcome" | "unreachable"> {
+  if (error === undefined) return { outcome: "accepted" }
+  if (error.code === "ECONNREFUSED" || error.code === "ECONNRESET") return { outcome: "refused" }
+  if (error.code === "ETIMEDOUT") return { outcome: "silent" }
+  return { outcome: "unreachable", unreachable: { by: "", why: error.message } }
+}

@@ -1,0 +1,91 @@
+import type {
+  IngressInterface,
+  ProbeResult,
+  SourceRoute,
+  ReturnPathObservation,
+} from "../../../diagnosis/observations.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { parsePrefix } from "../../../protocols/prefix.ts"
+import type { HostWay } from "../../../supervision/environment.ts"
+import { probeError, type ProbeLink, type ProbeContext, pause, systemError, succeed } from "../context.ts"
+import { condenseSources, pickSampleAddress } from "../sources.ts"
+
+const maxInterfaces = 8
+/** A node that imports routes by BGP may have 100,000. */
+const maxRoutes = 500
+const maxSources = 100
+/** The sampling interval of the drop counter. */
+const watchedMs = 500
+const dropCounter = "IPReversePathFilter"
+
+/**
+ * Queries the kernel, for each ingress interface and each route, whether packets from that prefix pass the reverse path
+ * filter.
+ */
+export async function probeReturnPath({
+  environment,
+  host,
+  links,
+  subject,
+}: ProbeContext): Promise<ProbeResult<ReturnPathObservation>> {
+  if (subject.addresses.every((address) => address.includes(":")))
+    return probeError("not-applicable", "rp_filter is about IPv4, and the Service has no IPv4 address")
+  const before = host.tcpCounters().get(dropCounter) ?? 0
+  const ways = host.ways(maxRoutes)
+  if (!ways.ok) return systemError(ways.error)
+  const names = new Map(links.map(({ index, name }) => [index, name]))
+  // In IPVS mode a node has the addresses of all Services.
+  const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
+  const arriving: IngressInterface[] = []
+  for (const link of links.filter((link) => arrivesBy(link, subject)).slice(0, maxInterfaces)) {
+    const settings = host.settings(link.name)
+    const own = link.addresses.find(({ address }) => !address.includes(":"))
+    if (!settings.ok || own === undefined) continue
+    const accepts = (from: string) => host.accepts(from, own.address, link.index)
+    const sources = sourcesOf(ways.value, names, ownAddresses, accepts)
+    arriving.push({
+      interface: link.name,
+      rpFilter: settings.value.rpFilter,
+      sources: sources.slice(0, maxSources),
+      sourcesLeftOut: Math.max(0, sources.length - maxSources) + Number(ways.value.length >= maxRoutes),
+    })
+  }
+  if (arriving.length === 0)
+    return probeError("not-applicable", "no interface where traffic arrives has an IPv4 address")
+  await pause(environment, watchedMs)
+  const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
+  return succeed({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
+}
+
+/** Returns true for a link that can announce by layer 2 or that carries a BGP session. */
+const arrivesBy = ({ canAnnounce, addresses }: ProbeLink, { sessions }: ProbeContext["subject"]): boolean =>
+  canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
+
+function sourcesOf(
+  ways: readonly HostWay[],
+  names: ReadonlyMap<number, string>,
+  own: ReadonlySet<string>,
+  accepts: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,
+): readonly SourceRoute[] {
+  // The kernel lists the routes of a prefix by metric, so the first one must win.
+  const known = new Map(ways.toReversed().map((way) => [way.prefix, way]))
+  const everywhere = "0.0.0.0/0"
+  const prefixes = [...new Set([...known.keys(), everywhere])].flatMap((text) => parsePrefix(text) ?? [])
+  const sources = prefixes.flatMap((prefix): SourceRoute[] => {
+    const example = pickSampleAddress(prefix, prefixes, own)
+    const accepted = example === undefined ? undefined : accepts(example)
+    // Skip prefixes without a valid client address.
+    if (accepted?.ok !== true) return []
+    const way = known.get(prefix.text)
+    const returnInterface = way && names.get(way.interfaceIndex)
+    return [
+      omitUndefined({
+        prefix: prefix.text,
+        accepted: accepted.value,
+        returnInterface,
+        ...(way?.gateway === undefined ? {} : { gateway: way.gateway }),
+      }),
+    ]
+  })
+  return condenseSources(sources)
+}

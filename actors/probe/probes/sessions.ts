@@ -1,0 +1,97 @@
+import type {
+  ConnectionAttempt,
+  ProbeResult,
+  SessionAttempts,
+  ObservedSession,
+  SessionsObservation,
+} from "../../../diagnosis/observations.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { familyOf } from "../../../protocols/ip.ts"
+import type { Environment } from "../../../supervision/environment.ts"
+import type { SessionReport } from "../../session/messages.ts"
+import { openHandshakes, type HandshakeTarget } from "../handshakes.ts"
+import { probeError, type ProbeLink, type ProbeContext, systemError, succeed } from "../context.ts"
+import { macOn, pathTo, type RouterPath, sourceOn } from "../router-path.ts"
+import { findAlternateSource, type AddressPair } from "../alternate-source.ts"
+
+const maxSessions = 16
+/** A port on which routers do not listen. */
+const closedPort = 1790
+/** The kernel's counters of segments dropped by TCP MD5, TCP-AO or TTL security. */
+const droppedSegments = /^TCP(MD5|MinTTLDrop|AO(Required|Bad|KeyNotFound))/
+
+/** Reports each BGP session, and probes the peers of those that are down. */
+export async function probeSessions(context: ProbeContext): Promise<ProbeResult<SessionsObservation>> {
+  const { sessions } = context.subject
+  if (sessions.length === 0) return probeError("not-applicable", "this node has no BGP peer")
+  const shown = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
+  const dropped = [...context.host.tcpCounters()].filter(([name]) => droppedSegments.test(name))
+  return succeed({ sessions: shown, dropped: Object.fromEntries(dropped) })
+}
+
+async function probeSession(session: SessionReport, context: ProbeContext): Promise<ObservedSession> {
+  const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, lastNotification, transport } =
+    session
+  const path = pathTo(session, context)
+  const way: ObservedSession["path"] =
+    "seen" in path ? omitUndefined({ interface: path.seen.link.name, gateway: path.seen.gateway }) : undefined
+  return omitUndefined({
+    peer: name,
+    address,
+    port,
+    state,
+    sinceMs,
+    lostMs,
+    passwordChangedMs,
+    authentication: transport.authentication,
+    vrf: transport.vrf,
+    lastError,
+    lastNotification,
+    path: way,
+    ...(state === "established" ? {} : { attempts: await attempts(path, port, context) }),
+  })
+}
+
+async function attempts(path: ProbeResult<RouterPath>, port: number, context: ProbeContext): Promise<SessionAttempts> {
+  const none = (why: ProbeResult<never>): SessionAttempts => ({
+    unsigned: why,
+    fromOtherAddress: why,
+    toClosedPort: why,
+  })
+  if (!("seen" in path)) return none(path)
+  const mac = await macOn(path.seen, context)
+  if (!("seen" in mac)) return none(mac)
+  const { link, peer, gateway } = path.seen
+  const source = sourceOn(link, familyOf(peer), gateway ?? peer)
+  if (source === undefined)
+    return none(probeError("not-known", `${link.name} has no address from which the peer could be asked`))
+  const begin = (from: AddressPair, at: number) =>
+    attempt(link, { ...from, port: at, mac: mac.seen }, context.environment)
+  const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
+    begin({ source, destination: peer }, port),
+    begin({ source, destination: peer }, closedPort),
+    findAlternateSource(path.seen, { source, mac: mac.seen }, context).then(async (pair) => {
+      if (pair === undefined)
+        return probeError("not-applicable", "this node and the peer have no other addresses on their segment")
+      const result = await begin(pair, port)
+      return "seen" in result ? succeed({ ...result.seen, from: pair.source }) : result
+    }),
+  ])
+  return {
+    unsigned,
+    toClosedPort: "seen" in toClosedPort ? succeed({ ...toClosedPort.seen, port: closedPort }) : toClosedPort,
+    fromOtherAddress,
+  }
+}
+
+async function attempt(
+  link: ProbeLink,
+  target: HandshakeTarget,
+  environment: Environment,
+): Promise<ProbeResult<ConnectionAttempt>> {
+  const handshakes = openHandshakes(link, familyOf(target.destination), environment)
+  if (!handshakes.ok) return systemError(handshakes.error)
+  const { mac: _, outcome, ...rest } = await handshakes.value.begin(target)
+  handshakes.value.close()
+  return succeed({ ...rest, outcome: outcome === "came-back" ? "silent" : outcome })
+}

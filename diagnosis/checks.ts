@@ -1,0 +1,67 @@
+import type { Finding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
+import type { DiagnosisInput } from "./input.ts"
+import type { ProbeValues, ProbeResult, ProbeName } from "./observations.ts"
+
+/** Returns a node's answer to one probe, or the reason why there is none. */
+export function getProbeResult<Name extends ProbeName>(
+  { network }: DiagnosisInput,
+  node: string,
+  probeName: Name,
+): ProbeResult<ProbeValues[Name]> {
+  const missing = (because: string) => ({ error: { reason: "failed", because } }) as const
+  if (network.kind === "skipped") return missing(network.because)
+  const observed = network.observations.find((one) => one.node === node && one.answers[probeName] !== undefined)
+  return observed?.answers[probeName] ?? missing("no result was received")
+}
+
+/** Returns what a node observed, or undefined if it could not run the probe. */
+export function getObservation<Name extends ProbeName>(
+  input: DiagnosisInput,
+  node: string,
+  probeName: Name,
+): ProbeValues[Name] | undefined {
+  const answer = getProbeResult(input, node, probeName)
+  return "seen" in answer ? answer.seen : undefined
+}
+
+export function isInapplicable(input: DiagnosisInput, node: string, probeName: ProbeName): boolean {
+  const answer = getProbeResult(input, node, probeName)
+  return !("seen" in answer) && answer.error.reason === "not-applicable"
+}
+
+export const passed = (subject: CheckSubject, message: string): ServiceCheck => ({
+  ...subject,
+  result: "passed",
+  message,
+})
+
+export const unknown = (subject: CheckSubject, message: string): ServiceCheck => ({
+  ...subject,
+  result: "unknown",
+  message,
+})
+
+export const failed = (subject: CheckSubject, finding: Finding): ServiceCheck => ({
+  ...subject,
+  result: "failed",
+  message: finding.measured,
+  finding,
+})
+
+/** Builds a check that no probe from inside the cluster can decide. `what` is a noun phrase for the summary line. */
+export const untestable = (subject: CheckSubject, what: string, message: string): ServiceCheck => ({
+  ...unknown(subject, message),
+  untestable: what,
+})
+
+/** Builds the check for a probe of `node` that has no result for the subject. */
+export function notProbed(
+  input: DiagnosisInput,
+  node: string,
+  probeName: ProbeName,
+  subject: CheckSubject,
+): ServiceCheck {
+  const answer = getProbeResult(input, node, probeName)
+  const reason = "seen" in answer ? "the result is incomplete" : answer.error.because
+  return unknown(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
+}
