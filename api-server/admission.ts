@@ -1,49 +1,51 @@
 import { exactJsonText } from "../common/exact-json.ts"
-import { apiVersionOf, type Kind } from "./kinds/kind.ts"
-import { decodeMetadata, metadataCauses } from "./metadata.ts"
-import { type Cause, copy, display, isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
+import { apiVersionOf, type ServedKind } from "./kinds/kind.ts"
+import { decodeMetadata, validateMetadata } from "./metadata.ts"
+import { type StatusCause, copy, display, isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
 import { checkRules, hasRules } from "./schema/cel.ts"
-import { typeFault } from "./schema/decode.ts"
+import { findTypeError } from "./schema/decode.ts"
 import { dropZeros, fillDefaults, prune } from "./schema/prune.ts"
-import { validate } from "./schema/validate.ts"
+import { validateAgainstSchema } from "./schema/validate.ts"
 import { badRequest, invalidValue } from "./status.ts"
 
 const MAX_SHOWN = 1024
 
-/** Checks that a body is an object of this kind, and returns a copy of its own. Throws 400. */
-export function decodeBody(kind: Kind, body: unknown): KubeObject {
+/**
+ * Returns a copy of a request body.
+ * @throws {ApiError} 400 if it is not an object of this kind.
+ */
+export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
   const apiVersion = apiVersionOf(kind)
   if (!isObject(body)) {
     throw badRequest(
       `the object provided is unrecognized (must be of type ${kind.kind}): couldn't get version/kind; json parse error: the body is not an object`,
     )
   }
-  const given = copy(body)
+  const decoded = copy(body)
   if (!kind.custom) {
-    given["apiVersion"] ??= apiVersion
-    given["kind"] ??= kind.kind
+    decoded["apiVersion"] ??= apiVersion
+    decoded["kind"] ??= kind.kind
   }
-  if (typeof given["kind"] !== "string" || given["kind"] === "") {
+  if (typeof decoded["kind"] !== "string" || decoded["kind"] === "") {
     throw badRequest(`Object 'Kind' is missing in '${exactJsonText(body).slice(0, MAX_SHOWN)}'`)
   }
-  if (typeof given["apiVersion"] !== "string" || given["apiVersion"] !== apiVersion) {
+  if (typeof decoded["apiVersion"] !== "string" || decoded["apiVersion"] !== apiVersion) {
     throw badRequest(
-      `the API version in the data (${display(given["apiVersion"] ?? "")}) does not match the expected API version (${apiVersion})`,
+      `the API version in the data (${display(decoded["apiVersion"] ?? "")}) does not match the expected API version (${apiVersion})`,
     )
   }
-  if (given["kind"] !== kind.kind) {
-    throw badRequest(`${given["kind"]} in version "${kind.version}" cannot be handled as a ${kind.kind}`)
+  if (decoded["kind"] !== kind.kind) {
+    throw badRequest(`${decoded["kind"]} in version "${kind.version}" cannot be handled as a ${kind.kind}`)
   }
-  return given as KubeObject
+  return decoded as KubeObject
 }
 
 /**
- * Brings a decoded object into the form that is stored: fields of the right type, unknown ones out, defaults in. Returns
- * the paths of unknown fields. Throws 400 where a real server fails to decode. An applied configuration is not `complete`:
- * it gets no defaults.
+ * Prunes unknown fields and, if `complete`, applies defaults. Returns the object and the paths of the unknown fields.
+ * @throws {ApiError} 400 if a field has a type that kube-apiserver cannot decode.
  */
 export function normalize(
-  kind: Kind,
+  kind: ServedKind,
   object: KubeObject,
   { complete }: { readonly complete: boolean } = { complete: true },
 ): { readonly object: KubeObject; readonly unknown: string[] } {
@@ -51,9 +53,9 @@ export function normalize(
   const unknown: string[] = []
   let body = prune(kind.schema, { ...object, metadata: {} }, "", unknown) as JsonObject
   if (!kind.custom) {
-    const fault = typeFault(kind.schema, body, kind.kind)
-    if (fault !== undefined) {
-      throw badRequest(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${fault}`)
+    const error = findTypeError(kind.schema, body, kind.kind)
+    if (error !== undefined) {
+      throw badRequest(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${error}`)
     }
     if (kind.schema !== undefined) body = dropZeros(kind.schema, body) as JsonObject
     for (const half of ["spec", "status"]) {
@@ -70,18 +72,18 @@ export function normalize(
   return { object: result, unknown }
 }
 
-/** All that is wrong with an object: metadata, then schema and rules for custom resources, the kind's own rules otherwise. */
-export function causesOf(
-  kind: Kind,
+/** Returns all validation errors of an object's metadata, schema and kind-specific rules. */
+export function validateObject(
+  kind: ServedKind,
   object: KubeObject,
   old: KubeObject | undefined,
   subresource: string,
-): readonly Cause[] {
-  const out: Cause[] = metadataCauses(kind, object.metadata)
+): readonly StatusCause[] {
+  const out: StatusCause[] = validateMetadata(kind, object.metadata)
   if (kind.custom && kind.schema !== undefined) {
-    const faults = validate(kind.schema, omit(object, "metadata"), "")
-    out.push(...(faults.length > 0 ? faults : checkRules(kind.schema, object, old, "")))
-    if (faults.length > 0 && hasRules(kind.schema)) {
+    const errors = validateAgainstSchema(kind.schema, omit(object, "metadata"), "")
+    out.push(...(errors.length > 0 ? errors : checkRules(kind.schema, object, old, "")))
+    if (errors.length > 0 && hasRules(kind.schema)) {
       const text =
         "some validation rules were not checked because the object was invalid; correct the existing errors to complete validation"
       out.push(invalidValue("<nil>", "null", text))

@@ -9,7 +9,7 @@ const MAX_BYTES = 3 * 1024 * 1024
 const MAX_DEPTH = 200
 const MAX_SHOWN = 1024
 
-/** The whole request body. Rejects with 413 above 3 MiB; the rest is read and thrown away, so that the client hears it. */
+/** Reads a request body. Rejects with 413 above 3 MiB, and discards the rest so that the client receives the response. */
 export function readBody(request: IncomingMessage): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = []
@@ -36,7 +36,10 @@ export function mediaType(header: string | undefined): string {
   return (header ?? "").split(";")[0]?.trim().toLowerCase() ?? ""
 }
 
-/** An object body in any of the spoken encodings. `kindName` is what the error text expects. Throws 400 or 415. */
+/**
+ * Parses a JSON, YAML or protobuf body. `kindName` is used in errors.
+ * @throws {ApiError} 400 or 415.
+ */
 export function parseObject(bytes: Buffer, type: string, kindName: string, custom: boolean): unknown {
   switch (type) {
     case "":
@@ -64,13 +67,16 @@ function parseJson(bytes: Buffer, kindName: string): unknown {
     value = readExactJson(text)
   } catch (error) {
     throw badRequest(
-      `the object provided is unrecognized (must be of type ${kindName}): couldn't get version/kind; json parse error: ${jsonFault(text, error)} (${text.slice(0, MAX_SHOWN) || "<empty>"})`,
+      `the object provided is unrecognized (must be of type ${kindName}): couldn't get version/kind; json parse error: ${formatJsonError(text, error)} (${text.slice(0, MAX_SHOWN) || "<empty>"})`,
     )
   }
   return checkedDepth(value)
 }
 
-/** YAML, of which JSON is a part: what server-side apply sends. */
+/**
+ * Parses the YAML or JSON body of a server-side apply.
+ * @throws {ApiError} 400 if it is invalid.
+ */
 export function parseYamlText(bytes: Buffer): unknown {
   let value: unknown
   try {
@@ -87,7 +93,7 @@ function exactYaml(text: string): unknown {
   return withNumbers(value)
 }
 
-/** What a number holds exactly is one. */
+/** Converts each BigInt that is a safe integer to a number. */
 function withNumbers(value: unknown): unknown {
   if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : value
   if (Array.isArray(value)) return value.map(withNumbers)
@@ -103,12 +109,12 @@ export function parsePatch(bytes: Buffer): unknown {
     return checkedDepth(readExactJson(text))
   } catch (error) {
     if (error instanceof ApiError) throw error
-    throw badRequest(`error decoding patch: ${jsonFault(text, error)}`)
+    throw badRequest(`error decoding patch: ${formatJsonError(text, error)}`)
   }
 }
 
-/** In the words of Go's decoder. */
-function jsonFault(text: string, error: unknown): string {
+/** Formats a JSON syntax error as Go's decoder does. */
+function formatJsonError(text: string, error: unknown): string {
   const message = error instanceof Error ? error.message : ""
   const position = /position (\d+)/.exec(message)?.[1]
   if (message.includes("end of JSON") || position === undefined || Number(position) >= text.length)
@@ -116,7 +122,7 @@ function jsonFault(text: string, error: unknown): string {
   return `invalid character '${text[Number(position)] ?? ""}' at offset ${position}`
 }
 
-/** Everything that walks objects does so recursively; a bound here is one for all. */
+/** Limits the nesting depth, which protects all recursive code from a stack overflow. */
 function checkedDepth(value: unknown): unknown {
   let level: unknown[] = [value]
   for (let depth = 0; level.length > 0; depth++) {

@@ -1,18 +1,18 @@
 /**
- * `reset`: the connection breaks and nothing was done. `lost-answer`: it was done, and then the connection breaks. The others
- * are answers, 429 with Retry-After and 500.
+ * An injected failure. `reset` breaks the connection before the request is processed, and `lost-answer` afterwards. The
+ * others respond with 429 and 500.
  */
-export type Failure = "reset" | "lost-answer" | "too-many-requests" | "internal-error"
+export type InjectedFailure = "reset" | "lost-answer" | "too-many-requests" | "internal-error"
 
-/** What goes wrong on purpose. All of it may be changed while the server runs. */
+/** Settings for failure injection. They can be changed while the server runs. */
 export interface Chaos {
-  /** Every answer waits this long first. */
+  /** The delay before each response. */
   delayMs: number
   /** Share of requests that fail, 0 to 1. */
   errorRate: number
-  /** How they fail, one chosen at random. */
-  errors: readonly Failure[]
-  /** Only these requests; all by default. */
+  /** The failures to choose from at random. */
+  errors: readonly InjectedFailure[]
+  /** Selects the affected requests. Default: all. */
   applies: (method: string, path: string) => boolean
 }
 
@@ -25,8 +25,13 @@ export function noChaos(): Chaos {
   }
 }
 
-/** Which failure this request meets, if any. */
-export function failureFor(chaos: Chaos, method: string, path: string, random: () => number): Failure | undefined {
+/** Returns the failure to inject into a request, or undefined. */
+export function failureFor(
+  chaos: Chaos,
+  method: string,
+  path: string,
+  random: () => number,
+): InjectedFailure | undefined {
   if (chaos.errorRate <= 0 || chaos.errors.length === 0 || !chaos.applies(method, path)) return undefined
   if (random() >= chaos.errorRate) return undefined
   return chaos.errors[Math.floor(random() * chaos.errors.length)]

@@ -1,7 +1,4 @@
-/**
- * What the server must know of a custom resource: a CustomResourceDefinition of `apiextensions.k8s.io/v1`, as the plain
- * JSON object one would apply to a cluster.
- */
+/** The fields of a CustomResourceDefinition (`apiextensions.k8s.io/v1`) that this server uses. */
 export interface ResourceDefinition {
   readonly apiVersion?: string
   readonly kind?: string
@@ -18,7 +15,7 @@ export interface ResourceDefinition {
       readonly categories?: readonly string[]
     }
     readonly versions: readonly DefinitionVersion[]
-    /** Kept, not followed: conversions are functions handed to the server. */
+    /** Stored but ignored. Conversions are passed to the server as functions. */
     readonly conversion?: unknown
   }
 }

@@ -1,6 +1,6 @@
 import type { StoreEvent } from "./history.ts"
-import type { Kind } from "./kinds/kind.ts"
-import { isObject, type Key, type KubeObject, listAt, textAt } from "./object.ts"
+import type { ServedKind } from "./kinds/kind.ts"
+import { isObject, type ObjectKey, type KubeObject, listAt, textAt } from "./object.ts"
 import { conflict, forbidden, notFound } from "./status.ts"
 import type { Store } from "./store.ts"
 
@@ -12,14 +12,14 @@ export interface DeleteOptions {
 const permanent = new Set(["default", "kube-system", "kube-public", "kube-node-lease"])
 
 /**
- * How objects end: finalizers hold them back, a namespace takes its content along, and what is owned follows its owner.
- * The last two happen right after the delete, not in a controller's own time.
+ * Implements finalizers, namespace deletion and garbage collection. Unlike in Kubernetes, cascading deletion is
+ * synchronous.
  */
 export class Deletion {
   readonly #store: Store
   readonly #nowMs: () => number
-  /** Owner uid to the objects that name it. */
-  readonly #dependents = new Map<string, Map<string, Key>>()
+  /** Dependent objects, by the uid of their owner. */
+  readonly #dependents = new Map<string, Map<string, ObjectKey>>()
   readonly #finishing = new Set<string>()
 
   constructor(store: Store, nowMs: () => number) {
@@ -27,17 +27,22 @@ export class Deletion {
     this.#nowMs = nowMs
   }
 
-  delete(kind: Kind, key: Key, options: DeleteOptions, dryRun: boolean): { object: KubeObject; gone: boolean } {
+  delete(
+    kind: ServedKind,
+    key: ObjectKey,
+    options: DeleteOptions,
+    dryRun: boolean,
+  ): { object: KubeObject; gone: boolean } {
     const object = this.#store.get(key)
     if (object === undefined) throw notFound(kind, key.name)
     const { uid, resourceVersion } = object.metadata
     if (options.uid !== undefined && options.uid !== uid) {
-      const why = `Precondition failed: UID in precondition: ${options.uid}, UID in object meta: ${uid}`
-      throw conflict(kind, key.name, why)
+      const message = `Precondition failed: UID in precondition: ${options.uid}, UID in object meta: ${uid}`
+      throw conflict(kind, key.name, message)
     }
     if (options.resourceVersion !== undefined && options.resourceVersion !== resourceVersion) {
-      const why = `Precondition failed: ResourceVersion in precondition: ${options.resourceVersion}, ResourceVersion in object meta: ${resourceVersion}`
-      throw conflict(kind, key.name, why)
+      const message = `Precondition failed: ResourceVersion in precondition: ${options.resourceVersion}, ResourceVersion in object meta: ${resourceVersion}`
+      throw conflict(kind, key.name, message)
     }
     if (isNamespace(kind) && permanent.has(key.name))
       throw forbidden(kind, key.name, "this namespace may not be deleted")
@@ -46,7 +51,7 @@ export class Deletion {
   }
 
   /** Whether finalizers keep the object after it was deleted. */
-  held(kind: Kind, object: KubeObject): boolean {
+  held(kind: ServedKind, object: KubeObject): boolean {
     return isHeld(object, isNamespace(kind))
   }
 
@@ -62,11 +67,11 @@ export class Deletion {
 
   /** Removes a terminating namespace's content, then the namespace, as far as finalizers allow. */
   finishNamespace(name: string): void {
-    const key: Key = { storageKey: "/namespaces", namespace: "", name }
+    const key: ObjectKey = { storageKey: "/namespaces", namespace: "", name }
     if (this.#finishing.has(name) || this.#store.get(key)?.metadata.deletionTimestamp === undefined) return
     this.#finishing.add(name)
     for (const entry of this.#store.inNamespace(name)) {
-      // Looked up again: one removal may have taken others along.
+      // Read it again, because an earlier deletion may have cascaded to it.
       const object = this.#store.get(entry)
       if (object !== undefined && object.metadata.deletionTimestamp === undefined) this.#end(entry, object, false)
     }
@@ -82,7 +87,7 @@ export class Deletion {
     for (const { key, object } of this.#store.dump().objects) this.#index(key, undefined, object, false)
   }
 
-  #end(key: Key, object: KubeObject, namespace: boolean): { object: KubeObject; gone: boolean } {
+  #end(key: ObjectKey, object: KubeObject, namespace: boolean): { object: KubeObject; gone: boolean } {
     if (!isHeld(object, namespace)) {
       return { object: this.#store.remove(key) ?? object, gone: true }
     }
@@ -116,7 +121,7 @@ export class Deletion {
     return this.#store.hasUid(uid)
   }
 
-  #index(key: Key, old: KubeObject | undefined, object: KubeObject, gone: boolean): void {
+  #index(key: ObjectKey, old: KubeObject | undefined, object: KubeObject, gone: boolean): void {
     const id = `${key.storageKey} ${key.namespace}/${key.name}`
     const before = old === undefined ? [] : ownersOf(old)
     const now = gone ? [] : ownersOf(object)
@@ -127,7 +132,7 @@ export class Deletion {
       if (keys?.size === 0) this.#dependents.delete(owner)
     }
     for (const owner of now) {
-      const keys = this.#dependents.get(owner) ?? new Map<string, Key>()
+      const keys = this.#dependents.get(owner) ?? new Map<string, ObjectKey>()
       keys.set(id, key)
       this.#dependents.set(owner, keys)
     }
@@ -138,7 +143,7 @@ function ownersOf(object: KubeObject): string[] {
   return (object.metadata.ownerReferences ?? []).filter(isObject).map((owner) => textAt(owner, "uid"))
 }
 
-function isNamespace(kind: Kind): boolean {
+function isNamespace(kind: ServedKind): boolean {
   return kind.storageKey === "/namespaces"
 }
 

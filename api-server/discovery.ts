@@ -1,7 +1,7 @@
-import { type Kind, apiVersionOf } from "./kinds/kind.ts"
+import { type ServedKind, apiVersionOf } from "./kinds/kind.ts"
 import { storageVersionHash } from "./names.ts"
 import type { JsonObject } from "./object.ts"
-import type { Registry } from "./registry.ts"
+import type { KindRegistry } from "./registry.ts"
 
 export const serverVersion: JsonObject = {
   major: "1",
@@ -43,13 +43,13 @@ const subVerbs: Readonly<Record<string, readonly string[]>> = {
   token: ["create"],
 }
 
-function subKind(kind: Kind, name: string): readonly [group: string, version: string, kind: string] {
+function subKind(kind: ServedKind, name: string): readonly [group: string, version: string, kind: string] {
   if (name === "scale") return ["autoscaling", "v1", "Scale"]
   return otherKinds[`${kind.resource}/${name}`] ?? own(kind)
 }
 
-/** Built-in kinds leave out what the surrounding document says already. */
-function own(kind: Kind): readonly [group: string, version: string, kind: string] {
+/** Returns the group, version and kind. Built-in kinds omit the first two. */
+function own(kind: ServedKind): readonly [group: string, version: string, kind: string] {
   return kind.custom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }
 
@@ -58,10 +58,10 @@ function subVerbsOf(name: string): readonly string[] {
 }
 
 /** Group to its versions, the preferred one first. */
-function groups(registry: Registry): Map<string, Map<string, Kind[]>> {
-  const result = new Map<string, Map<string, Kind[]>>()
+function groups(registry: KindRegistry): Map<string, Map<string, ServedKind[]>> {
+  const result = new Map<string, Map<string, ServedKind[]>>()
   for (const kind of registry.kinds) {
-    const versions = result.get(kind.group) ?? new Map<string, Kind[]>()
+    const versions = result.get(kind.group) ?? new Map<string, ServedKind[]>()
     result.set(kind.group, versions)
     versions.set(kind.version, [...(versions.get(kind.version) ?? []), kind])
   }
@@ -80,8 +80,8 @@ function priority(version: string): number {
   return weight * 1e6 + Number(major) * 1e3 + Number(minor)
 }
 
-/** `apidiscovery.k8s.io/v2`: everything in one document. */
-export function aggregated(registry: Registry, core: boolean): JsonObject {
+/** Builds the aggregated discovery document (`apidiscovery.k8s.io/v2`). */
+export function buildAggregatedDiscovery(registry: KindRegistry, core: boolean): JsonObject {
   const items = [...groups(registry)]
     .filter(([group]) => (group === "") === core)
     .map(([group, versions]) => ({
@@ -95,7 +95,7 @@ export function aggregated(registry: Registry, core: boolean): JsonObject {
   return { kind: "APIGroupDiscoveryList", apiVersion: "apidiscovery.k8s.io/v2", metadata: {}, items }
 }
 
-function aggregatedResource(kind: Kind): JsonObject {
+function aggregatedResource(kind: ServedKind): JsonObject {
   return {
     resource: kind.resource,
     responseKind: responseKind(own(kind)),
@@ -120,8 +120,8 @@ function responseKind([group, version, kind]: readonly [string, string, string])
   return { group, version, kind }
 }
 
-/** The documents of before aggregation, which older clients walk one by one. Undefined for an unknown path. */
-export function legacy(registry: Registry, path: readonly string[]): JsonObject | undefined {
+/** Builds an unaggregated discovery document for older clients. Returns undefined for an unknown path. */
+export function buildLegacyDiscovery(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
   const [root, first, second] = path
   const all = groups(registry)
   if (root === "api" && path.length === 1) {
@@ -146,7 +146,7 @@ function groupOf(name: string, versions: readonly string[]): JsonObject {
   return { name, versions: entries, preferredVersion: entries[0] }
 }
 
-function resourceList(group: string, version: string, kinds: readonly Kind[]): JsonObject {
+function resourceList(group: string, version: string, kinds: readonly ServedKind[]): JsonObject {
   return {
     kind: "APIResourceList",
     groupVersion: apiVersionOf({ group, version }),

@@ -1,15 +1,15 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { aggregated, legacy, serverVersion } from "./discovery.ts"
+import { buildAggregatedDiscovery, buildLegacyDiscovery, serverVersion } from "./discovery.ts"
 import { negotiate } from "./negotiate.ts"
 import { openApiV2 } from "./openapi-v2.ts"
 import { openApiDocument, openApiIndex } from "./openapi.ts"
-import type { Registry } from "./registry.ts"
+import type { KindRegistry } from "./registry.ts"
 import { finish, respond, respondText } from "./respond.ts"
 import { PageNotFound } from "./routes.ts"
 
-/** Everything that is no resource: health, version, discovery, OpenAPI. True when it was answered. */
-export function answerDocument(
-  registry: Registry,
+/** Serves health, version, discovery and OpenAPI paths. Returns true if it handled the request. */
+export function serveNonResourcePath(
+  registry: KindRegistry,
   request: IncomingMessage,
   response: ServerResponse,
   path: string,
@@ -53,11 +53,11 @@ export function answerDocument(
     if (wanted.as === "APIGroupDiscoveryList") {
       response.setHeader("content-type", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList")
       response.setHeader("cache-control", "public")
-      respond(response, 200, aggregated(registry, parts[0] === "api"))
+      respond(response, 200, buildAggregatedDiscovery(registry, parts[0] === "api"))
       return true
     }
   }
-  const document = legacy(registry, parts)
+  const document = buildLegacyDiscovery(registry, parts)
   if (document === undefined) throw new PageNotFound()
   respond(response, 200, document)
   return true

@@ -21,7 +21,7 @@ function pair(big: number, bigUnit: string, small: number, smallUnit: string): s
   return small === 0 ? `${big}${bigUnit}` : `${big}${bigUnit}${small}${smallUnit}`
 }
 
-/** Since an RFC 3339 time; `<unknown>` when there is none. */
+/** Formats the age of an RFC 3339 timestamp. Returns `<unknown>` if it is invalid. */
 export function ageOf(timestamp: unknown, nowMs: number): string {
   const then = typeof timestamp === "string" ? Date.parse(timestamp) : Number.NaN
   return Number.isNaN(then) ? "<unknown>" : humanDuration(nowMs - then)

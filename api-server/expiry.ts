@@ -1,16 +1,16 @@
 import type { StoreEvent } from "./history.ts"
-import type { Key } from "./object.ts"
+import type { ObjectKey } from "./object.ts"
 import type { Store } from "./store.ts"
 
 const EVENTS = "/events"
 
-/** Events (the Kubernetes kind) end by themselves: a real server keeps them for an hour. Looked at when one is written. */
+/** Deletes Kubernetes Events that exceed the age or count limit. It runs when an Event is created. */
 export class EventExpiry {
   readonly #store: Store
   readonly #nowMs: () => number
   readonly #limits: { readonly seconds: number; readonly count: number }
-  /** In the order they were made. One that was deleted meanwhile is skipped. */
-  #queue: { readonly key: Key; readonly uid: string | undefined; readonly untilMs: number }[] = []
+  /** Events in creation order. Deleted ones are skipped. */
+  #queue: { readonly key: ObjectKey; readonly uid: string | undefined; readonly untilMs: number }[] = []
 
   constructor(store: Store, nowMs: () => number, limits: { readonly seconds: number; readonly count: number }) {
     this.#store = store
@@ -31,7 +31,7 @@ export class EventExpiry {
     if (ended > 0) this.#queue = this.#queue.slice(ended)
   }
 
-  /** After a load: the hour starts again. */
+  /** Rebuilds the queue after the store was loaded. Each Event's TTL starts again. */
   reindex(): void {
     this.#queue = []
     for (const { metadata } of this.#store.list(EVENTS)) {
@@ -39,7 +39,7 @@ export class EventExpiry {
     }
   }
 
-  #note(key: Key, uid: string | undefined): void {
+  #note(key: ObjectKey, uid: string | undefined): void {
     this.#queue.push({ key, uid, untilMs: this.#nowMs() + this.#limits.seconds * 1000 })
   }
 }

@@ -1,16 +1,19 @@
 import { exactJsonText } from "../common/exact-json.ts"
-import type { Kind } from "./kinds/kind.ts"
+import type { ServedKind } from "./kinds/kind.ts"
 import { equal, get, isObject, type JsonObject, type KubeObject, type ManagedFieldsEntry, omit, set } from "./object.ts"
 
-// The forms of an object: as it is stored, as a version shows it, and what makes two of them the same.
+// Conversion between stored and served versions, and comparison of objects.
 
-/** From the stored form to the request's version. */
-export function outward(kind: Kind, object: KubeObject): KubeObject {
+/** Converts a stored object to the request's version. */
+export function toServedVersion(kind: ServedKind, object: KubeObject): KubeObject {
   return kind.rules.decode?.(object) ?? object
 }
 
-/** Runs the kind's rules on the form they are written for, and returns the form that is stored. */
-export function inward(kind: Kind, object: KubeObject, run: (working: KubeObject) => void): KubeObject {
+/**
+ * Converts an object to the storage version. `run` sees custom resources before the conversion and built-in kinds after
+ * it.
+ */
+export function toStorageVersion(kind: ServedKind, object: KubeObject, run: (working: KubeObject) => void): KubeObject {
   const encode = kind.rules.encode ?? ((same: KubeObject) => same)
   if (kind.custom) {
     run(object)
@@ -23,17 +26,14 @@ export function inward(kind: Kind, object: KubeObject, run: (working: KubeObject
 
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
-/**
- * Somebody who changed from client-side to server-side apply may change back: the annotation that the former compares
- * with is kept up to date while it is there.
- */
+/** Updates an existing last-applied annotation, so that a user can return to client-side apply. */
 export function refreshLastApplied(merged: KubeObject, applied: unknown): void {
   const { annotations } = merged.metadata
   if (annotations?.[LAST_APPLIED] === undefined) return
   merged.metadata.annotations = { ...annotations, [LAST_APPLIED]: `${sortedJson(applied)}\n` }
 }
 
-/** Keys in order, as Go's encoder has them. */
+/** Serializes with sorted keys, as Go does. */
 function sortedJson(value: unknown): string {
   return exactJsonText(sorted(value))
 }
@@ -46,7 +46,7 @@ function sorted(value: unknown): unknown {
   return result
 }
 
-export function withManaged(object: KubeObject, managedFields: readonly ManagedFieldsEntry[]): KubeObject {
+export function withManagedFields(object: KubeObject, managedFields: readonly ManagedFieldsEntry[]): KubeObject {
   const metadata = omit(object.metadata, "managedFields")
   return {
     ...object,
@@ -54,7 +54,7 @@ export function withManaged(object: KubeObject, managedFields: readonly ManagedF
   }
 }
 
-export function bumpGeneration(kind: Kind, object: KubeObject, old: KubeObject): void {
+export function bumpGeneration(kind: ServedKind, object: KubeObject, old: KubeObject): void {
   if (kind.rules.generation !== true) return
   const ignored = new Set([
     "metadata",
@@ -66,8 +66,8 @@ export function bumpGeneration(kind: Kind, object: KubeObject, old: KubeObject):
   if (!equal(body(object), body(old))) object.metadata.generation = (old.metadata.generation ?? 0) + 1
 }
 
-/** A write that would change nothing but ownership times is none: the resourceVersion stays. */
-export function sameButTimes(a: KubeObject, b: KubeObject): boolean {
+/** Returns true if the objects differ at most in the times of `managedFields`. Such a write is a no-op. */
+export function isNoOpUpdate(a: KubeObject, b: KubeObject): boolean {
   const timeless = (object: KubeObject): KubeObject => {
     const { managedFields, ...metadata } = object.metadata
     const entries = managedFields?.map((entry) => omit(entry, "time"))

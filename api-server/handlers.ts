@@ -1,34 +1,34 @@
 import { parseObject, parsePatch, parseYamlText } from "./body.ts"
 import type { DeleteOptions } from "./deletion.ts"
-import { list, listBody } from "./list.ts"
-import type { Wanted } from "./negotiate.ts"
+import { listObjects, listBody } from "./list.ts"
+import type { ResponseFormat } from "./negotiate.ts"
 import { at, isObject, type JsonObject, type KubeObject, textAt } from "./object.ts"
 import { jsonPatch } from "./patch/json.ts"
 import { mergePatch } from "./patch/merge.ts"
 import { strategicMergePatch } from "./patch/strategic.ts"
-import { keyOf, type Resources, type Target, type Written } from "./resources.ts"
-import { review } from "./reviews.ts"
+import { keyOf, type Resources, type RequestTarget, type ObjectWriteResult } from "./resources.ts"
+import { handleAuthReview } from "./reviews.ts"
 import { badRequest, forbiddenField, invalidOptions, methodNotAllowed, unsupportedMediaType } from "./status.ts"
 import type { Store } from "./store.ts"
-import { scaled, scaleOf, tokenFor } from "./subresources.ts"
-import { type IncludeObject, partial, table } from "./table.ts"
+import { applyScale, scaleOf, tokenFor } from "./subresources.ts"
+import { type IncludeObject, toPartialObjectMetadata, buildTableResponse } from "./table.ts"
 
-export interface Call {
+export interface ResourceRequest {
   readonly method: string
-  readonly target: Target
+  readonly target: RequestTarget
   readonly query: URLSearchParams
   readonly mediaType: string
   readonly body: Buffer
-  readonly wanted: Wanted
+  readonly wanted: ResponseFormat
 }
 
-export interface Answer {
+export interface ResourceResponse {
   readonly code: number
   readonly body: JsonObject
 }
 
 /** Answers a request on a resource; watches are answered elsewhere. Throws `ApiError`. */
-export class Handlers {
+export class ResourceHandlers {
   readonly #store: Store
   readonly #resources: Resources
   readonly #nowMs: () => number
@@ -39,9 +39,9 @@ export class Handlers {
     this.#nowMs = nowMs
   }
 
-  answer(call: Call): Answer {
+  answer(call: ResourceRequest): ResourceResponse {
     const { kind, name, namespace, subresource } = call.target
-    // All namespaces at once can only be read.
+    // Requests across all namespaces are read-only.
     const reads = call.method === "GET" || call.method === "HEAD"
     if (kind.namespaced && namespace === "" && !reads) throw methodNotAllowed()
     if (subresource !== "" && call.method === "DELETE") throw methodNotAllowed()
@@ -77,54 +77,57 @@ export class Handlers {
     }
   }
 
-  /** How this client sees an object, inside a watch. */
-  show(call: Call): (object: KubeObject, first: boolean) => JsonObject {
+  /** Returns a function that renders watch events in the format that the client requested. */
+  show(call: ResourceRequest): (object: KubeObject, first: boolean) => JsonObject {
     const { wanted, target } = call
     const include = includeIn(call.query)
     const nowMs = this.#nowMs
     const { as, version } = wanted
     if (as === "object") return (object) => object
-    if (as !== "Table") return (object) => partial(object, version)
+    if (as !== "Table") return (object) => toPartialObjectMetadata(object, version)
     return (object, first) => {
       const metadata = { resourceVersion: object.metadata.resourceVersion }
-      return table(target.kind, [object], { metadata, version, include, nowMs: nowMs(), columns: first })
+      return buildTableResponse(target.kind, [object], { metadata, version, include, nowMs: nowMs(), columns: first })
     }
   }
 
-  #create(call: Call): Answer {
+  #create(call: ResourceRequest): ResourceResponse {
     const { kind } = call.target
     const body = parseObject(call.body, call.mediaType, kind.kind, kind.custom)
     if (kind.verbs.length === 1) {
-      const answer = review(kind.resource, typeof body === "object" && body !== null ? (body as JsonObject) : {})
+      const answer = handleAuthReview(
+        kind.resource,
+        typeof body === "object" && body !== null ? (body as JsonObject) : {},
+      )
       if (answer === undefined) throw methodNotAllowed()
       return { code: 201, body: answer }
     }
     return this.#shown(call, 201, this.#resources.create(call.target, body))
   }
 
-  #scale(call: Call): Answer {
+  #scale(call: ResourceRequest): ResourceResponse {
     const target = { ...call.target, subresource: "" }
-    const answered = (object: KubeObject): Answer => ({ code: 200, body: scaleOf(object) })
+    const answered = (object: KubeObject): ResourceResponse => ({ code: 200, body: scaleOf(object) })
     if (call.method === "GET" || call.method === "HEAD") return answered(this.#resources.get(target))
     const patches = call.method === "PATCH" && call.mediaType === "application/merge-patch+json"
     if (!patches && call.method !== "PUT") throw methodNotAllowed()
     const change = patches ? parsePatch(call.body) : parseObject(call.body, call.mediaType, "Scale", false)
-    return answered(this.#resources.update(target, (old) => scaled(old, change), { replace: false }).object)
+    return answered(this.#resources.update(target, (old) => applyScale(old, change), { replace: false }).object)
   }
 
-  #token(call: Call): Answer {
+  #token(call: ResourceRequest): ResourceResponse {
     if (call.method !== "POST") throw methodNotAllowed()
     const request = parseObject(call.body, call.mediaType, "TokenRequest", false)
     const account = this.#resources.get({ ...call.target, subresource: "" })
     return { code: 201, body: tokenFor(account, isObject(request) ? request : {}, this.#nowMs()) }
   }
 
-  #patch(call: Call): Written {
+  #patch(call: ResourceRequest): ObjectWriteResult {
     const { target } = call
     const { kind } = target
     if (call.query.has("force") && call.mediaType !== "application/apply-patch+yaml")
       throw invalidOptions("PatchOptions", [forbiddenField("force", "may not be specified for non-apply patch")])
-    const change = (patch: (object: KubeObject, by: unknown) => unknown): Written => {
+    const change = (patch: (object: KubeObject, by: unknown) => unknown): ObjectWriteResult => {
       const by = parsePatch(call.body)
       return this.#resources.update(target, (old) => patch(old, by) as KubeObject, { replace: false })
     }
@@ -154,26 +157,26 @@ export class Handlers {
     ])
   }
 
-  #list(call: Call): Answer {
+  #list(call: ResourceRequest): ResourceResponse {
     const { kind, namespace } = call.target
-    const result = list(this.#store, kind, namespace, call.query)
+    const result = listObjects(this.#store, kind, namespace, call.query)
     const { as, version } = call.wanted
     if (as === "Table") {
       const include = includeIn(call.query)
       const { continue: next, ...rest } = result.metadata
       const metadata = next === "" || next === undefined ? rest : result.metadata
       const options = { metadata, version, include, nowMs: this.#nowMs(), columns: true }
-      return { code: 200, body: table(kind, result.items, options) }
+      return { code: 200, body: buildTableResponse(kind, result.items, options) }
     }
     if (as !== "object") {
-      const items = result.items.map((object) => partial(object, version))
+      const items = result.items.map((object) => toPartialObjectMetadata(object, version))
       const apiVersion = `meta.k8s.io/${version}`
       return { code: 200, body: { kind: "PartialObjectMetadataList", apiVersion, metadata: result.metadata, items } }
     }
     return { code: 200, body: listBody(kind, result) }
   }
 
-  #delete(call: Call): Answer {
+  #delete(call: ResourceRequest): ResourceResponse {
     const { target } = call
     const { kind } = target
     const options = deleteOptions(call)
@@ -186,36 +189,36 @@ export class Handlers {
     return { code: 200, body: { kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", details } }
   }
 
-  #deleteCollection(call: Call): Answer {
+  #deleteCollection(call: ResourceRequest): ResourceResponse {
     const { target } = call
     const { kind, namespace } = target
     const options = deleteOptions(call)
-    const result = list(this.#store, kind, namespace, call.query)
+    const result = listObjects(this.#store, kind, namespace, call.query)
     for (const { metadata } of result.items) {
       const one = { ...target, namespace: metadata.namespace ?? "", name: metadata.name ?? "" }
-      // One delete may have taken another along.
+      // An earlier deletion may have cascaded to this object.
       if (this.#store.get(keyOf(one)) !== undefined)
         this.#resources.delete({ ...one, dryRun: target.dryRun || options.dryRun }, {})
     }
     return { code: 200, body: listBody(kind, result) }
   }
 
-  #written(call: Call, written: Written): Answer {
+  #written(call: ResourceRequest, written: ObjectWriteResult): ResourceResponse {
     return this.#shown(call, written.created ? 201 : 200, written.object)
   }
 
-  #shown(call: Call, code: number, object: KubeObject): Answer {
+  #shown(call: ResourceRequest, code: number, object: KubeObject): ResourceResponse {
     const { as, version } = call.wanted
     if (as === "Table") {
       const metadata = { resourceVersion: object.metadata.resourceVersion }
       const options = { metadata, version, include: includeIn(call.query), nowMs: this.#nowMs(), columns: true }
-      return { code, body: table(call.target.kind, [object], options) }
+      return { code, body: buildTableResponse(call.target.kind, [object], options) }
     }
-    return { code, body: as === "PartialObjectMetadata" ? partial(object, version) : object }
+    return { code, body: as === "PartialObjectMetadata" ? toPartialObjectMetadata(object, version) : object }
   }
 }
 
-function requireVerb(call: Call, verb: string): void {
+function requireVerb(call: ResourceRequest, verb: string): void {
   if (!call.target.kind.verbs.includes(verb)) throw methodNotAllowed()
 }
 
@@ -226,7 +229,7 @@ function includeIn(query: URLSearchParams): IncludeObject {
   throw badRequest(`unrecognized includeObject value: ${JSON.stringify(text)}`)
 }
 
-function deleteOptions(call: Call): DeleteOptions & { readonly dryRun: boolean } {
+function deleteOptions(call: ResourceRequest): DeleteOptions & { readonly dryRun: boolean } {
   if (call.body.length === 0) return { dryRun: false }
   const body = parseObject(call.body, call.mediaType, "DeleteOptions", false)
   const uid = textAt(body, "preconditions", "uid")

@@ -1,16 +1,16 @@
-import type { Key, KubeObject } from "./object.ts"
+import type { ObjectKey, KubeObject } from "./object.ts"
 
 export interface StoreEvent {
   readonly revision: number
   readonly type: "ADDED" | "MODIFIED" | "DELETED"
-  readonly key: Key
+  readonly key: ObjectKey
   readonly object: KubeObject
-  /** The form before; undefined for ADDED. */
+  /** The object before the change. Undefined for ADDED. */
   readonly old: KubeObject | undefined
 }
 
-/** The last events, for watches that start at an old version, and whoever wants to hear the next ones. */
-export class History {
+/** Keeps recent events for watches that start at an old revision, and notifies subscribers of new ones. */
+export class WatchHistory {
   readonly #limit: number
   readonly #listeners = new Set<(event: StoreEvent) => void>()
   readonly #undelivered: StoreEvent[] = []
@@ -39,7 +39,7 @@ export class History {
     this.#deliver()
   }
 
-  /** A listener may write in turn: what it writes is delivered after what it heard, to everybody. */
+  /** Delivers events in order. Events that a listener causes are queued behind the current one. */
   #deliver(): void {
     if (this.#delivering) return
     this.#delivering = true
@@ -52,7 +52,7 @@ export class History {
     }
   }
 
-  /** Everything after `revision`, or undefined when part of it is gone. */
+  /** Returns the events after `revision`, or undefined if some were compacted. */
   since(revision: number): readonly StoreEvent[] | undefined {
     if (revision < this.#oldest()) return undefined
     let low = 0
@@ -76,7 +76,7 @@ export class History {
     return () => this.#listeners.delete(listener)
   }
 
-  /** A watch may start here or later: the limit holds exactly, although old events are cut in blocks. */
+  /** Returns the oldest revision at which a watch can start. */
   #oldest(): number {
     const surplus = this.#events.length - this.#limit
     return surplus <= 0 ? this.#compacted : (this.#events[surplus - 1]?.revision ?? this.#compacted)

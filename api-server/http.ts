@@ -4,28 +4,28 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { stringify as yamlText } from "yaml"
 import { ConnectionLost, mediaType, readBody } from "./body.ts"
 import { type Chaos, failureFor } from "./chaos.ts"
-import { answerDocument } from "./documents.ts"
-import type { Call, Handlers } from "./handlers.ts"
+import { serveNonResourcePath } from "./documents.ts"
+import type { ResourceRequest, ResourceHandlers } from "./handlers.ts"
 import { negotiate } from "./negotiate.ts"
 import type { JsonObject } from "./object.ts"
-import type { Registry } from "./registry.ts"
+import type { KindRegistry } from "./registry.ts"
 import { respond, respondText, warn } from "./respond.ts"
-import { PageNotFound, route } from "./routes.ts"
+import { PageNotFound, resolveResourcePath } from "./routes.ts"
 import { ApiError, badRequest, invalidOptions, notSupported, tooManyRequests } from "./status.ts"
 import type { Store } from "./store.ts"
 import { isWatch, watch } from "./watch.ts"
 
 export interface HttpOptions {
   readonly store: Store
-  readonly registry: Registry
-  readonly handlers: Handlers
+  readonly registry: KindRegistry
+  readonly handlers: ResourceHandlers
   readonly chaos: Chaos
   readonly random: () => number
   readonly bearerToken: string | undefined
   readonly bookmarkIntervalMs: number
-  /** A watcher that lets this much pile up is cut off. */
+  /** A watch is closed if its unsent data exceeds this size. */
   readonly watchBufferBytes: number
-  /** Open at the same time; more get 429. */
+  /** The limit of concurrent watches. Further requests get 429. */
   readonly maxWatches: number
 }
 
@@ -35,8 +35,8 @@ export interface HttpCounts {
   slowWatchersClosed: number
 }
 
-/** The HTTP side: paths, encodings, errors, streams. */
-export class HttpSide {
+/** One HTTP listener. It handles routing, encodings, errors and watch streams. */
+export class ApiListener {
   readonly server: Server
   readonly counts: HttpCounts = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }
   readonly #options: HttpOptions
@@ -96,7 +96,7 @@ export class HttpSide {
     }
     if (failure === "too-many-requests") throw tooManyRequests()
     if (failure === "internal-error") throw new ApiError(500, "InternalError", "Internal error occurred: injected")
-    if (answerDocument(this.#options.registry, request, response, path, parts, query)) return
+    if (serveNonResourcePath(this.#options.registry, request, response, path, parts, query)) return
     if (parts[0] !== "api" && parts[0] !== "apis") throw new PageNotFound()
     await this.#resource(request, response, method, parts, query, failure === "lost-answer")
   }
@@ -110,13 +110,13 @@ export class HttpSide {
     loseAnswer: boolean,
   ): Promise<void> {
     const { registry, handlers } = this.#options
-    const found = route(registry, parts)
+    const found = resolveResourcePath(registry, parts)
     const watching = method === "GET" && found.name === "" && isWatch(query)
     const wanted = negotiate(request.headers.accept)
     const warnings: string[] = []
     const { kind } = found
     if (kind.deprecationWarning !== undefined) warnings.push(kind.deprecationWarning)
-    const call: Call = {
+    const call: ResourceRequest = {
       method,
       target: {
         ...found,
@@ -148,7 +148,7 @@ export class HttpSide {
     } else respond(response, answer.code, answer.body)
   }
 
-  #watch(call: Call, response: ServerResponse): void {
+  #watch(call: ResourceRequest, response: ServerResponse): void {
     const { store, handlers, bookmarkIntervalMs, watchBufferBytes, maxWatches } = this.#options
     if (this.#watches.size >= maxWatches) throw tooManyRequests()
     let stop: () => void = () => undefined
@@ -200,7 +200,7 @@ export class HttpSide {
   }
 }
 
-/** Many watchers get the same stored object: it is turned into text once. */
+/** Caches each object's JSON, which all watches share. */
 const texts = new WeakMap<object, string>()
 function lineOf(event: { readonly type: string; readonly object: JsonObject }): string {
   let text = texts.get(event.object)
@@ -222,8 +222,8 @@ function parseUrl(text: string): { path: string; parts: readonly string[]; query
 }
 
 function managerOf(request: IncomingMessage, query: URLSearchParams, type: string): string {
-  const asked = query.get("fieldManager") ?? ""
-  if (asked !== "" || type === "application/apply-patch+yaml") return asked
+  const requested = query.get("fieldManager") ?? ""
+  if (requested !== "" || type === "application/apply-patch+yaml") return requested
   return (request.headers["user-agent"] ?? "unknown").split("/")[0]?.slice(0, 128) || "unknown"
 }
 
@@ -235,10 +235,10 @@ const optionsOf: Readonly<Record<string, string>> = {
 }
 
 function dryRunIn(method: string, query: URLSearchParams): boolean {
-  const asked = query.getAll("dryRun").filter((value) => value !== "")
-  if (asked.some((value) => value !== "All") && Object.hasOwn(optionsOf, method))
-    throw invalidOptions(optionsOf[method] ?? "", [notSupported("dryRun", asked, ["All"])])
-  return asked.length > 0
+  const requested = query.getAll("dryRun").filter((value) => value !== "")
+  if (requested.some((value) => value !== "All") && Object.hasOwn(optionsOf, method))
+    throw invalidOptions(optionsOf[method] ?? "", [notSupported("dryRun", requested, ["All"])])
+  return requested.length > 0
 }
 
 function fieldValidationIn(query: URLSearchParams): "Strict" | "Warn" | "Ignore" {

@@ -1,7 +1,7 @@
-import { outward } from "./forms.ts"
-import { apiVersionOf, type Kind } from "./kinds/kind.ts"
+import { toServedVersion } from "./forms.ts"
+import { apiVersionOf, type ServedKind } from "./kinds/kind.ts"
 import { isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
-import { fieldSelector, labelSelector, type Match } from "./selectors.ts"
+import { fieldSelector, labelSelector, type ObjectPredicate } from "./selectors.ts"
 import { badRequest, expired, forbiddenField, invalidOptions, tooLargeVersion } from "./status.ts"
 import type { Store } from "./store.ts"
 
@@ -10,14 +10,14 @@ export interface ListResult {
   readonly metadata: JsonObject
 }
 
-/** Both selectors of a request. They look at the stored form of an object. */
-export function selection(kind: Kind, query: URLSearchParams): Match {
+/** Parses the label and field selectors of a request into a predicate on stored objects. */
+export function parseSelectors(kind: ServedKind, query: URLSearchParams): ObjectPredicate {
   const labels = labelSelector(query.get("labelSelector") ?? "")
   const fields = fieldSelector(kind, query.get("fieldSelector") ?? "")
   return (object) => labels(object) && fields(object)
 }
 
-export function versionIn(query: URLSearchParams): number | undefined {
+export function parseResourceVersion(query: URLSearchParams): number | undefined {
   const text = query.get("resourceVersion") ?? ""
   if (text === "") return undefined
   if (!/^\d{1,15}$/.test(text)) {
@@ -29,8 +29,8 @@ export function versionIn(query: URLSearchParams): number | undefined {
 }
 
 /** A list, or one page of it. Pages after the first show the state at the first one's revision. */
-export function list(store: Store, kind: Kind, namespace: string, query: URLSearchParams): ListResult {
-  const matches = selection(kind, query)
+export function listObjects(store: Store, kind: ServedKind, namespace: string, query: URLSearchParams): ListResult {
+  const matches = parseSelectors(kind, query)
   const selective = (query.get("labelSelector") ?? "") !== "" || (query.get("fieldSelector") ?? "") !== ""
   const limit = limitIn(query)
   const token = query.get("continue") ?? ""
@@ -53,7 +53,7 @@ export function list(store: Store, kind: Kind, namespace: string, query: URLSear
   const more = rest.length - items.length
   const next = more > 0 && last !== undefined ? encodeToken(revision, pathOf(last)) : ""
   return {
-    items: items.map((object) => outward(kind, object)),
+    items: items.map((object) => toServedVersion(kind, object)),
     metadata: {
       resourceVersion: String(revision),
       ...(next !== "" || kind.custom ? { continue: next } : {}),
@@ -62,8 +62,8 @@ export function list(store: Store, kind: Kind, namespace: string, query: URLSear
   }
 }
 
-/** As JSON: items of built-in kinds do not repeat what the list says about them. */
-export function listBody(kind: Kind, result: ListResult): JsonObject {
+/** Builds a list response. Items of built-in kinds omit `apiVersion` and `kind`. */
+export function listBody(kind: ServedKind, result: ListResult): JsonObject {
   const items = kind.custom ? result.items : result.items.map((object) => omit(object, "apiVersion", "kind"))
   return { kind: kind.listKind, apiVersion: apiVersionOf(kind), metadata: result.metadata, items }
 }
@@ -77,7 +77,7 @@ function limitIn(query: URLSearchParams): number {
 
 /** The revision to show exactly, or undefined for the present. */
 function exactVersion(store: Store, query: URLSearchParams): number | undefined {
-  const version = versionIn(query)
+  const version = parseResourceVersion(query)
   if (version === undefined && query.has("resourceVersionMatch")) {
     const text = "resourceVersionMatch is forbidden unless resourceVersion is provided"
     throw invalidOptions("ListOptions", [forbiddenField("resourceVersionMatch", text)])
@@ -103,7 +103,7 @@ function decodeToken(text: string): { revision: number; after: string } {
       return { revision: Number(token["rv"]), after: token["start"].split("\u0000")[0] ?? "" }
     }
   } catch {
-    // Falls through to the same refusal.
+    // The error below covers invalid JSON too.
   }
   throw badRequest(`continue key is not valid: ${JSON.stringify(text.slice(0, 100))}`)
 }

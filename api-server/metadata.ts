@@ -1,21 +1,24 @@
-import type { Kind } from "./kinds/kind.ts"
-import { nameFault } from "./names.ts"
-import { type Cause, isObject, type KubeObject, type Metadata } from "./object.ts"
-import { typeFault } from "./schema/decode.ts"
+import type { ServedKind } from "./kinds/kind.ts"
+import { validateObjectName } from "./names.ts"
+import { type StatusCause, isObject, type KubeObject, type Metadata } from "./object.ts"
+import { findTypeError } from "./schema/decode.ts"
 import { dropZeros } from "./schema/prune.ts"
 import { metadataSchema } from "./schema/shape.ts"
 import { badRequest, invalidValue, required } from "./status.ts"
 
-// What every object has in common: reading, checking and carrying over its metadata.
+// Decodes and validates ObjectMeta.
 
 const MAX_ANNOTATION_BYTES = 256 * 1024
 
-/** A copy of the metadata without what is no metadata. Throws 400 when a field has the wrong type. */
+/**
+ * Returns a copy of the metadata without unknown fields.
+ * @throws {ApiError} 400 if a field has the wrong type.
+ */
 export function decodeMetadata(object: KubeObject): Metadata {
   const raw: unknown = object.metadata ?? {}
-  const fault = typeFault(metadataSchema, raw, "ObjectMeta") ?? (isObject(raw) ? nullEntry(raw) : undefined)
-  if (fault !== undefined || !isObject(raw)) {
-    throw badRequest(`${object.kind} in version "${object.apiVersion}" cannot be handled as a ${object.kind}: ${fault}`)
+  const error = findTypeError(metadataSchema, raw, "ObjectMeta") ?? (isObject(raw) ? nullEntry(raw) : undefined)
+  if (error !== undefined || !isObject(raw)) {
+    throw badRequest(`${object.kind} in version "${object.apiVersion}" cannot be handled as a ${object.kind}: ${error}`)
   }
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(metadataSchema.properties ?? {}, key))
   const metadata = dropZeros(metadataSchema, Object.fromEntries(known)) as Metadata
@@ -41,20 +44,20 @@ const labelValueText =
 const nameText =
   "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
 
-export function metadataCauses(kind: Kind, metadata: Metadata): Cause[] {
-  const out: Cause[] = []
+export function validateMetadata(kind: ServedKind, metadata: Metadata): StatusCause[] {
+  const out: StatusCause[] = []
   const { name = "", generateName = "", labels = {}, annotations = {}, finalizers = [] } = metadata
-  const generateFault = generateName === "" ? undefined : nameFault(kind.rules.names, generateName, true)
-  if (generateFault !== undefined) out.push(invalidValue("metadata.generateName", generateName, generateFault))
+  const generateNameError = generateName === "" ? undefined : validateObjectName(kind.rules.names, generateName, true)
+  if (generateNameError !== undefined) out.push(invalidValue("metadata.generateName", generateName, generateNameError))
   if (name === "") out.push(required("metadata.name", "name or generateName is required"))
-  else if (generateFault === undefined) {
-    const fault = nameFault(kind.rules.names, name, false)
-    if (fault !== undefined) out.push(invalidValue("metadata.name", name, fault))
+  else if (generateNameError === undefined) {
+    const error = validateObjectName(kind.rules.names, name, false)
+    if (error !== undefined) out.push(invalidValue("metadata.name", name, error))
   }
   for (const [key, value] of Object.entries(labels)) {
     if (!isQualified(key)) out.push(invalidValue("metadata.labels", key, nameText))
-    const fault = labelValueFault(value)
-    if (fault !== undefined) out.push(invalidValue("metadata.labels", value, fault))
+    const error = validateLabelValue(value)
+    if (error !== undefined) out.push(invalidValue("metadata.labels", value, error))
   }
   let bytes = 0
   for (const [key, value] of Object.entries(annotations)) {
@@ -71,10 +74,10 @@ export function metadataCauses(kind: Kind, metadata: Metadata): Cause[] {
   return out
 }
 
-/** What is wrong with a label key, or with another name of that form. */
-export const qualifiedNameFault = (key: string): string | undefined => (isQualified(key) ? undefined : nameText)
+/** Returns the error for an invalid qualified name, such as a label key, or undefined. */
+export const validateQualifiedName = (key: string): string | undefined => (isQualified(key) ? undefined : nameText)
 
-export function labelValueFault(value: string): string | undefined {
+export function validateLabelValue(value: string): string | undefined {
   if (value.length > 63) return "must be no more than 63 characters"
   return labelValue.test(value) ? undefined : labelValueText
 }
@@ -83,8 +86,8 @@ function isQualified(key: string): boolean {
   return qualifiedName.test(key) && (key.split("/").at(-1) ?? "").length <= 63
 }
 
-/** What an update cannot change, taken from the old object. */
-export function carryOver(metadata: Metadata, old: Metadata): void {
+/** Copies the immutable metadata fields from the old object. */
+export function copyImmutableMetadata(metadata: Metadata, old: Metadata): void {
   const fixed = [
     "uid",
     "creationTimestamp",

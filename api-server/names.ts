@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from "node:crypto"
-import type { Rules } from "./kinds/kind.ts"
+import type { KindRules } from "./kinds/kind.ts"
 
-// What object names may look like (RFC 1123 labels and subdomains, RFC 1035 labels), and where names come from.
+// Validates and generates object names (RFC 1123 labels and subdomains, RFC 1035 labels).
 
 const label = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 const lowerCase = "must consist of lower case alphanumeric characters"
@@ -24,8 +24,8 @@ const forms = {
   },
 } as const
 
-/** What is wrong with a name, or undefined. A prefix may end in `-`: letters follow. */
-export function nameFault(form: Rules["names"], name: string, prefix: boolean): string | undefined {
+/** Returns the error for an invalid name, or undefined. A `prefix` may end in `-`. */
+export function validateObjectName(form: KindRules["names"], name: string, prefix: boolean): string | undefined {
   if (form === "path") {
     if (name === "." || name === "..") return `may not be '${name}'`
     const bad = ["/", "%"].filter((letter) => name.includes(letter))
@@ -46,7 +46,7 @@ export function generatedName(base: string): string {
   return `${base.slice(0, 58)}${suffix}`
 }
 
-/** What discovery documents carry to tell storage versions apart. */
+/** Computes the `storageVersionHash` of a discovery document. */
 export function storageVersionHash(group: string, version: string, kind: string): string {
   return createHash("sha256").update(`${group}/${version}/${kind}`).digest().subarray(0, 8).toString("base64")
 }

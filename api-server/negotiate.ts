@@ -1,20 +1,20 @@
 import { notAcceptable } from "./status.ts"
 
-/** What a client will be sent: the object itself, a table of it, or its metadata; as JSON or YAML. */
-export interface Wanted {
+/** The negotiated representation and encoding of a response. */
+export interface ResponseFormat {
   readonly as: "object" | "Table" | "PartialObjectMetadata" | "PartialObjectMetadataList" | "APIGroupDiscoveryList"
   readonly version: string
   readonly yaml: boolean
 }
 
-const plain: Wanted = { as: "object", version: "", yaml: false }
+const plain: ResponseFormat = { as: "object", version: "", yaml: false }
 const transforms = ["Table", "PartialObjectMetadata", "PartialObjectMetadataList"] as const
 
 /**
- * The first acceptable form in the client's order. Protobuf is not spoken; clients that prefer it name JSON as well.
- * Throws 406 when nothing fits.
+ * Returns the first supported format in an Accept header. Responses never use protobuf.
+ * @throws {ApiError} 406 if none is supported.
  */
-export function negotiate(accept: string | undefined, offersDiscovery = false): Wanted {
+export function negotiate(accept: string | undefined, offersDiscovery = false): ResponseFormat {
   if (accept === undefined || accept.trim() === "") return plain
   for (const clause of accept.split(",").slice(0, 50)) {
     const [type = "", ...rest] = clause.split(";").map((part) => part.trim())

@@ -30,6 +30,7 @@ export interface Metadata {
   managedFields?: ManagedFieldsEntry[]
 }
 
+/** A Kubernetes object of any kind. */
 export interface KubeObject {
   apiVersion: string
   kind: string
@@ -52,7 +53,7 @@ export function copy<T>(value: T): T {
   return result as T
 }
 
-/** Own keys only: `__proto__` in a request is a field like any other. */
+/** Sets an own property. It is safe for `__proto__`. */
 export function set(target: JsonObject, key: string, value: unknown): void {
   if (key === "__proto__") {
     Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true })
@@ -108,15 +109,15 @@ export function omit<T extends object, K extends keyof T>(object: T, ...keys: re
   return result
 }
 
-/** Where an object lives: `group/resource`, namespace (empty for cluster scope), name. */
-export interface Key {
+/** The storage key of an object: `group/resource`, namespace (empty for cluster scope) and name. */
+export interface ObjectKey {
   readonly storageKey: string
   readonly namespace: string
   readonly name: string
 }
 
-/** One broken rule of one field, as `details.causes` carries it. */
-export interface Cause {
+/** A field's validation error, as in `Status.details.causes`. */
+export interface StatusCause {
   readonly reason?: string
   readonly message: string
   readonly field?: string

@@ -1,15 +1,14 @@
-import type { Kind } from "./kinds/kind.ts"
-import type { Registry } from "./registry.ts"
+import type { ServedKind } from "./kinds/kind.ts"
+import type { KindRegistry } from "./registry.ts"
 
-// The document of before version 3, for old clients: that PATCH of a kind knows `dryRun`, which kubectl 1.20 asks it
-// before `diff`, and nothing else. Such clients skip what they do not find, so there are no schemas.
+// A minimal OpenAPI v2 document. It only declares `dryRun` for PATCH, which kubectl 1.20 checks before `diff`.
 
 const title = "Kubernetes"
 const version = "v1.36.2"
 
-/** As gnostic's protobuf where the client asks for it, as JSON otherwise. */
+/** Encodes the document as gnostic protobuf if the client accepts that, and as JSON otherwise. */
 export function openApiV2(
-  registry: Registry,
+  registry: KindRegistry,
   accept: string | undefined,
 ): { readonly type: string; readonly bytes: Uint8Array } {
   if (accept?.includes("protobuf") !== true) {
@@ -26,7 +25,7 @@ export function openApiV2(
 }
 
 /** NamedPathItem: 1 name, 2 value (8 patch: 8 parameters, 13 vendor extension). */
-function pathOf(kind: Kind): Buffer[] {
+function pathOf(kind: ServedKind): Buffer[] {
   const base = kind.group === "" ? `/api/${kind.version}` : `/apis/${kind.group}/${kind.version}`
   const name = `${base}${kind.namespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
   // ParametersItem 1, Parameter 2, NonBodyParameter 3, QueryParameterSubSchema: 2 in, 4 name.

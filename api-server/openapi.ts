@@ -1,18 +1,18 @@
 import { createHash } from "node:crypto"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Schema } from "./definition.ts"
-import { type Kind, apiVersionOf } from "./kinds/kind.ts"
+import { type ServedKind, apiVersionOf } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
-import type { Registry } from "./registry.ts"
+import type { KindRegistry } from "./registry.ts"
 
 // The OpenAPI documents, as far as kubectl reads them: whether the server validates fields (the `fieldValidation`
 // parameter of PATCH), and the schemas for `kubectl explain`. Merge keys are left out: kubectl knows the built-in kinds'.
 
-function pathOf(kind: Kind): string {
+function pathOf(kind: ServedKind): string {
   return kind.group === "" ? `api/${kind.version}` : `apis/${kind.group}/${kind.version}`
 }
 
-export function openApiIndex(registry: Registry): JsonObject {
+export function openApiIndex(registry: KindRegistry): JsonObject {
   const paths = [...new Set(registry.kinds.map(pathOf))]
   return {
     paths: Object.fromEntries(
@@ -25,8 +25,8 @@ export function openApiIndex(registry: Registry): JsonObject {
   }
 }
 
-/** Of one group and version, e.g. `["apis", "metallb.io", "v1beta1"]`. Undefined when nothing is served there. */
-export function openApiDocument(registry: Registry, path: readonly string[]): JsonObject | undefined {
+/** Builds the document for a path such as `["apis", "metallb.io", "v1beta1"]`. Returns undefined if it is not served. */
+export function openApiDocument(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
   const wanted = path.join("/")
   const kinds = registry.kinds.filter((kind) => pathOf(kind) === wanted)
   if (kinds.length === 0) return undefined
@@ -41,17 +41,17 @@ export function openApiDocument(registry: Registry, path: readonly string[]): Js
 const title = "Kubernetes"
 const version = "v1.36.2"
 
-/** `io.metallb.v1beta1.IPAddressPool` */
-function nameOf(kind: Kind): string {
+/** Returns a schema name, such as `io.metallb.v1beta1.IPAddressPool`. */
+function nameOf(kind: ServedKind): string {
   const group = kind.group === "" ? "io.k8s.api.core" : kind.group.split(".").reverse().join(".")
   return `${group}.${kind.version}.${kind.kind}`
 }
 
-function gvk(kind: Kind): JsonObject {
+function gvk(kind: ServedKind): JsonObject {
   return { group: kind.group, version: kind.version, kind: kind.kind }
 }
 
-function operations(kind: Kind): [string, JsonObject][] {
+function operations(kind: ServedKind): [string, JsonObject][] {
   const base = `/${pathOf(kind)}${kind.namespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
   const query = (name: string) => ({ name, in: "query", schema: { type: "string", uniqueItems: true } })
   const parameters = ["dryRun", "fieldManager", "fieldValidation"].map(query)
@@ -73,7 +73,7 @@ function operations(kind: Kind): [string, JsonObject][] {
   ]
 }
 
-function schemaOf(kind: Kind): JsonObject {
+function schemaOf(kind: ServedKind): JsonObject {
   const shown = kind.schema === undefined ? openSchema : kind.schema
   return {
     ...published(shown),
@@ -93,7 +93,7 @@ const openSchema: Schema = {
   },
 }
 
-/** Without what only this server reads. */
+/** Returns the schema without its patch extensions. */
 function published(schema: Schema): JsonObject {
   const {
     properties,

@@ -3,17 +3,14 @@ import { readFile, rename, writeFile } from "node:fs/promises"
 import { isObject } from "./object.ts"
 import type { Store, StoreDump } from "./store.ts"
 
-/**
- * Keeps the store in a JSON file: written whole and moved into place, shortly after a change and not more often than the
- * interval says. A crash loses at most that interval.
- */
+/** Saves the store to a JSON file atomically, at most once per interval. A crash loses the unsaved changes. */
 export class Persistence {
   readonly #store: Store
   readonly #file: string
   readonly #intervalMs: number
   #timer: NodeJS.Timeout | undefined
   #writing: Promise<void> = Promise.resolve()
-  /** The last write that failed, in words; undefined after one that worked. */
+  /** The error of the last write, or undefined if it succeeded. */
   failure: string | undefined
 
   constructor(store: Store, file: string, intervalMs: number) {
@@ -22,7 +19,10 @@ export class Persistence {
     this.#intervalMs = intervalMs
   }
 
-  /** Loads what an earlier run left. False when there is no file; throws when it is none of ours. */
+  /**
+   * Loads the file. Returns false if it does not exist.
+   * @throws if it is unreadable or not a store dump.
+   */
   async load(): Promise<boolean> {
     let text: string
     try {
@@ -44,7 +44,7 @@ export class Persistence {
     }, this.#intervalMs)
   }
 
-  /** Writes what is outstanding. */
+  /** Saves pending changes now. */
   async flush(): Promise<void> {
     clearTimeout(this.#timer)
     this.#timer = undefined

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 
-export interface Field {
-  /** In JSON. Empty: the fields of the message stand beside those around it. */
+export interface ProtobufField {
+  /** The JSON name. Empty for an inlined message. */
   readonly name: string
   /** A scalar, `map:` of a type, or the name of another message. */
   readonly type: string
@@ -9,19 +9,19 @@ export interface Field {
   /** JSON leaves it out when it is empty. */
   readonly optional: boolean
 }
-export type Message = ReadonlyMap<number, Field>
+export type ProtobufMessage = ReadonlyMap<number, ProtobufField>
 
 interface Messages {
   /** `apps/v1 Deployment` → the message's name. */
   readonly kinds: ReadonlyMap<string, string>
-  readonly fields: ReadonlyMap<string, Message>
+  readonly fields: ReadonlyMap<string, ProtobufMessage>
 }
 
 let read: Messages | undefined
 
 /**
- * Field numbers of all built-in kinds that people create. `protobuf-messages.txt` is made by a program, from the types of
- * Kubernetes' Go packages: see README.md.
+ * Returns the protobuf field numbers of the built-in kinds. `protobuf-messages.txt` was generated from Kubernetes' Go
+ * types.
  */
 export function protobufMessages(): Messages {
   read ??= parse(readFileSync(new URL("./protobuf-messages.txt", import.meta.url), "utf8"))
@@ -46,7 +46,7 @@ function parse(text: string): Messages {
   }
 }
 
-function fieldOf(text: string): [number, Field] {
+function fieldOf(text: string): [number, ProtobufField] {
   const [number, name = "", type = ""] = text.split(" ")
   return [
     Number(number),

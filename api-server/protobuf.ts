@@ -1,13 +1,16 @@
 import { badRequest, unsupportedMediaType } from "./status.ts"
 import { type JsonObject, set } from "./object.ts"
-import { type Message, protobufMessages } from "./protobuf-messages.ts"
+import { type ProtobufMessage, protobufMessages } from "./protobuf-messages.ts"
 
 // Kubernetes' protobuf encoding, reading only: kubectl sends it for `create namespace` and the like, and takes JSON back.
 // The envelope is `k8s\0` and a runtime.Unknown: 1 TypeMeta (1 apiVersion, 2 kind), 2 raw bytes.
 
 const MAGIC = Buffer.from("k8s\0")
 
-/** As the JSON object it stands for. Throws 400 for bytes that are none, 415 for a kind without a table. */
+/**
+ * Decodes a protobuf body to JSON.
+ * @throws {ApiError} 400 if it is malformed, or 415 for an unknown kind.
+ */
 export function decodeProtobuf(bytes: Buffer): JsonObject {
   if (!bytes.subarray(0, 4).equals(MAGIC)) throw badRequest("the body is not in Kubernetes' protobuf encoding")
   let apiVersion = ""
@@ -23,7 +26,7 @@ export function decodeProtobuf(bytes: Buffer): JsonObject {
     }
   }
   const { kinds, fields } = protobufMessages()
-  // How to delete is said with the version of what is deleted, or with the first one there was.
+  // Clients send DeleteOptions with varying API versions.
   const name = kind === "DeleteOptions" ? "meta/v1.DeleteOptions" : (kinds.get(`${apiVersion} ${kind}`) ?? "")
   const message = fields.get(name)
   if (message === undefined) throw unsupportedMediaType(["application/json", "application/yaml"])
@@ -82,7 +85,7 @@ function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("utf8")
 }
 
-function decodeMessage(message: Message, bytes: Uint8Array, depth: number): JsonObject {
+function decodeMessage(message: ProtobufMessage, bytes: Uint8Array, depth: number): JsonObject {
   if (depth > 20) throw badRequest("protobuf: messages are nested too deep")
   const result: JsonObject = {}
   for (const { number, value } of fieldsOf(bytes)) {
@@ -113,7 +116,7 @@ function mapEntry(type: string, bytes: bigint | Uint8Array, depth: number): { ke
   return { key, value }
 }
 
-/** A list as the value of a map is a message of its own: 1 items. Only lists of texts are there. */
+/** Decodes a string list in a map value, which is wrapped in a message. */
 const itemsOf = (bytes: bigint | Uint8Array): readonly string[] =>
   bytes instanceof Uint8Array
     ? [...fieldsOf(bytes)].flatMap(({ value }) => (value instanceof Uint8Array ? textOf(value) : []))
@@ -161,7 +164,7 @@ function jsonOf(text: string): unknown {
   }
 }
 
-/** 1 seconds, 2 nanoseconds. */
+/** Decodes a Time message: field 1 is seconds, field 2 is nanoseconds. */
 function timeOf(bytes: Uint8Array, digits: number): string | null {
   let seconds = 0
   let nanoseconds = 0
@@ -175,7 +178,7 @@ function timeOf(bytes: Uint8Array, digits: number): string | null {
   return digits === 0 ? `${whole}Z` : `${whole}.${String(nanoseconds).padStart(9, "0").slice(0, digits)}Z`
 }
 
-/** 1 type (0 number, 1 text), 2 number, 3 text. */
+/** Decodes an IntOrString message: field 1 is the type, field 2 the integer, field 3 the string. */
 function intOrString(bytes: Uint8Array): number | string {
   let isText = false
   let number = 0

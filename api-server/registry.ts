@@ -1,45 +1,45 @@
 import type { ResourceDefinition } from "./definition.ts"
-import type { Kind } from "./kinds/kind.ts"
+import type { ServedKind } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
 import { type Conversion, customKinds } from "./kinds/custom.ts"
 
 /** The resources that are served now: the built-in ones, and one set per registered definition. */
-export class Registry {
-  readonly #builtin: readonly Kind[]
-  readonly #custom = new Map<string, readonly Kind[]>()
+export class KindRegistry {
+  readonly #builtin: readonly ServedKind[]
+  readonly #custom = new Map<string, readonly ServedKind[]>()
   readonly #conversions: Readonly<Record<string, Conversion>>
-  #byPath = new Map<string, Kind>()
-  #kinds: readonly Kind[] = []
+  #byPath = new Map<string, ServedKind>()
+  #kinds: readonly ServedKind[] = []
   #openApi: JsonObject | undefined
 
   /** `conversions` by resource, e.g. `bgppeers.metallb.io`. */
-  constructor(builtin: readonly Kind[], conversions: Readonly<Record<string, Conversion>>) {
+  constructor(builtin: readonly ServedKind[], conversions: Readonly<Record<string, Conversion>>) {
     this.#builtin = builtin
     this.#conversions = conversions
     this.#index()
   }
 
-  get kinds(): readonly Kind[] {
+  get kinds(): readonly ServedKind[] {
     return this.#kinds
   }
 
-  /** What is computed from all kinds, once until they change: it takes some 40 ms. */
+  /** Caches the OpenAPI index until the kinds change. Computing it takes about 40 ms. */
   openApi(compute: () => JsonObject): JsonObject {
     this.#openApi ??= compute()
     return this.#openApi
   }
 
-  find(group: string, version: string, resource: string): Kind | undefined {
+  find(group: string, version: string, resource: string): ServedKind | undefined {
     return this.#byPath.get(`${group}/${version}/${resource}`)
   }
 
-  ofKind(apiVersion: string, kind: string): Kind | undefined {
+  ofKind(apiVersion: string, kind: string): ServedKind | undefined {
     return this.kinds.find(
       (row) => row.kind === kind && `${row.group === "" ? "" : `${row.group}/`}${row.version}` === apiVersion,
     )
   }
 
-  define(definition: ResourceDefinition): readonly Kind[] {
+  define(definition: ResourceDefinition): readonly ServedKind[] {
     const name = `${definition.spec.names.plural}.${definition.spec.group}`
     const kinds = customKinds(definition, this.#conversions[name])
     this.#custom.set(name, kinds)
@@ -47,7 +47,7 @@ export class Registry {
     return kinds
   }
 
-  remove(name: string): readonly Kind[] {
+  remove(name: string): readonly ServedKind[] {
     const kinds = this.#custom.get(name) ?? []
     this.#custom.delete(name)
     this.#index()

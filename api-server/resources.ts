@@ -1,12 +1,19 @@
 import { randomUUID } from "node:crypto"
-import { causesOf, decodeBody, normalize } from "./admission.ts"
+import { validateObject, decodeBody, normalize } from "./admission.ts"
 import { type DeleteOptions, Deletion } from "./deletion.ts"
-import { apply, ownUpdated, type Write } from "./fields/managers.ts"
-import { bumpGeneration, inward, outward, refreshLastApplied, sameButTimes, withManaged } from "./forms.ts"
-import { apiVersionOf, type Kind } from "./kinds/kind.ts"
-import { carryOver } from "./metadata.ts"
+import { serverSideApply, updateManagedFields, type FieldWrite } from "./fields/managers.ts"
+import {
+  bumpGeneration,
+  toStorageVersion,
+  toServedVersion,
+  refreshLastApplied,
+  isNoOpUpdate,
+  withManagedFields,
+} from "./forms.ts"
+import { apiVersionOf, type ServedKind } from "./kinds/kind.ts"
+import { copyImmutableMetadata } from "./metadata.ts"
 import { generatedName } from "./names.ts"
-import { at, copy, type Key, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
+import { at, copy, type ObjectKey, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
 import {
   alreadyExists,
   ApiError,
@@ -23,21 +30,21 @@ import {
 import type { Store } from "./store.ts"
 
 /** One request on a resource, after routing. */
-export interface Target {
-  readonly kind: Kind
+export interface RequestTarget {
+  readonly kind: ServedKind
   readonly namespace: string
   readonly name: string
   readonly subresource: string
   readonly manager: string
   readonly dryRun: boolean
   readonly fieldValidation: "Strict" | "Warn" | "Ignore"
-  /** Filled in: becomes `Warning` headers. */
+  /** Handlers append to this list, which becomes the `Warning` headers. */
   readonly warnings: string[]
 }
 
-export type Change = (old: KubeObject) => KubeObject
+export type ObjectMutation = (old: KubeObject) => KubeObject
 
-export interface Written {
+export interface ObjectWriteResult {
   readonly object: KubeObject
   readonly created: boolean
 }
@@ -54,43 +61,43 @@ export class Resources {
     this.deletion = new Deletion(store, nowMs)
   }
 
-  get(target: Target): KubeObject {
+  get(target: RequestTarget): KubeObject {
     const object = this.#store.get(keyOf(target))
     if (object === undefined) throw notFound(target.kind, target.name)
-    return outward(target.kind, object)
+    return toServedVersion(target.kind, object)
   }
 
-  create(target: Target, body: unknown): KubeObject {
+  create(target: RequestTarget, body: unknown): KubeObject {
     const { kind } = target
     const decoded = decodeBody(kind, body)
     const { object, unknown } = normalize(kind, decoded)
     this.#report(target, unknown, undefined)
     this.#checkNamespace(target, object)
     const nothing: KubeObject = { ...copy(kind.empty), apiVersion: object.apiVersion, kind: object.kind, metadata: {} }
-    const managed = ownUpdated(nothing, object, this.#write(target))
+    const managed = updateManagedFields(nothing, object, this.#write(target))
     return this.#insert(target, object, managed)
   }
 
   /** Replaces or patches. `change` gets a copy of the present object in the request's version. */
-  update(target: Target, change: Change, how: { readonly replace: boolean }): Written {
+  update(target: RequestTarget, change: ObjectMutation, how: { readonly replace: boolean }): ObjectWriteResult {
     const { kind } = target
     const stored = this.#store.get(keyOf(target))
     if (stored === undefined) {
       if (!how.replace || kind.rules.createOnUpdate !== true) throw notFound(kind, target.name)
       return { object: this.create({ ...target, subresource: "" }, change({} as KubeObject)), created: true }
     }
-    const old = outward(kind, stored)
+    const old = toServedVersion(kind, stored)
     const { object, unknown } = normalize(kind, decodeBody(kind, change(copy(old))))
     this.#report(target, unknown, how.replace ? undefined : object)
     this.#checkIdentity(target, object, old, how.replace)
-    carryOver(object.metadata, old.metadata)
+    copyImmutableMetadata(object.metadata, old.metadata)
     const base = { ...copy(kind.empty), ...old }
-    const managedFields = ownUpdated(base, object, this.#write(target))
-    return { object: this.#replace(target, stored, old, withManaged(object, managedFields)), created: false }
+    const managedFields = updateManagedFields(base, object, this.#write(target))
+    return { object: this.#replace(target, stored, old, withManagedFields(object, managedFields)), created: false }
   }
 
   /** Server-side apply: creates, or merges by field ownership. */
-  apply(target: Target, body: unknown, force: boolean): Written {
+  apply(target: RequestTarget, body: unknown, force: boolean): ObjectWriteResult {
     const { kind } = target
     if (target.manager === "") {
       throw invalidOptions("PatchOptions", [required("fieldManager", "is required for apply patch")])
@@ -112,30 +119,31 @@ export class Resources {
         kind: applied.kind,
         metadata: {},
       }
-      const merged = apply(nothing, applied, write, force)
+      const merged = serverSideApply(nothing, applied, write, force)
       const { object } = normalize(kind, merged)
       this.#checkNamespace(target, object)
       return { object: this.#insert(target, object, merged.metadata.managedFields ?? []), created: true }
     }
-    const old = outward(kind, stored)
+    const old = toServedVersion(kind, stored)
     const base = { ...copy(kind.empty), ...old }
-    const { resourceVersion: asked } = applied.metadata
-    if (asked !== undefined && asked !== old.metadata.resourceVersion) throw conflict(kind, target.name, MODIFIED)
-    const merged = apply(base, applied, write, force)
+    const { resourceVersion: requestedVersion } = applied.metadata
+    if (requestedVersion !== undefined && requestedVersion !== old.metadata.resourceVersion)
+      throw conflict(kind, target.name, MODIFIED)
+    const merged = serverSideApply(base, applied, write, force)
     if (target.manager === "kubectl") refreshLastApplied(merged, body)
     const { object } = normalize(kind, merged)
     this.#checkIdentity(target, object, old, false)
-    carryOver(object.metadata, old.metadata)
+    copyImmutableMetadata(object.metadata, old.metadata)
     const managed = merged.metadata.managedFields ?? []
-    return { object: this.#replace(target, stored, old, withManaged(object, managed)), created: false }
+    return { object: this.#replace(target, stored, old, withManagedFields(object, managed)), created: false }
   }
 
-  delete(target: Target, options: DeleteOptions): { readonly object: KubeObject; readonly gone: boolean } {
+  delete(target: RequestTarget, options: DeleteOptions): { readonly object: KubeObject; readonly gone: boolean } {
     const result = this.deletion.delete(target.kind, keyOf(target), options, target.dryRun)
-    return { ...result, object: outward(target.kind, result.object) }
+    return { ...result, object: toServedVersion(target.kind, result.object) }
   }
 
-  #insert(target: Target, object: KubeObject, managed: readonly ManagedFieldsEntry[]): KubeObject {
+  #insert(target: RequestTarget, object: KubeObject, managed: readonly ManagedFieldsEntry[]): KubeObject {
     const { kind } = target
     const { metadata } = object
     if (metadata.resourceVersion !== undefined) {
@@ -152,27 +160,27 @@ export class Resources {
     metadata.uid = randomUUID()
     metadata.creationTimestamp = this.#timestamp()
     if (kind.rules.generation === true) metadata.generation = 1
-    const ready = inward(kind, withManaged(object, managed), (working) => {
+    const ready = toStorageVersion(kind, withManagedFields(object, managed), (working) => {
       kind.rules.prepare?.(working, undefined, target.subresource)
-      const causes = causesOf(kind, working, undefined, "")
+      const causes = validateObject(kind, working, undefined, "")
       if (causes.length > 0) throw invalid(kind, metadata.name ?? "", causes)
     })
     const name = metadata.name ?? ""
-    const key: Key = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
+    const key: ObjectKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
     if (this.#store.get(key) !== undefined) throw alreadyExists(kind, name)
     if (this.#store.full) throw new ApiError(507, "InsufficientStorage", "the store holds as many objects as it may")
     const refused = kind.rules.allocate?.(ready, undefined) ?? []
     if (refused.length > 0) throw invalid(kind, name, refused)
-    return outward(kind, target.dryRun ? ready : this.#store.put(key, ready))
+    return toServedVersion(kind, target.dryRun ? ready : this.#store.put(key, ready))
   }
 
-  #replace(target: Target, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
+  #replace(target: RequestTarget, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
     const { kind, name } = target
     const early = !kind.custom
-    const ready = inward(kind, object, (working) => {
+    const ready = toStorageVersion(kind, object, (working) => {
       const before = early ? stored : old
       kind.rules.prepare?.(working, before, target.subresource)
-      const causes = causesOf(kind, working, before, target.subresource)
+      const causes = validateObject(kind, working, before, target.subresource)
       if (causes.length > 0) throw invalid(kind, name, causes)
       bumpGeneration(kind, working, before)
     })
@@ -181,17 +189,17 @@ export class Resources {
       if (refused.length > 0) throw invalid(kind, name, refused)
     }
     ready.metadata.resourceVersion = stored.metadata.resourceVersion ?? ""
-    if (sameButTimes(ready, stored)) return outward(kind, stored)
-    if (target.dryRun) return outward(kind, ready)
+    if (isNoOpUpdate(ready, stored)) return toServedVersion(kind, stored)
+    if (target.dryRun) return toServedVersion(kind, ready)
     if (ready.metadata.deletionTimestamp !== undefined && !this.deletion.held(kind, ready)) {
       this.#store.remove(keyOf(target), ready)
-      return outward(kind, ready)
+      return toServedVersion(kind, ready)
     }
     const written = this.#store.put(keyOf(target), ready)
-    return outward(kind, written)
+    return toServedVersion(kind, written)
   }
 
-  #checkIdentity(target: Target, object: KubeObject, old: KubeObject, replace: boolean): void {
+  #checkIdentity(target: RequestTarget, object: KubeObject, old: KubeObject, replace: boolean): void {
     const { kind, name } = target
     const { metadata } = object
     if (metadata.name === undefined && replace) {
@@ -201,8 +209,8 @@ export class Resources {
     if (metadata.uid !== undefined && metadata.uid !== old.metadata.uid) {
       const fixed = invalidValue("metadata.uid", metadata.uid, "field is immutable")
       if (!replace) throw invalid(kind, name, [fixed, fixed])
-      const why = `Precondition failed: UID in precondition: ${metadata.uid}, UID in object meta: ${old.metadata.uid}`
-      throw conflict(kind, name, why)
+      const message = `Precondition failed: UID in precondition: ${metadata.uid}, UID in object meta: ${old.metadata.uid}`
+      throw conflict(kind, name, message)
     }
     if (metadata.resourceVersion === undefined) {
       if (replace && kind.rules.versionedUpdate === true) {
@@ -216,7 +224,7 @@ export class Resources {
     } else if (metadata.resourceVersion !== old.metadata.resourceVersion) throw conflict(kind, name, MODIFIED)
   }
 
-  #matchUrl(target: Target, object: KubeObject): void {
+  #matchUrl(target: RequestTarget, object: KubeObject): void {
     const { metadata } = object
     if (metadata.name !== undefined && metadata.name !== target.name) {
       throw badRequest(`the name of the object (${metadata.name}) does not match the name on the URL (${target.name})`)
@@ -225,7 +233,7 @@ export class Resources {
     this.#matchNamespace(target, object)
   }
 
-  #matchNamespace(target: Target, object: KubeObject): void {
+  #matchNamespace(target: RequestTarget, object: KubeObject): void {
     const { metadata } = object
     if (!target.kind.namespaced) return
     if (metadata.namespace !== undefined && metadata.namespace !== target.namespace) {
@@ -234,7 +242,7 @@ export class Resources {
     metadata.namespace = target.namespace
   }
 
-  #checkNamespace(target: Target, object: KubeObject): void {
+  #checkNamespace(target: RequestTarget, object: KubeObject): void {
     const { kind, namespace } = target
     this.#matchNamespace(target, object)
     if (!kind.namespaced) return
@@ -246,8 +254,8 @@ export class Resources {
       })
     }
     if (found.metadata.deletionTimestamp === undefined) return
-    const why = `unable to create new content in namespace ${namespace} because it is being terminated`
-    throw forbidden(kind, object.metadata.name ?? "", why, [
+    const message = `unable to create new content in namespace ${namespace} because it is being terminated`
+    throw forbidden(kind, object.metadata.name ?? "", message, [
       {
         reason: "NamespaceTerminating",
         message: `namespace ${namespace} is being terminated`,
@@ -256,8 +264,8 @@ export class Resources {
     ])
   }
 
-  /** Unknown fields: an error, a warning or nothing, as the client asked. */
-  #report(target: Target, unknown: readonly string[], patched: KubeObject | undefined): void {
+  /** Handles unknown fields according to the request's `fieldValidation`. */
+  #report(target: RequestTarget, unknown: readonly string[], patched: KubeObject | undefined): void {
     if (unknown.length === 0 || target.fieldValidation === "Ignore") return
     const texts = unknown.map((path) => `unknown field "${path}"`)
     if (target.fieldValidation === "Warn") {
@@ -270,7 +278,7 @@ export class Resources {
     throw badRequest(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${text}`)
   }
 
-  #write(target: Target): Write {
+  #write(target: RequestTarget): FieldWrite {
     const { kind, subresource } = target
     const other = kind.custom ? ["spec", "metadata"] : ["spec"]
     return {
@@ -283,8 +291,8 @@ export class Resources {
     }
   }
 
-  /** Made-up names may collide; a few more tries make it unlikely enough. */
-  #freeName(target: Target, base: string): string {
+  /** Generates a name, and retries a few times if it is taken. */
+  #freeName(target: RequestTarget, base: string): string {
     let name = generatedName(base)
     for (let i = 0; i < 7 && this.#store.get(keyOf({ ...target, name })) !== undefined; i++) name = generatedName(base)
     return name
@@ -295,7 +303,7 @@ export class Resources {
   }
 }
 
-export function keyOf(target: Pick<Target, "kind" | "namespace" | "name">): Key {
+export function keyOf(target: Pick<RequestTarget, "kind" | "namespace" | "name">): ObjectKey {
   const { kind, namespace, name } = target
   return { storageKey: kind.storageKey, namespace: kind.namespaced ? namespace : "", name }
 }

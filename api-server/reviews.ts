@@ -1,10 +1,7 @@
 import { at, isObject, type JsonObject } from "./object.ts"
 
-/**
- * Questions about rights, answered and not stored. There are no users here: whoever reaches the server may do
- * everything. Undefined for a resource that is no such question.
- */
-export function review(resource: string, body: JsonObject): JsonObject | undefined {
+/** Responds to authentication and authorization reviews. Every action is allowed. Returns undefined for other resources. */
+export function handleAuthReview(resource: string, body: JsonObject): JsonObject | undefined {
   const metadata = isObject(body["metadata"]) ? body["metadata"] : {}
   const answer = (status: JsonObject) => ({ ...body, metadata: { creationTimestamp: null, ...metadata }, status })
   switch (resource) {

@@ -1,21 +1,25 @@
-import type { Kind } from "./kinds/kind.ts"
-import type { Registry } from "./registry.ts"
+import type { ServedKind } from "./kinds/kind.ts"
+import type { KindRegistry } from "./registry.ts"
 import { ApiError, methodNotAllowed } from "./status.ts"
-import { answeredSubresources } from "./subresources.ts"
+import { servedSubresources } from "./subresources.ts"
 
-export interface Route {
-  readonly kind: Kind
+export interface ResourcePath {
+  readonly kind: ServedKind
   readonly namespace: string
   /** Empty for the collection. */
   readonly name: string
   readonly subresource: string
 }
 
-/** A path that belongs to nothing: answered in plain text, as the real server does. */
+/** An unknown path. The response is plain text, as from kube-apiserver. */
 export class PageNotFound extends Error {}
 
-/** Finds what `/api/…` and `/apis/…` paths mean. Throws `PageNotFound`, or 404 where a known group lacks the resource. */
-export function route(registry: Registry, path: readonly string[]): Route {
+/**
+ * Resolves an `/api/…` or `/apis/…` path.
+ * @throws {PageNotFound} for an unknown path.
+ * @throws {ApiError} for an unknown or unsupported resource of a known group.
+ */
+export function resolveResourcePath(registry: KindRegistry, path: readonly string[]): ResourcePath {
   const core = path[0] === "api"
   const [group, version, rest] = core
     ? ["", path[1] ?? "", path.slice(2)]
@@ -37,7 +41,7 @@ export function route(registry: Registry, path: readonly string[]): Route {
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }
   if (kind.namespaced && namespace === "" && name !== "") throw new PageNotFound()
-  if (subresource !== "" && !(answeredSubresources.has(subresource) && kind.subresources.includes(subresource))) {
+  if (subresource !== "" && !(servedSubresources.has(subresource) && kind.subresources.includes(subresource))) {
     if (kind.subresources.includes(subresource)) throw methodNotAllowed()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }

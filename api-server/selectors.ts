@@ -1,14 +1,17 @@
 import type { KubeObject } from "./object.ts"
 import { badRequest } from "./status.ts"
-import type { Kind } from "./kinds/kind.ts"
+import type { ServedKind } from "./kinds/kind.ts"
 
-export type Match = (object: KubeObject) => boolean
-const all: Match = () => true
+export type ObjectPredicate = (object: KubeObject) => boolean
+const all: ObjectPredicate = () => true
 
 const labelName = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?$/
 
-/** `a=b,c!=d,e in (f,g),h notin (i),j,!k`. Throws 400 on anything else. */
-export function labelSelector(text: string): Match {
+/**
+ * Parses a label selector, such as `a=b,c!=d,e in (f,g),!k`.
+ * @throws {ApiError} 400 if it is invalid.
+ */
+export function labelSelector(text: string): ObjectPredicate {
   if (text.trim() === "") return all
   const matches = splitOutsideBrackets(text).map((part) => labelRequirement(part.trim(), text))
   return (object) => matches.every((match) => match(object.metadata.labels ?? {}))
@@ -62,8 +65,11 @@ function splitOutsideBrackets(text: string): string[] {
   return parts
 }
 
-/** `metadata.name=a,spec.type!=b`. Only fields that the kind offers; 400 otherwise. */
-export function fieldSelector(kind: Kind, text: string): Match {
+/**
+ * Parses a field selector, such as `metadata.name=a,spec.type!=b`.
+ * @throws {ApiError} 400 if the kind does not support a field.
+ */
+export function fieldSelector(kind: ServedKind, text: string): ObjectPredicate {
   if (text.trim() === "") return all
   const matches = text
     .split(/(?<!\\),/)
@@ -72,22 +78,22 @@ export function fieldSelector(kind: Kind, text: string): Match {
   return (object) => matches.every((match) => match(object))
 }
 
-function fieldRequirement(kind: Kind, part: string, whole: string): Match {
+function fieldRequirement(kind: ServedKind, part: string, whole: string): ObjectPredicate {
   const [, name, operator, text = ""] = /^([^=!]+)(==|=|!=)(.*)$/s.exec(part) ?? []
   const field = name?.trim()
   const read = field === undefined ? undefined : reader(kind, field)
   if (read === undefined) {
-    const why = field === undefined ? `invalid selector: '${part}'` : `field label not supported: ${field}`
+    const reason = field === undefined ? `invalid selector: '${part}'` : `field label not supported: ${field}`
     const resource = `${kind.group}/${kind.version}, Resource=${kind.resource}`
     throw badRequest(
-      `Unable to find ${JSON.stringify(resource)} that match label selector "", field selector ${JSON.stringify(whole)}: ${why}`,
+      `Unable to find ${JSON.stringify(resource)} that match label selector "", field selector ${JSON.stringify(whole)}: ${reason}`,
     )
   }
   const value = text.replaceAll(/\\([\\,=])/g, "$1")
   return operator === "!=" ? (object) => read(object) !== value : (object) => read(object) === value
 }
 
-function reader(kind: Kind, field: string): ((object: KubeObject) => string) | undefined {
+function reader(kind: ServedKind, field: string): ((object: KubeObject) => string) | undefined {
   if (field === "metadata.name") return (object) => object.metadata.name ?? ""
   if (field === "metadata.namespace") return (object) => object.metadata.namespace ?? ""
   const own = kind.rules.selectable

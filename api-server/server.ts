@@ -3,28 +3,29 @@ import { unlink } from "node:fs/promises"
 import { type Chaos, noChaos } from "./chaos.ts"
 import type { ResourceDefinition } from "./definition.ts"
 import { EventExpiry } from "./expiry.ts"
-import { Handlers } from "./handlers.ts"
-import { HttpSide } from "./http.ts"
+import { ResourceHandlers } from "./handlers.ts"
+import { ApiListener } from "./http.ts"
 import { ServiceAllocator } from "./kinds/allocator.ts"
 import { builtinKinds } from "./kinds/builtin.ts"
 import type { Conversion } from "./kinds/custom.ts"
-import { definitionFaults } from "./kinds/definition-faults.ts"
+import { validateDefinition } from "./kinds/definition-validation.ts"
 import { copy, type JsonObject, type KubeObject } from "./object.ts"
 import { Persistence } from "./persistence.ts"
-import { Registry } from "./registry.ts"
-import { outward } from "./forms.ts"
-import { keyOf, Resources, type Target } from "./resources.ts"
+import { KindRegistry } from "./registry.ts"
+import { toServedVersion } from "./forms.ts"
+import { keyOf, Resources, type RequestTarget } from "./resources.ts"
 import { ApiError } from "./status.ts"
 import { Store } from "./store.ts"
 
+/** Options for `startEmbeddedApi`. */
 export interface EmbeddedApiOptions {
-  /** TCP addresses (127.0.0.1 and a free port unless said otherwise) and paths of Unix sockets. */
+  /** TCP addresses and Unix sockets. TCP defaults to 127.0.0.1 and a free port. */
   readonly listen: readonly Listen[]
   /** CustomResourceDefinitions to serve from the start. */
   readonly definitions: readonly ResourceDefinition[]
-  /** Between versions of a resource, by name, e.g. `bgppeers.metallb.io`. Without one only `apiVersion` changes. */
+  /** Version conversions by CRD name, such as `bgppeers.metallb.io`. Without one, only `apiVersion` changes. */
   readonly conversions?: Readonly<Record<string, Conversion>>
-  /** Created at the start where absent, in order. Namespaces first. */
+  /** Objects to create at start if they do not exist, in order. List namespaces first. */
   readonly seeds?: readonly JsonObject[]
   /** JSON file that survives a restart. */
   readonly persistTo?: string
@@ -51,11 +52,12 @@ export interface EmbeddedApiOptions {
 
 export type Listen = { readonly host?: string; readonly port?: number } | { readonly socket: string }
 
+/** A running embedded API server. */
 export interface EmbeddedApi {
-  /** Of the first TCP address, `http://127.0.0.1:…`; empty when only sockets are listened on. */
+  /** The URL of the first TCP listener, or an empty string if there is none. */
   readonly url: string
   readonly chaos: Chaos
-  /** Objects without HTTP, by the same rules. Kinds are named as in `kubectl`: apiVersion and kind. */
+  /** Direct access to objects, with the same validation as over HTTP. */
   readonly objects: ObjectAccess
   readonly revision: () => number
   readonly counts: () => EmbeddedCounts
@@ -77,22 +79,25 @@ export interface EmbeddedCounts {
 export interface ObjectAccess {
   get(apiVersion: string, kind: string, name: string, namespace?: string): KubeObject | undefined
   list(apiVersion: string, kind: string, namespace?: string): KubeObject[]
-  /** Throws `ApiError`, like the two below. */
+  /**
+   * Creates an object.
+   * @throws {ApiError} if the server rejects it, as do `put` and `delete`.
+   */
   create(object: JsonObject): KubeObject
-  /** Creates or replaces, whatever version is there. Status is written too where the kind has one. */
+  /** Creates or replaces an object, including its status. Ignores `resourceVersion`. */
   put(object: JsonObject): KubeObject
   delete(apiVersion: string, kind: string, name: string, namespace?: string): void
 }
 
 const CRDS = "apiextensions.k8s.io/customresourcedefinitions"
 
-/** Starts an API server with an empty cluster: four namespaces, the `kubernetes` Service, and what is asked for. */
+/** Starts an API server with the four system namespaces, the `kubernetes` Service, and the definitions and seeds. */
 export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<EmbeddedApi> {
   const nowMs = options.nowMs ?? Date.now
   const store = new Store({ events: options.historyEvents ?? 10_000, objects: options.maxObjects ?? 200_000 })
   const networks = options.serviceCidrs ?? ["10.96.0.0/16"]
   const allocator = new ServiceAllocator(networks, options.nodePorts ?? [30_000, 32_767])
-  const registry = new Registry(builtinKinds(allocator), options.conversions ?? {})
+  const registry = new KindRegistry(builtinKinds(allocator), options.conversions ?? {})
   const resources = new Resources(store, nowMs)
   const persistence =
     options.persistTo === undefined
@@ -115,7 +120,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
 
   function followDefinition(name: string, now: KubeObject | undefined): void {
     if (now !== undefined) {
-      if (definitionFaults(now).length === 0) registry.define(now as unknown as ResourceDefinition)
+      if (validateDefinition(now).length === 0) registry.define(now as unknown as ResourceDefinition)
       return
     }
     for (const kind of registry.remove(name)) {
@@ -141,7 +146,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   for (const seed of options.seeds ?? []) createIfAbsent(objects, seed)
   store.history.compact(store.revision)
 
-  const handlers = new Handlers(store, resources, nowMs)
+  const handlers = new ResourceHandlers(store, resources, nowMs)
   const chaos: Chaos = { ...noChaos(), ...options.chaos }
   const shared = {
     store,
@@ -154,40 +159,41 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
     watchBufferBytes: options.watchBufferBytes ?? 16 * 1024 * 1024,
     maxWatches: options.maxWatches ?? 2000,
   }
-  const sides = await Promise.all(
+  const listeners = await Promise.all(
     options.listen.map(async (where) => {
-      const side = new HttpSide(shared)
+      const listener = new ApiListener(shared)
       if ("socket" in where) {
         await unlink(where.socket).catch(() => undefined)
-        side.server.listen(where.socket)
-      } else side.server.listen(where.port ?? 0, where.host ?? "127.0.0.1")
-      await once(side.server, "listening")
-      return side
+        listener.server.listen(where.socket)
+      } else listener.server.listen(where.port ?? 0, where.host ?? "127.0.0.1")
+      await once(listener.server, "listening")
+      return listener
     }),
   )
-  const sum = (count: (side: HttpSide) => number) => sides.reduce((total, side) => total + count(side), 0)
+  const sum = (count: (listener: ApiListener) => number) =>
+    listeners.reduce((total, listener) => total + count(listener), 0)
   return {
-    url: sides.map((side) => urlOf(side)).find((url) => url !== "") ?? "",
+    url: listeners.map((listener) => urlOf(listener)).find((url) => url !== "") ?? "",
     chaos,
     objects,
     revision: () => store.revision,
     counts: () => ({
       objects: store.size,
-      watches: sum((side) => side.watches),
-      requests: sum((side) => side.counts.requests),
-      internalErrors: sum((side) => side.counts.internalErrors),
-      slowWatchersClosed: sum((side) => side.counts.slowWatchersClosed),
+      watches: sum((listener) => listener.watches),
+      requests: sum((listener) => listener.counts.requests),
+      internalErrors: sum((listener) => listener.counts.internalErrors),
+      slowWatchersClosed: sum((listener) => listener.counts.slowWatchersClosed),
     }),
     compact: () => store.history.compact(store.revision),
     closeWatches: () => {
-      for (const side of sides) side.closeWatches()
+      for (const listener of listeners) listener.closeWatches()
     },
     close: async () => {
-      for (const side of sides) {
-        const closed = once(side.server, "close")
-        side.server.close()
-        side.closeWatches()
-        side.server.closeAllConnections()
+      for (const listener of listeners) {
+        const closed = once(listener.server, "close")
+        listener.server.close()
+        listener.closeWatches()
+        listener.server.closeAllConnections()
         await closed
       }
       await persistence?.flush()
@@ -195,8 +201,8 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   }
 }
 
-function urlOf(side: HttpSide): string {
-  const address = side.server.address()
+function urlOf(listener: ApiListener): string {
+  const address = listener.server.address()
   if (address === null || typeof address === "string") return ""
   return `http://${address.family === "IPv6" ? `[${address.address}]` : address.address}:${address.port}`
 }
@@ -233,14 +239,20 @@ function definitionObject(definition: ResourceDefinition): JsonObject {
   }
 }
 
-function objectAccess(registry: Registry, resources: Resources, store: Store): ObjectAccess {
-  const target = (apiVersion: string, kindName: string, name: string, namespace: string, subresource = ""): Target => {
+function objectAccess(registry: KindRegistry, resources: Resources, store: Store): ObjectAccess {
+  const target = (
+    apiVersion: string,
+    kindName: string,
+    name: string,
+    namespace: string,
+    subresource = "",
+  ): RequestTarget => {
     const kind = registry.ofKind(apiVersion, kindName)
     if (kind === undefined) throw new Error(`no resource ${kindName} of ${apiVersion} is served`)
     const manager = "kube-apiserver"
     return { kind, namespace, name, subresource, manager, dryRun: false, fieldValidation: "Warn", warnings: [] }
   }
-  const ofObject = (object: JsonObject, subresource = ""): Target => {
+  const ofObject = (object: JsonObject, subresource = ""): RequestTarget => {
     const { apiVersion, kind, metadata } = object as KubeObject
     return target(apiVersion, kind, metadata.name ?? "", metadata.namespace ?? "", subresource)
   }
@@ -248,11 +260,11 @@ function objectAccess(registry: Registry, resources: Resources, store: Store): O
     get: (apiVersion, kindName, name, namespace = "") => {
       const one = target(apiVersion, kindName, name, namespace)
       const object = store.get(keyOf(one))
-      return object === undefined ? undefined : copy(outward(one.kind, object))
+      return object === undefined ? undefined : copy(toServedVersion(one.kind, object))
     },
     list: (apiVersion, kindName, namespace = "") => {
       const { kind } = target(apiVersion, kindName, "", namespace)
-      return store.list(kind.storageKey, namespace).map((object) => copy(outward(kind, object)))
+      return store.list(kind.storageKey, namespace).map((object) => copy(toServedVersion(kind, object)))
     },
     create: (object) => copy(resources.create(ofObject(object), object)),
     put: (object) => {

@@ -1,7 +1,7 @@
 import { exactJsonText } from "../common/exact-json.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Kind } from "./kinds/kind.ts"
-import type { Cause, JsonObject } from "./object.ts"
+import type { ServedKind } from "./kinds/kind.ts"
+import type { StatusCause, JsonObject } from "./object.ts"
 
 /** A request that ends in a Status body. Thrown by the handlers, written by `http.ts`; anything else thrown is a bug. */
 export class ApiError extends Error {
@@ -33,44 +33,54 @@ export class ApiError extends Error {
 }
 
 /** `services` for the core group, `leases.coordination.k8s.io` otherwise. */
-export function qualified(kind: Kind): string {
+export function qualifiedResourceName(kind: ServedKind): string {
   return kind.group === "" ? kind.resource : `${kind.resource}.${kind.group}`
 }
 
-const group = (kind: Kind): JsonObject => (kind.group === "" ? {} : { group: kind.group })
+const group = (kind: ServedKind): JsonObject => (kind.group === "" ? {} : { group: kind.group })
 
 export function badRequest(message: string): ApiError {
   return new ApiError(400, "BadRequest", message)
 }
 
-export function notFound(kind: Kind, name: string): ApiError {
-  return new ApiError(404, "NotFound", `${qualified(kind)} "${name}" not found`, {
+export function notFound(kind: ServedKind, name: string): ApiError {
+  return new ApiError(404, "NotFound", `${qualifiedResourceName(kind)} "${name}" not found`, {
     name,
     ...group(kind),
     kind: kind.resource,
   })
 }
 
-export function alreadyExists(kind: Kind, name: string): ApiError {
-  return new ApiError(409, "AlreadyExists", `${qualified(kind)} "${name}" already exists`, {
+export function alreadyExists(kind: ServedKind, name: string): ApiError {
+  return new ApiError(409, "AlreadyExists", `${qualifiedResourceName(kind)} "${name}" already exists`, {
     name,
     ...group(kind),
     kind: kind.resource,
   })
 }
 
-export function conflict(kind: Kind, name: string, why: string): ApiError {
-  return new ApiError(409, "Conflict", `Operation cannot be fulfilled on ${qualified(kind)} "${name}": ${why}`, {
-    name,
-    ...group(kind),
-    kind: kind.resource,
-  })
+export function conflict(kind: ServedKind, name: string, reason: string): ApiError {
+  return new ApiError(
+    409,
+    "Conflict",
+    `Operation cannot be fulfilled on ${qualifiedResourceName(kind)} "${name}": ${reason}`,
+    {
+      name,
+      ...group(kind),
+      kind: kind.resource,
+    },
+  )
 }
 
 export const MODIFIED = "the object has been modified; please apply your changes to the latest version and try again"
 
-export function forbidden(kind: Kind, name: string, why: string, causes: readonly Cause[] = []): ApiError {
-  return new ApiError(403, "Forbidden", `${qualified(kind)} "${name}" is forbidden: ${why}`, {
+export function forbidden(
+  kind: ServedKind,
+  name: string,
+  reason: string,
+  causes: readonly StatusCause[] = [],
+): ApiError {
+  return new ApiError(403, "Forbidden", `${qualifiedResourceName(kind)} "${name}" is forbidden: ${reason}`, {
     name,
     ...group(kind),
     kind: kind.resource,
@@ -78,15 +88,15 @@ export function forbidden(kind: Kind, name: string, why: string, causes: readonl
   })
 }
 
-/** 422. `named` is what the message calls the thing: the kind for validation, the resource for a missing version. */
+/** Creates a 422 error. `named` selects whether the message names the kind or the resource. */
 export function invalid(
-  kind: Kind,
+  kind: ServedKind,
   name: string,
-  causes: readonly Cause[],
+  causes: readonly StatusCause[],
   named: "kind" | "resource" = "kind",
 ): ApiError {
   const word = named === "kind" ? kind.kind : kind.resource
-  // Both spellings of an Event are validated as the one that is stored.
+  // Errors for both Event APIs name the storage group.
   const group = kind.storageKey.split("/")[0] ?? ""
   const full = group === "" ? word : `${word}.${group}`
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))
@@ -100,8 +110,8 @@ export function invalid(
   })
 }
 
-/** 422 of the query of a request: `PatchOptions` and its like. */
-export function invalidOptions(options: string, causes: readonly Cause[]): ApiError {
+/** Creates a 422 error for invalid request options, such as `PatchOptions`. */
+export function invalidOptions(options: string, causes: readonly StatusCause[]): ApiError {
   const text = causes.map((cause) => `${cause.field}: ${cause.message}`).join(", ")
   const details = { group: "meta.k8s.io", kind: options, causes }
   return new ApiError(422, "Invalid", `${options}.meta.k8s.io "" is invalid: ${text}`, details)
@@ -132,46 +142,46 @@ export function expired(message: string): ApiError {
   return new ApiError(410, "Expired", message)
 }
 
-/** The asked version is newer than any this server has written. */
-export function tooLargeVersion(asked: number, current: number): ApiError {
-  return new ApiError(504, "Timeout", `Too large resource version: ${asked}, current: ${current}`, {
+/** Creates the error for a requested resource version that is newer than the store's. */
+export function tooLargeVersion(requested: number, current: number): ApiError {
+  return new ApiError(504, "Timeout", `Too large resource version: ${requested}, current: ${current}`, {
     causes: [{ reason: "ResourceVersionTooLarge", message: "Too large resource version" }],
     retryAfterSeconds: 1,
   })
 }
 
-export const required = (field: string, detail = ""): Cause => ({
+export const required = (field: string, detail = ""): StatusCause => ({
   reason: "FieldValueRequired",
   message: detail === "" ? "Required value" : `Required value: ${detail}`,
   field,
 })
 
 /** How the API prints a bad value inside an error text. */
-export function shown(value: unknown): string {
+export function formatErrorValue(value: unknown): string {
   return typeof value === "string" || Array.isArray(value) || (typeof value === "object" && value !== null)
     ? exactJsonText(value)
     : String(value)
 }
 
-export const invalidValue = (field: string, value: unknown, detail: string): Cause => ({
+export const invalidValue = (field: string, value: unknown, detail: string): StatusCause => ({
   reason: "FieldValueInvalid",
-  message: `Invalid value: ${shown(value)}: ${detail}`,
+  message: `Invalid value: ${formatErrorValue(value)}: ${detail}`,
   field,
 })
 
-export const notSupported = (field: string, value: unknown, allowed: readonly unknown[]): Cause => ({
+export const notSupported = (field: string, value: unknown, allowed: readonly unknown[]): StatusCause => ({
   reason: "FieldValueNotSupported",
-  message: `Unsupported value: ${shown(value)}: supported values: ${allowed.map(shown).join(", ")}`,
+  message: `Unsupported value: ${formatErrorValue(value)}: supported values: ${allowed.map(formatErrorValue).join(", ")}`,
   field,
 })
 
-export const duplicate = (field: string, value: unknown): Cause => ({
+export const duplicate = (field: string, value: unknown): StatusCause => ({
   reason: "FieldValueDuplicate",
-  message: `Duplicate value: ${shown(value)}`,
+  message: `Duplicate value: ${formatErrorValue(value)}`,
   field,
 })
 
-export const forbiddenField = (field: string, detail: string): Cause => ({
+export const forbiddenField = (field: string, detail: string): StatusCause => ({
   reason: "FieldValueForbidden",
   message: `Forbidden: ${detail}`,
   field,

@@ -1,9 +1,9 @@
-import { History, type StoreEvent } from "./history.ts"
-import type { Key, KubeObject } from "./object.ts"
+import { WatchHistory, type StoreEvent } from "./history.ts"
+import type { ObjectKey, KubeObject } from "./object.ts"
 
 export interface StoreDump {
   readonly revision: number
-  readonly objects: readonly { readonly key: Key; readonly object: KubeObject }[]
+  readonly objects: readonly { readonly key: ObjectKey; readonly object: KubeObject }[]
 }
 
 /**
@@ -11,7 +11,7 @@ export interface StoreDump {
  * that revision as `metadata.resourceVersion`. Stored objects are shared and must not be changed by readers.
  */
 export class Store {
-  readonly history: History
+  readonly history: WatchHistory
   readonly #objects = new Map<string, Map<string, KubeObject>>()
   readonly #uids = new Set<string>()
   readonly #maxObjects: number
@@ -19,7 +19,7 @@ export class Store {
   #count = 0
 
   constructor(limits: { readonly events: number; readonly objects: number }) {
-    this.history = new History(limits.events)
+    this.history = new WatchHistory(limits.events)
     this.#maxObjects = limits.objects
   }
 
@@ -35,7 +35,7 @@ export class Store {
     return this.#count >= this.#maxObjects
   }
 
-  get(key: Key): KubeObject | undefined {
+  get(key: ObjectKey): KubeObject | undefined {
     return this.#objects.get(key.storageKey)?.get(pathOf(key))
   }
 
@@ -43,7 +43,7 @@ export class Store {
     return this.#uids.has(uid)
   }
 
-  /** In the order of namespace and name, as a real server lists them. */
+  /** Lists objects sorted by namespace and name, as kube-apiserver does. */
   list(storageKey: string, namespace = ""): KubeObject[] {
     const found = [...(this.#objects.get(storageKey) ?? [])]
     const prefix = `${namespace}/`
@@ -54,7 +54,7 @@ export class Store {
   }
 
   /** The keys of everything in a namespace, of any kind. */
-  inNamespace(namespace: string): Key[] {
+  inNamespace(namespace: string): ObjectKey[] {
     const prefix = `${namespace}/`
     return [...this.#objects].flatMap(([storageKey, paths]) =>
       [...paths.keys()]
@@ -76,8 +76,8 @@ export class Store {
     return [...objects].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, object]) => object)
   }
 
-  /** Puts the object under the next revision. The caller has checked that it may. */
-  put(key: Key, object: KubeObject): KubeObject {
+  /** Stores an object at the next revision, without validation. */
+  put(key: ObjectKey, object: KubeObject): KubeObject {
     const old = this.get(key)
     const stored = this.#stamped(object)
     let objects = this.#objects.get(key.storageKey)
@@ -92,8 +92,8 @@ export class Store {
     return stored
   }
 
-  /** Takes the object out. Returns its last form, under the revision of its deletion. */
-  remove(key: Key, last?: KubeObject): KubeObject | undefined {
+  /** Removes an object and returns its last state with the revision of the deletion, or undefined if it does not exist. */
+  remove(key: ObjectKey, last?: KubeObject): KubeObject | undefined {
     const old = this.get(key)
     if (old === undefined) return undefined
     this.#objects.get(key.storageKey)?.delete(pathOf(key))
@@ -115,7 +115,7 @@ export class Store {
     return { revision: this.#revision, objects }
   }
 
-  /** Replaces everything. No events: whoever watched before must list again. */
+  /** Replaces all objects without events. Watchers must list again. */
   load(dump: StoreDump): void {
     this.#objects.clear()
     this.#uids.clear()
@@ -141,7 +141,7 @@ export class Store {
   }
 }
 
-function pathOf(key: Key): string {
+function pathOf(key: ObjectKey): string {
   return `${key.namespace}/${key.name}`
 }
 

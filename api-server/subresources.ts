@@ -2,10 +2,10 @@ import { mergePatch } from "./patch/merge.ts"
 import { at, isObject, type JsonObject, type KubeObject } from "./object.ts"
 import { badRequest } from "./status.ts"
 
-/** Those that are answered. Others of a kind are known, and refused: there is no kubelet to `exec` or `attach` to. */
-export const answeredSubresources: ReadonlySet<string> = new Set(["status", "scale", "token"])
+/** The implemented subresources. Others, such as `exec`, appear in discovery and get 405. */
+export const servedSubresources: ReadonlySet<string> = new Set(["status", "scale", "token"])
 
-/** How many replicas a workload has, in the same form for every kind: what `kubectl scale` reads and writes. */
+/** Returns the Scale subresource of a workload. */
 export function scaleOf(object: KubeObject): JsonObject {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata
   const labels = at(object, "spec", "selector", "matchLabels")
@@ -19,8 +19,11 @@ export function scaleOf(object: KubeObject): JsonObject {
   }
 }
 
-/** The workload with the replicas that a Scale says, or a merge patch of one. */
-export function scaled(object: KubeObject, change: unknown): KubeObject {
+/**
+ * Applies a Scale, or a merge patch of one, to a workload.
+ * @throws {ApiError} 400 if `replicas` is invalid.
+ */
+export function applyScale(object: KubeObject, change: unknown): KubeObject {
   const wanted = isObject(change) ? mergePatch(scaleOf(object), change) : undefined
   const replicas = at(wanted, "spec", "replicas")
   if (typeof replicas !== "number" || replicas < 0) throw badRequest("spec.replicas must be a number of 0 or more")
@@ -32,13 +35,13 @@ export function scaled(object: KubeObject, change: unknown): KubeObject {
   }
 }
 
-/** What Kubernetes gives when nobody asks. */
-const usualSeconds = 3600
+/** Kubernetes' default token lifetime. */
+const defaultTokenSeconds = 3600
 
-/** A token for a service account. There are no users here: whoever reaches the server may do everything, with any token. */
+/** Responds to a TokenRequest with a dummy token. This server has no users. */
 export function tokenFor(account: KubeObject, request: JsonObject, nowMs: number): JsonObject {
   const seconds = at(request, "spec", "expirationSeconds")
-  const expirationSeconds = typeof seconds === "number" && seconds > 0 ? seconds : usualSeconds
+  const expirationSeconds = typeof seconds === "number" && seconds > 0 ? seconds : defaultTokenSeconds
   const { namespace, name, uid } = account.metadata
   return {
     ...request,

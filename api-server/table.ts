@@ -3,21 +3,21 @@ import { ageOf } from "./duration.ts"
 import type { PrinterColumn } from "./definition.ts"
 import { jsonPath } from "./jsonpath.ts"
 import { nameColumn } from "./kinds/columns.ts"
-import type { Column, Kind } from "./kinds/kind.ts"
+import type { TableColumn, ServedKind } from "./kinds/kind.ts"
 import { type JsonObject, type KubeObject, omit } from "./object.ts"
 
 export type IncludeObject = "None" | "Metadata" | "Object"
 
 /** `meta.k8s.io/v1 Table`, what kubectl prints. `metadata` is that of the list, or of the single object. */
-export function table(
-  kind: Kind,
+export function buildTableResponse(
+  kind: ServedKind,
   rows: readonly KubeObject[],
   options: {
     readonly metadata: JsonObject
     readonly version: string
     readonly include: IncludeObject
     readonly nowMs: number
-    /** Later events of a watch repeat no columns. */
+    /** Whether to include the column definitions. A watch sends them only once. */
     readonly columns: boolean
   },
 ): JsonObject {
@@ -31,20 +31,20 @@ export function table(
       cells: columns.map((column) => column.cell(object, options.nowMs)),
       ...(options.include === "None"
         ? {}
-        : { object: options.include === "Object" ? object : partial(object, options.version) }),
+        : { object: options.include === "Object" ? object : toPartialObjectMetadata(object, options.version) }),
     })),
   }
 }
 
-export function partial(object: KubeObject, version: string): JsonObject {
+export function toPartialObjectMetadata(object: KubeObject, version: string): JsonObject {
   return { kind: "PartialObjectMetadata", apiVersion: `meta.k8s.io/${version}`, metadata: object.metadata }
 }
 
-function columnsOf(kind: Kind): readonly Column[] {
+function columnsOf(kind: ServedKind): readonly TableColumn[] {
   return kind.printerColumns === undefined ? kind.columns : [nameColumn, ...kind.printerColumns.map(printed)]
 }
 
-function printed(column: PrinterColumn): Column {
+function printed(column: PrinterColumn): TableColumn {
   return {
     name: column.name,
     type: column.type,

@@ -1,40 +1,40 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { StoreEvent } from "./history.ts"
-import { type Kind, apiVersionOf } from "./kinds/kind.ts"
-import { selection, versionIn } from "./list.ts"
+import { type ServedKind, apiVersionOf } from "./kinds/kind.ts"
+import { parseSelectors, parseResourceVersion } from "./list.ts"
 import type { JsonObject, KubeObject } from "./object.ts"
-import { outward } from "./forms.ts"
-import type { Match } from "./selectors.ts"
+import { toServedVersion } from "./forms.ts"
+import type { ObjectPredicate } from "./selectors.ts"
 import { ApiError, badRequest, expired, tooLargeVersion } from "./status.ts"
 import type { Store } from "./store.ts"
 
-/** Where the events go. Every send is one JSON line; `close` ends the response. */
+/** Receives the events of a watch. Each event is one JSON line, and `close` ends the response. */
 export interface WatchSink {
   send(event: { readonly type: string; readonly object: JsonObject }): void
   close(): void
 }
 
-/** How an object is shown: as itself, as a Table row, as its metadata. */
-export type Show = (object: KubeObject, first: boolean) => JsonObject
+/** Renders an object as itself, as a Table row or as its metadata. */
+export type WatchRenderer = (object: KubeObject, first: boolean) => JsonObject
 
 export interface WatchOptions {
   readonly store: Store
-  readonly kind: Kind
+  readonly kind: ServedKind
   readonly namespace: string
   readonly query: URLSearchParams
-  readonly show: Show
+  readonly show: WatchRenderer
   readonly bookmarkIntervalMs: number
   readonly sink: WatchSink
 }
 
 /**
- * Starts a watch: initial events where asked for, then every change that the selectors let through. Returns what stops
- * it. Throws before anything was sent when the request is wrong.
+ * Starts a watch and returns a function that stops it.
+ * @throws {ApiError} for an invalid request, before any event is sent.
  */
 export function watch(options: WatchOptions): () => void {
   const { store, kind, namespace, query, sink } = options
-  const matches = selection(kind, query)
-  const from = versionIn(query)
+  const matches = parseSelectors(kind, query)
+  const from = parseResourceVersion(query)
   const bookmarks = isTrue(query.get("allowWatchBookmarks"))
   const initialList = isTrue(query.get("sendInitialEvents"))
   const timeoutSeconds = timeoutIn(query)
@@ -49,7 +49,7 @@ export function watch(options: WatchOptions): () => void {
   if (from !== undefined && from > store.revision) throw tooLargeVersion(from, store.revision)
   let first = true
   const send = (type: string, object: KubeObject) => {
-    sink.send({ type, object: options.show(outward(kind, object), first) })
+    sink.send({ type, object: options.show(toServedVersion(kind, object), first) })
     first = false
   }
   const bookmark = (annotations?: Record<string, string>) => {
@@ -90,12 +90,12 @@ export function watch(options: WatchOptions): () => void {
   return stop
 }
 
-/** What a change looks like through the selectors: an object may come into view or leave it. */
+/** Forwards an event. An object that starts or stops matching the selectors appears as ADDED or DELETED. */
 function relay(
   event: StoreEvent,
-  kind: Kind,
+  kind: ServedKind,
   namespace: string,
-  matches: Match,
+  matches: ObjectPredicate,
   send: (type: string, object: KubeObject) => void,
 ): void {
   if (event.key.storageKey !== kind.storageKey) return
@@ -104,7 +104,7 @@ function relay(
   const after = event.type !== "DELETED" && matches(event.object)
   if (after) send(before ? "MODIFIED" : "ADDED", event.object)
   else if (before) {
-    // Gone from view: the last form that was seen, under the revision at which it left.
+    // Send the last matching state with the current revision.
     const { resourceVersion } = event.object.metadata
     const seen = event.type === "DELETED" ? event.object : event.old
     const metadata = { ...seen?.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) }

@@ -2,12 +2,12 @@
 // `npm run check -- types lint` runs only those named.
 import { spawnSync } from "node:child_process"
 
-// What was checked before and has not changed is not checked again.
+// Unchanged files are not checked again.
 const typesCache = ["--incremental", "--tsBuildInfoFile", "node_modules/.cache/types.tsbuildinfo"]
 
 const checks = {
   types: ["node_modules/typescript/bin/tsc", "--noEmit", ...typesCache],
-  // What runs in a browser has `document`, and the rest of the program must not.
+  // Only browser code may use the DOM types.
   "types-in-browser": ["node_modules/typescript/bin/tsc", "--noEmit", "--project", "ui/web/page"],
   lint: ["node_modules/oxlint/bin/oxlint", "--type-aware", "--deny-warnings"],
   format: ["node_modules/@biomejs/biome/bin/biome", "format", "."],

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// What kubectl asks when somebody presses Tab after `kubectl troupe`.
+// kubectl runs this program to complete the arguments of `kubectl troupe`.
 import { fileURLToPath } from "node:url"
 import { becomeNode } from "./with-node.mjs"
 

@@ -9,7 +9,7 @@ import type { GossipCounters } from "../cluster/messages.ts"
 import { resolveConfig } from "../cluster/gossip-config.ts"
 import { markVersion } from "../cluster/speaker-mark.ts"
 import { descriptorTable } from "../io/descriptors.ts"
-import { collectWithoutHelpers } from "../io/priority.ts"
+import { disableParallelGc } from "../io/priority.ts"
 import { createAccessCheck } from "../kubernetes/client/access.ts"
 import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
@@ -73,7 +73,7 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
   const memoryWarning = checkMemoryLimit(process.constrainedMemory())
   if (memoryWarning !== undefined) log.error(memoryWarning, { op: "startup" })
   const backend = selectBgpBackend(process.env["METALLB_BGP_TYPE"], flags, namespace)
-  collectWithoutHelpers()
+  disableParallelGc()
   const threads = threadsOf(flags, context.logLevel)
   const gossip = gossipConfig(flags, nodeName, context.logLevel)
   if (!gossip) {

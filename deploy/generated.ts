@@ -15,7 +15,7 @@ import { placeholderRepository } from "./image/repository.ts"
 import { valuesPage } from "./values-page.ts"
 import { knownKeys, valuesSchema } from "./values-schema.ts"
 
-/** Every generated file, by its path from `deploy/`, with its text. */
+/** Returns the text of every generated file, by its path relative to `deploy/`. */
 export function generated(): ReadonlyMap<string, string> {
   const files = new Map<string, string>()
   const written = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")

@@ -6,7 +6,7 @@ interface Node {
   readonly properties?: Readonly<Record<string, Node>>
 }
 
-/** docs/values.md: every value of the chart, with its default and what `values.yaml` says of it. */
+/** Generates docs/values.md from the defaults and comments in `values.yaml`. */
 export function valuesPage(valuesYaml: string): string {
   const { properties = {} } = valuesSchema(valuesYaml) as Node
   const values = parse(valuesYaml) as Readonly<Record<string, unknown>>

@@ -29,7 +29,7 @@ export function knownKeys({ properties }: Schema): unknown {
   )
 }
 
-// People write `tag:` with nothing behind it, and mean the default.
+// An empty value, as in `tag:`, is null and selects the default.
 const nullable = (type: string): Schema => ({ type: [type, "null"] })
 // Values files often have `{}` for an empty list, or `[]` for an empty map.
 const collection = (type: "array" | "object"): Schema => ({
@@ -80,8 +80,8 @@ function resourceList(spec: CrdSchema): Schema {
   }
 }
 
-/** What a default does not say: values of a choice, limits, forms. By the end of the key's path. */
-const narrower: Readonly<Record<string, Schema>> = {
+/** Constraints that cannot be inferred from the default, by the last one or two segments of the key. */
+const constraints: Readonly<Record<string, Schema>> = {
   addresses: {
     ...nullable("array"),
     items: { type: "string", pattern: "^[0-9a-fA-F.:]+(/[0-9]+| *- *[0-9a-fA-F.:]+)$" },
@@ -123,18 +123,18 @@ const narrower: Readonly<Record<string, Schema>> = {
   },
 }
 
-/** Objects of Kubernetes or Prometheus whose default is not empty. They are handed on as they are. */
-const handedOn = new Set(["securityContext", "strategy", "updateStrategy", "tlsConfig", "labels"])
+/** Objects with non-empty defaults that are passed to Kubernetes or Prometheus unchecked. */
+const passthroughKeys = new Set(["securityContext", "strategy", "updateStrategy", "tlsConfig", "labels"])
 
 /** Keys of MetalLB's chart that `values.yaml` omits, but that a template or Helm reads. */
-const ofMetalLB: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
+const metallbOnlyKeys: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   "": {
     configInline: anything,
     // The usual `condition` of a parent chart.
     enabled: anything,
   },
   frrk8s: { enabled: { type: "boolean" } },
-  // A chart of its own there, which Helm adds this key to.
+  // In MetalLB, `crds` is a subchart, so Helm adds this key.
   crds: { global: anything },
   prometheus: { controllerMetricsTLSSecret: text, speakerMetricsTLSSecret: text },
   "controller.readinessProbe": { port },
@@ -150,28 +150,28 @@ function objectSchema(map: YAMLMap, path: readonly string[], besides: Readonly<R
   }
   return {
     type: "object",
-    properties: { ...properties, ...ofMetalLB[path.join(".")], ...besides },
+    properties: { ...properties, ...metallbOnlyKeys[path.join(".")], ...besides },
   }
 }
 
 function schemaOf(value: unknown, path: readonly string[]): Schema {
   const name = path.at(-1) ?? ""
-  const narrow = narrower[path.slice(-2).join(".")] ?? narrower[name]
+  const narrow = constraints[path.slice(-2).join(".")] ?? constraints[name]
   if (narrow) return narrow
   if (isMap(value))
-    return value.items.length === 0 || handedOn.has(name) ? collection("object") : objectSchema(value, path)
+    return value.items.length === 0 || passthroughKeys.has(name) ? collection("object") : objectSchema(value, path)
   if (isSeq(value)) return collection("array")
   if (!isScalar(value)) throw new Error(`values.yaml: ${path.join(".")} has no default`)
   if (typeof value.value === "boolean") return nullable("boolean")
   return typeof value.value === "number" ? whole : text
 }
 
-/** What `values.yaml` says about the key at this place, as one line. */
+/** Returns the comment of the key at this index, as one line. */
 function commentOn(map: YAMLMap, at: number): string {
   const key = map.items[at]?.key
-  // The first comment of an object belongs to the object, for the parser.
+  // The parser attaches the first key's comment to the map.
   const lines = (at === 0 ? map.commentBefore : undefined) ?? (isScalar(key) ? key.commentBefore : undefined) ?? ""
-  // A paragraph that an empty line parts from the key is about the file, not about the key.
+  // Only the last paragraph describes the key.
   const own = lines.split("\n\n").at(-1) ?? ""
   return own
     .split("\n")

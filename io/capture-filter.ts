@@ -1,7 +1,7 @@
 import { addressBytes } from "./ip-address.ts"
-import { assemble, type Instruction } from "./packet-filters.ts"
+import { assembleBpf, type BpfInstruction } from "./packet-filters.ts"
 
-/** What `troupe capture` sees: ARP, NDP, BGP and BFD from, to or about one address, and gossip. */
+/** Selects gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
 export interface CaptureFilter {
   readonly interfaceIndex: number
   /** IPv4 or IPv6, as text. */
@@ -10,8 +10,8 @@ export interface CaptureFilter {
   readonly gossip: { readonly address: string; readonly port: number } | undefined
 }
 
-/** An instruction whose jumps lead to names. Without `yes` or `no` the next instruction follows. */
-interface Row {
+/** A BPF instruction with labels as jump targets. Without `yes` or `no`, it falls through. */
+interface LabeledInstruction {
   readonly name?: string
   readonly code: number
   readonly operand: number
@@ -20,19 +20,19 @@ interface Row {
 }
 
 const load = { word: 0x20, halfWord: 0x28, byte: 0x30, halfWordBehindHeader: 0x48 } as const
-const at = (size: keyof typeof load, operand: number, name?: string): Row => ({
+const at = (size: keyof typeof load, operand: number, name?: string): LabeledInstruction => ({
   code: load[size],
   operand,
   ...(name !== undefined && { name }),
 })
-const headerLength: Row = { code: 0xb1, operand: 14 }
-const ifEqual = (operand: number, yes?: string, no?: string): Row => ({
+const headerLength: LabeledInstruction = { code: 0xb1, operand: 14 }
+const ifEqual = (operand: number, yes?: string, no?: string): LabeledInstruction => ({
   code: 0x15,
   operand,
   ...(yes !== undefined && { yes }),
   ...(no !== undefined && { no }),
 })
-const end: readonly Row[] = [
+const end: readonly LabeledInstruction[] = [
   { name: "refuse", code: 0x06, operand: 0 },
   { name: "accept", code: 0x06, operand: 0x40000 },
 ]
@@ -41,27 +41,32 @@ const [icmpv6, tcp, udp] = [58, 6, 17]
 const bgpPort = 179
 const bfdPorts = [3784, 3785, 4784]
 
-/** Undefined: that is no address. */
-export function captureProgram({ address, gossip }: CaptureFilter): Buffer | undefined {
+/** Compiles a capture filter to classic BPF. Returns undefined if the address is invalid. */
+export function compileCaptureFilter({ address, gossip }: CaptureFilter): Buffer | undefined {
   const bytes = addressBytes(address)
   if (bytes === undefined) return undefined
   return link(bytes.length === 4 ? aboutIpv4(bytes, gossip) : aboutIpv6(bytes, gossip))
 }
 
-/** Jumps to `accept` if these bytes stand at that place of the frame. */
-function ifThere(bytes: Uint8Array, place: number, name: string, otherwise: string): readonly Row[] {
+/** Jumps to `accept` if the frame has these bytes at the offset. */
+function acceptIfEqual(
+  bytes: Uint8Array,
+  offset: number,
+  name: string,
+  otherwise: string,
+): readonly LabeledInstruction[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   return Array.from({ length: bytes.length / 4 }, (_, i) => [
-    at("word", place + 4 * i, i === 0 ? name : undefined),
+    at("word", offset + 4 * i, i === 0 ? name : undefined),
     ifEqual(view.getUint32(4 * i), 4 * i + 4 === bytes.length ? "accept" : undefined, otherwise),
   ]).flat()
 }
 
-/** Where the headers of one address family have their fields. */
+/** The offsets of header fields for one address family. */
 interface Layout {
   readonly addressBytes: number
   readonly protocol: number
-  readonly source: { readonly address: number; readonly port: Row }
+  readonly source: { readonly address: number; readonly port: LabeledInstruction }
   readonly destination: Layout["source"]
 }
 const ipv4Layout: Layout = {
@@ -78,21 +83,21 @@ const ipv6Layout: Layout = {
 }
 
 /** Accepts packets from or to the speaker's own gossip socket. Other programs use the same port on other addresses. */
-function ifGossip(layout: Layout, gossip: CaptureFilter["gossip"], otherwise: string): readonly Row[] {
+function ifGossip(layout: Layout, gossip: CaptureFilter["gossip"], otherwise: string): readonly LabeledInstruction[] {
   const bytes = gossip && addressBytes(gossip.address)
   if (gossip === undefined || bytes?.length !== layout.addressBytes) return []
   return [
     layout.source.port,
     ifEqual(gossip.port, undefined, "to gossip port"),
-    ...ifThere(bytes, layout.source.address, "from gossip address", "to gossip port"),
+    ...acceptIfEqual(bytes, layout.source.address, "from gossip address", "to gossip port"),
     { ...layout.destination.port, name: "to gossip port" },
     ifEqual(gossip.port, undefined, otherwise),
-    ...ifThere(bytes, layout.destination.address, "to gossip address", otherwise),
+    ...acceptIfEqual(bytes, layout.destination.address, "to gossip address", otherwise),
   ]
 }
 
 /** Accepts gossip, and jumps to `source` for BGP and BFD. */
-const byPort = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly Row[] => [
+const byPort = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   at("byte", layout.protocol),
   ifEqual(tcp, "ports"),
   ifEqual(udp, "ports", "refuse"),
@@ -108,24 +113,24 @@ const byPort = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly Row[]
   ...bfdPorts.map((port, i) => ifEqual(port, "source", i === bfdPorts.length - 1 ? "refuse" : undefined)),
 ]
 
-const aboutIpv4 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly Row[] => [
+const aboutIpv4 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   at("halfWord", 12),
   ifEqual(arp, "sender"),
   ifEqual(ipv4, undefined, "refuse"),
-  // Of a packet in fragments only the first has ports.
+  // Only the first fragment has ports.
   at("halfWord", 20),
   { code: 0x45, operand: 0x1fff, yes: "refuse" },
   headerLength,
   ...byPort(ipv4Layout, gossip),
-  ...ifThere(bytes, 26, "source", "destination"),
-  ...ifThere(bytes, 30, "destination", "refuse"),
-  ...ifThere(bytes, 28, "sender", "target"),
-  ...ifThere(bytes, 38, "target", "refuse"),
+  ...acceptIfEqual(bytes, 26, "source", "destination"),
+  ...acceptIfEqual(bytes, 30, "destination", "refuse"),
+  ...acceptIfEqual(bytes, 28, "sender", "target"),
+  ...acceptIfEqual(bytes, 38, "target", "refuse"),
   ...end,
 ]
 
-/** Without extension headers. Of ICMPv6: Router and Neighbour Discovery (RFC 4861 §4). */
-const aboutIpv6 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly Row[] => [
+/** Builds the IPv6 filter, including Neighbor Discovery (RFC 4861 §4). Extension headers are not supported. */
+const aboutIpv6 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   at("halfWord", 12),
   ifEqual(ipv6, undefined, "refuse"),
   at("byte", 20),
@@ -135,15 +140,17 @@ const aboutIpv6 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly
   ...[133, 134].map((type) => ifEqual(type, "source")),
   ifEqual(135, "target"),
   ifEqual(136, "target", "refuse"),
-  ...ifThere(bytes, 62, "target", "source"),
-  ...ifThere(bytes, 22, "source", "destination"),
-  ...ifThere(bytes, 38, "destination", "refuse"),
+  ...acceptIfEqual(bytes, 62, "target", "source"),
+  ...acceptIfEqual(bytes, 22, "source", "destination"),
+  ...acceptIfEqual(bytes, 38, "destination", "refuse"),
   ...end,
 ]
 
-function link(rows: readonly Row[]): Buffer {
+function link(rows: readonly LabeledInstruction[]): Buffer {
   const places = new Map(rows.flatMap(({ name }, i) => (name === undefined ? [] : [[name, i] as const])))
   const jump = (name: string | undefined, from: number): number =>
     name === undefined ? 0 : (places.get(name) ?? Number.NaN) - from - 1
-  return assemble(rows.map(({ code, operand, yes, no }, i): Instruction => [code, jump(yes, i), jump(no, i), operand]))
+  return assembleBpf(
+    rows.map(({ code, operand, yes, no }, i): BpfInstruction => [code, jump(yes, i), jump(no, i), operand]),
+  )
 }

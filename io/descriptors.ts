@@ -2,12 +2,11 @@ import fs from "node:fs"
 import { closeDescriptor } from "./system-calls.ts"
 
 /**
- * The descriptors a worker thread holds, in memory that outlives it. The kernel closes descriptors when the process
- * ends, not when a thread does: a worker that is terminated would leave its sockets open. Whoever comes after closes
- * what it finds here; see `reclaim`.
+ * Tracks a worker's file descriptors in shared memory. The kernel does not close descriptors when a thread ends, so the
+ * next worker closes them with `closeLeakedDescriptors`.
  *
- * A slot holds a descriptor plus one, or 0. Between the kernel's giving a number and the slot's taking it there are a
- * few machine instructions; a worker terminated exactly there leaks one descriptor.
+ * A slot holds the descriptor plus one, or 0. A worker that is terminated between opening and recording a descriptor
+ * leaks it.
  */
 export class Descriptors {
   readonly #slots: Int32Array
@@ -16,12 +15,12 @@ export class Descriptors {
     this.#slots = new Int32Array(shared)
   }
 
-  /** False when there is no slot left; then the caller closes the descriptor. */
+  /** Records a descriptor. Returns false if the table is full; the caller must then close it. */
   keep(fd: number): boolean {
     return this.#replace(0, fd + 1)
   }
 
-  /** The slot goes first: freed after the close, it could name a descriptor that is somebody else's by then. */
+  /** Closes a descriptor. The slot is cleared first, because the kernel may reuse the number immediately. */
   close(fd: number): void {
     if (this.#replace(fd + 1, 0)) closeDescriptor(fd)
   }
@@ -37,13 +36,13 @@ export class Descriptors {
   }
 }
 
-/** Zeroed memory for that many open descriptors of one thread. */
+/** Allocates the shared table for one thread's descriptors. */
 export function descriptorTable(capacity = 8192): SharedArrayBuffer {
   return new SharedArrayBuffer(capacity * Int32Array.BYTES_PER_ELEMENT)
 }
 
-/** Closes what a thread that is no more left open, and says how many. Only after its `exit` event. */
-export function reclaim(shared: SharedArrayBuffer): number {
+/** Closes the descriptors of an exited thread and returns their number. Call it only after the `exit` event. */
+export function closeLeakedDescriptors(shared: SharedArrayBuffer): number {
   const slots = new Int32Array(shared)
   let closed = 0
   for (let slot = 0; slot < slots.length; slot++) {

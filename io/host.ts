@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs"
 import { errno, family, netlinkType } from "./linux.ts"
 import { listNeighbours, type Neighbour } from "./neighbours.ts"
-import { askKernel, dump, filterStrictly, withNetlink } from "./netlink-socket.ts"
-import { arrivalRequest, decodeWay, routeDump, type Way } from "./netlink-routes.ts"
-import { type Outcome, refusal } from "./outcome.ts"
-import { type Reach, routingPort } from "./routing.ts"
+import { queryNetlink, dumpNetlink, filterStrictly, withNetlink } from "./netlink-socket.ts"
+import { encodeInputRouteLookup, decodeUnicastRoute, encodeRouteDump, type UnicastRoute } from "./netlink-routes.ts"
+import { type SyscallResult, plainSyscallFailure } from "./outcome.ts"
+import { type RouteLookupResult, routingPort } from "./routing.ts"
 import { tcpCounters } from "./tcp-counters.ts"
 
-/** How the kernel treats IPv4 on an interface: what is in force there, `conf.all` counted in. */
+/** The effective IPv4 sysctls of an interface, including `conf.all`. */
 export interface InterfaceSettings {
   readonly arpIgnore: number
   readonly arpAnnounce: number
@@ -15,16 +15,17 @@ export interface InterfaceSettings {
   readonly proxyArp: boolean
 }
 
-/** The same shape as the environment's host port: what the kernel of this host says about itself. Needs no capability. */
+/** Matches `Environment.host`, which documents the methods. */
 export interface HostPort {
-  settings(interfaceName: string): Outcome<InterfaceSettings>
-  neighbours(most: number): Outcome<readonly Neighbour[]>
-  ways(most: number): Outcome<readonly Way[]>
-  accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
-  reach(address: string, vrf?: string): Outcome<Reach>
+  settings(interfaceName: string): SyscallResult<InterfaceSettings>
+  neighbours(limit: number): SyscallResult<readonly Neighbour[]>
+  ways(limit: number): SyscallResult<readonly UnicastRoute[]>
+  accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean>
+  reach(address: string, vrf?: string): SyscallResult<RouteLookupResult>
   tcpCounters(): ReadonlyMap<string, number>
 }
 
+/** Reads the host's network configuration. Needs no capability. */
 export const hostPort: HostPort = {
   settings(interfaceName) {
     try {
@@ -43,12 +44,19 @@ export const hostPort: HostPort = {
       return { ok: false, error: { code, message } }
     }
   },
-  neighbours: (most) => listNeighbours(undefined, most),
-  /** IPv4, of all tables. */
-  ways: (most) =>
+  neighbours: (limit) => listNeighbours(undefined, limit),
+  /** Lists IPv4 unicast routes of all tables. */
+  ways: (limit) =>
     withNetlink((fd) => {
       filterStrictly(fd)
-      return dump(fd, routeDump(family.ipv4, anyProtocol), netlinkType.newRoute, decodeWay, "routes", most)
+      return dumpNetlink(
+        fd,
+        encodeRouteDump(family.ipv4, anyProtocol),
+        netlinkType.newRoute,
+        decodeUnicastRoute,
+        "routes",
+        limit,
+      )
     }),
   accepts,
   reach: (address, vrf) => routingPort(anyProtocol).reach(address, vrf),
@@ -57,20 +65,20 @@ export const hostPort: HostPort = {
 
 const anyProtocol = 0
 
-/** ip-sysctl.rst of the kernel's documentation. */
+/** Reads an IPv4 sysctl. See ip-sysctl.rst in the kernel's documentation. */
 const setting = (interfaceName: string, name: string): number =>
   Number(readFileSync(`/proc/sys/net/ipv4/conf/${interfaceName}/${name}`, "utf8"))
 
 /**
- * Whether the kernel takes a packet of that source which comes in by that interface, or drops it because of `rp_filter`.
- * `to` is an address of this host: then no other reason is left.
+ * Returns whether a packet on this interface passes `rp_filter`. `to` must be a local address, which excludes other
+ * reasons for a drop.
  */
-function accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean> {
-  const doing = `asking what becomes of a packet from ${from}`
-  const request = arrivalRequest(from, to, interfaceIndex)
-  if (request === undefined) return refusal(doing, errno.invalid)
-  const asked = withNetlink((fd) => askKernel(fd, request, netlinkType.newRoute, doing))
-  if (asked.ok) return { ok: true, value: true }
+function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
+  const operation = `checking the reverse path to ${from}`
+  const request = encodeInputRouteLookup(from, to, interfaceIndex)
+  if (request === undefined) return plainSyscallFailure(operation, errno.invalid)
+  const response = withNetlink((fd) => queryNetlink(fd, request, netlinkType.newRoute, operation))
+  if (response.ok) return { ok: true, value: true }
   // EINVAL since Linux 6.14, EXDEV before.
-  return ["EINVAL", "EXDEV"].includes(asked.error.code) ? { ok: true, value: false } : asked
+  return ["EINVAL", "EXDEV"].includes(response.error.code) ? { ok: true, value: false } : response
 }

@@ -15,36 +15,36 @@ import {
   decodeAddress,
   decodeLink,
   dumpRequest,
-  errorIn,
-  type Link,
+  readNetlinkError,
+  type NetlinkLink,
   type LinkAddress,
-  messagesIn,
+  splitNetlinkMessages,
   type NetlinkMessage,
   requestForLink,
 } from "./netlink.ts"
-import { failure, type Outcome } from "./outcome.ts"
+import { syscallFailure, type SyscallResult } from "./outcome.ts"
 import { openSocket } from "./socket.ts"
 import { bind, receive, setsockopt, transmit } from "./system-calls.ts"
 
-export interface NetworkInterface extends Link {
+export interface NetworkInterface extends NetlinkLink {
   readonly addresses: readonly LinkAddress[]
 }
 
-/** The kernel's advice for dumps. */
+/** Large enough for any datagram of a netlink dump. */
 const bufferLength = 65536
 const buffer = new Uint8Array(bufferLength)
-/** A dump that changed under our hands is begun again, but not for ever. */
+/** A dump is retried if a concurrent change interrupts it. */
 const attempts = 5
 
 /** All links of this network namespace and their addresses, in the kernel's order. With `index`, only that link, if it exists. */
-export function listInterfaces(descriptors: Descriptors, index?: number): Outcome<readonly NetworkInterface[]> {
+export function listInterfaces(descriptors: Descriptors, index?: number): SyscallResult<readonly NetworkInterface[]> {
   const opened = openSocket(descriptors, family.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
   if (!opened.ok) return opened
   const fd = opened.value
   try {
     const bound = bindNetlink(fd, 0)
-    if (bound < 0) return failure("binding a netlink socket", bound)
-    // Refused by old kernels, which filter less and answer the same.
+    if (bound < 0) return syscallFailure("binding a netlink socket", bound)
+    // Old kernels reject this option and return unfiltered results.
     setsockopt(fd, level.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
     const links = dump(fd, netlinkType.getLink, netlinkType.newLink, decodeLink, index)
     if (!links.ok) return links.error.code === "ENODEV" ? { ok: true, value: [] } : links
@@ -56,7 +56,7 @@ export function listInterfaces(descriptors: Descriptors, index?: number): Outcom
   }
 }
 
-/** sockaddr_nl. `groups` is the mask of events to hear. */
+/** Binds a netlink socket to the multicast `groups`, a bit mask. Returns 0 or a negative errno. */
 export function bindNetlink(fd: number, groups: number): number {
   const address = Buffer.alloc(12)
   address.writeUInt16LE(family.netlink, 0)
@@ -64,7 +64,7 @@ export function bindNetlink(fd: number, groups: number): number {
   return bind(fd, address, address.length)
 }
 
-function joined(links: readonly Link[], addresses: readonly LinkAddress[]): NetworkInterface[] {
+function joined(links: readonly NetlinkLink[], addresses: readonly LinkAddress[]): NetworkInterface[] {
   const byIndex = Map.groupBy(addresses, ({ index }) => index)
   return links.map((link) => ({
     ...link,
@@ -80,12 +80,12 @@ function dump<T>(
   answer: number,
   decode: (body: DataView) => T | undefined,
   index: number | undefined,
-): Outcome<T[]> {
+): SyscallResult<T[]> {
   for (let attempt = 1; ; attempt++) {
     const bytes = index === undefined ? dumpRequest(request) : requestForLink(request, index)
     const sent = transmit(fd, bytes, bytes.length, messageFlag.noSignal)
-    if (sent < 0) return failure("asking for interfaces", sent)
-    const found = answers(fd)
+    if (sent < 0) return syscallFailure("requesting interfaces", sent)
+    const found = readResponse(fd)
     if (!found.ok) return found
     const interrupted = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
     if (interrupted && attempt < attempts) continue
@@ -94,16 +94,17 @@ function dump<T>(
   }
 }
 
-/** The kernel prepares each part when it is asked for: nothing here waits. */
-function answers(fd: number): Outcome<NetlinkMessage[]> {
+/** Reads all parts of a response. It never blocks, because the kernel builds each part during the read. */
+function readResponse(fd: number): SyscallResult<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
   for (;;) {
     const length = receive(fd, buffer, bufferLength, messageFlag.doNotWait)
     if (length === errno.intr) continue
-    if (length < 0) return failure("reading interfaces", length)
-    for (const message of messagesIn(buffer.slice(0, length))) {
+    if (length < 0) return syscallFailure("reading interfaces", length)
+    for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
       if (message.type === netlinkType.done) return { ok: true, value: all }
-      if (message.type === netlinkType.error) return failure("reading interfaces", errorIn(message.body))
+      if (message.type === netlinkType.error)
+        return syscallFailure("reading interfaces", readNetlinkError(message.body))
       all.push(message)
       if ((message.flags & netlinkFlag.multipart) === 0) return { ok: true, value: all }
     }
@@ -132,7 +133,7 @@ export class InterfaceCache {
     else this.#stale.add(index)
   }
 
-  list(): Outcome<readonly NetworkInterface[]> {
+  list(): SyscallResult<readonly NetworkInterface[]> {
     const stale = takeAll(this.#stale)
     if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index)))
       return { ok: true, value: [...this.#links.values()] }

@@ -1,6 +1,6 @@
 import { SocketAddress } from "node:net"
 
-/** 4 or 16 bytes of an address as text; undefined when it is none. A zone is not part of an address. */
+/** Parses an IP address into 4 or 16 bytes. Returns undefined if it is invalid or has a zone. */
 export function addressBytes(text: string): Uint8Array | undefined {
   const four = text.split(".")
   if (!text.includes(":")) {
@@ -11,7 +11,7 @@ export function addressBytes(text: string): Uint8Array | undefined {
   return parsed?.family === "ipv6" ? expanded(parsed.address) : undefined
 }
 
-/** Canonical text from 4 or 16 bytes. */
+/** Formats 4 or 16 bytes as a canonical IP address. */
 export function addressText(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join(".")
   const groups: string[] = []
@@ -19,7 +19,7 @@ export function addressText(bytes: Uint8Array): string {
   return new SocketAddress({ address: groups.join(":"), family: "ipv6" }).address
 }
 
-/** `address` is canonical, so well formed; a dotted quad may end it. */
+/** Converts a canonical IPv6 address, which may end in a dotted quad, to bytes. */
 function expanded(address: string): Uint8Array {
   const plain = address.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_all, ...quad: string[]) => {
     const [a = 0, b = 0, c = 0, d = 0] = quad.slice(0, 4).map(Number)

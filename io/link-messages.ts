@@ -1,14 +1,14 @@
 import { networkInterfaces } from "node:os"
 import { errno, family, ipv6Option, level, messageFlag, protocol, socketType } from "./linux.ts"
-import { done, type Outcome, refusal } from "./outcome.ts"
+import { done, type SyscallResult, plainSyscallFailure } from "./outcome.ts"
 import { bind, closeDescriptor, interfaceIndex, socket, transmitTo } from "./system-calls.ts"
-import { deviceMissing, setNumber, setTcpOptions, socketAddress } from "./tcp-options.ts"
+import { deviceMissing, setIntegerOption, setTcpOptions, socketAddress } from "./tcp-options.ts"
 
 /**
- * An ICMPv6 message to all nodes on the link of `device`, from our link-local address there: RFC 4861 §6.1.2 has routers
- * drop a Router Advertisement from any other. Needs CAP_NET_RAW.
+ * Sends an ICMPv6 message to ff02::1 on `device`. The source is link-local, as Router Advertisements require (RFC 4861
+ * §6.1.2). Needs CAP_NET_RAW.
  */
-export function tellLink(device: string, message: Uint8Array): Outcome<void> {
+export function sendToAllNodes(device: string, message: Uint8Array): SyscallResult<void> {
   const index = interfaceIndex(device)
   if (index <= 0) return deviceMissing(device)
   const source = networkInterfaces()[device]?.find(({ address }) => address.startsWith("fe80:"))
@@ -24,34 +24,38 @@ export function tellLink(device: string, message: Uint8Array): Outcome<void> {
 }
 
 interface Icmpv6Socket {
-  readonly bindTo: (address: string) => Outcome<void>
-  readonly send: (bytes: Uint8Array, to: string) => Outcome<void>
+  readonly bindTo: (address: string) => SyscallResult<void>
+  readonly send: (bytes: Uint8Array, to: string) => SyscallResult<void>
 }
 
-/** A raw socket on one interface, for as long as `use` takes. Its addresses are all of that link. */
-export function withIcmpv6(device: string, index: number, use: (socket: Icmpv6Socket) => Outcome<void>): Outcome<void> {
+/** Opens a raw ICMPv6 socket on one interface, calls `use`, and closes the socket. */
+export function withIcmpv6(
+  device: string,
+  index: number,
+  use: (socket: Icmpv6Socket) => SyscallResult<void>,
+): SyscallResult<void> {
   const fd = socket(family.ipv6, socketType.raw | socketType.nonBlocking | socketType.closeOnExec, protocol.icmpv6)
-  if (fd < 0) return refusal("opening an ICMPv6 socket", fd)
+  if (fd < 0) return plainSyscallFailure("opening an ICMPv6 socket", fd)
   try {
     const bound = setTcpOptions(fd, { device }, "::")
     if (!bound.ok) return bound
     // RFC 4861 §6.1: a hop limit of 255 proves that it comes from this link.
-    const hops = setNumber(fd, level.ipv6, ipv6Option.multicastHops, 255, "the hop limit of ICMPv6")
+    const hops = setIntegerOption(fd, level.ipv6, ipv6Option.multicastHops, 255, "the hop limit of ICMPv6")
     if (!hops.ok) return hops
-    // We are a node of the link as well, and no router of our own.
-    const loop = setNumber(fd, level.ipv6, ipv6Option.multicastLoop, 0, "that ICMPv6 does not come back")
+    // This host must not receive its own Router Advertisements.
+    const loop = setIntegerOption(fd, level.ipv6, ipv6Option.multicastLoop, 0, "IPV6_MULTICAST_LOOP")
     if (!loop.ok) return loop
     return use({
       bindTo(address) {
         const at = onLink(address, index)
         const result = at === undefined ? errno.invalid : bind(fd, at, at.length)
-        return result < 0 ? refusal(`sending from ${address} on interface "${device}"`, result) : done
+        return result < 0 ? plainSyscallFailure(`sending from ${address} on interface "${device}"`, result) : done
       },
       send(bytes, to) {
         const at = onLink(to, index)
         const result =
           at === undefined ? errno.invalid : transmitTo(fd, bytes, bytes.length, messageFlag.noSignal, at, at.length)
-        return result < 0 ? refusal(`sending ICMPv6 to ${to} on interface "${device}"`, result) : done
+        return result < 0 ? plainSyscallFailure(`sending ICMPv6 to ${to} on interface "${device}"`, result) : done
       },
     })
   } finally {

@@ -29,7 +29,7 @@ export const ipv6Option = {
 export const tcpOption = { md5Signature: 14, addAuthenticationKey: 38, removeAuthenticationKey: 39 } as const
 export const messageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
 export const protocol = { icmpv6: 58 } as const
-/** `all`: outgoing frames as well. */
+/** `all` (ETH_P_ALL) also matches outgoing frames. */
 export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
 export const scheduler = { ordinary: 0, roundRobin: 2 } as const
 /** RLIMIT_RTTIME */

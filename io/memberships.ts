@@ -1,20 +1,20 @@
 import { errno, family, ipv6Option, level, packetMembership, packetOption, socketType } from "./linux.ts"
-import { done, failure, type Outcome } from "./outcome.ts"
+import { done, syscallFailure, type SyscallResult } from "./outcome.ts"
 import type { RawLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
 import { setsockopt } from "./system-calls.ts"
 
 /**
- * The multicast groups of one packet socket. Two things per group: the NIC must let the frames in, and switches that
- * snoop MLD (RFC 4541) must hear that somebody listens, for which a UDP socket joins the group as well.
+ * The multicast groups of one packet socket. Each group is added to the NIC's filter. A UDP socket also joins it, so
+ * that the kernel sends MLD reports for snooping switches (RFC 4541).
  */
 export class Memberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
   readonly #loop: Pick<RawLoop, "descriptors">
-  /** Each MAC with the UDP socket that has joined its group. Undefined: it needs no UDP socket. */
+  /** The UDP socket that joined each group, by MAC address. Undefined if the group needs none. */
   readonly #joined = new Map<string, number | undefined>()
-  /** The newest first. The kernel has room for some hundreds of groups in each, 365 in many (net.core.optmem_max). */
+  /** UDP sockets, newest first. Each holds a few hundred groups, limited by net.core.optmem_max. */
   #udpFds: readonly number[] = []
 
   constructor(packetFd: number, interfaceIndex: number, loop: Pick<RawLoop, "descriptors">) {
@@ -23,11 +23,11 @@ export class Memberships {
     this.#loop = loop
   }
 
-  join(mac: Uint8Array): Outcome<void> {
+  join(mac: Uint8Array): SyscallResult<void> {
     const key = mac.join(":")
     if (this.#joined.has(key)) return done
     const added = this.#setLinkLayer(packetOption.addMembership, mac)
-    if (added < 0) return failure("joining an Ethernet multicast group", added)
+    if (added < 0) return syscallFailure("joining an Ethernet multicast group", added)
     const listened = this.#listen(mac)
     if (!listened.ok) {
       this.#setLinkLayer(packetOption.dropMembership, mac)
@@ -45,27 +45,27 @@ export class Memberships {
     if (udpFd !== undefined) this.#setGroup(udpFd, ipv6Option.leaveGroup, mac)
   }
 
-  /** The packet socket's own memberships end with it. */
+  /** Closes the UDP sockets. The packet socket's memberships end when it is closed. */
   close(): void {
     for (const fd of this.#udpFds) this.#loop.descriptors.close(fd)
     this.#udpFds = []
     this.#joined.clear()
   }
 
-  /** Gives the socket that has joined. */
-  #listen(mac: Uint8Array): Outcome<number | undefined> {
+  /** Joins the IPv6 group and returns the descriptor of the socket that holds it. */
+  #listen(mac: Uint8Array): SyscallResult<number | undefined> {
     if (!isSolicitedNode(mac)) return { ok: true, value: undefined }
     for (const fd of this.#udpFds) {
       const result = this.#setGroup(fd, ipv6Option.joinGroup, mac)
       if (result >= 0) return { ok: true, value: fd }
-      if (result !== errno.noMemory) return failure("joining an IPv6 multicast group", result)
+      if (result !== errno.noMemory) return syscallFailure("joining an IPv6 multicast group", result)
     }
     const opened = openSocket(this.#loop.descriptors, family.ipv6, socketType.datagram | socketType.closeOnExec, 0)
     if (!opened.ok) return opened
     const result = this.#setGroup(opened.value, ipv6Option.joinGroup, mac)
     if (result < 0) {
       this.#loop.descriptors.close(opened.value)
-      return failure("joining an IPv6 multicast group", result)
+      return syscallFailure("joining an IPv6 multicast group", result)
     }
     this.#udpFds = [opened.value, ...this.#udpFds]
     return opened
@@ -100,5 +100,5 @@ export function membershipRequest(
   return request
 }
 
-/** RFC 2464 §7, RFC 4291 §2.7.1: only for these the IPv6 group follows from the Ethernet address. */
+/** Returns true for a solicited-node MAC address, from which the IPv6 group follows (RFC 2464 §7, RFC 4291 §2.7.1). */
 const isSolicitedNode = (mac: Uint8Array): boolean => mac[0] === 0x33 && mac[1] === 0x33 && mac[2] === 0xff

@@ -1,38 +1,38 @@
 import { addressText } from "./ip-address.ts"
 import { family, neighbourAttribute, neighbourFlag, neighbourState, netlinkFlag, netlinkType } from "./linux.ts"
-import { attributesIn } from "./netlink.ts"
-import { dump, withNetlink } from "./netlink-socket.ts"
-import type { Outcome } from "./outcome.ts"
+import { decodeNetlinkAttributes } from "./netlink.ts"
+import { dumpNetlink, withNetlink } from "./netlink-socket.ts"
+import type { SyscallResult } from "./outcome.ts"
 
-/** Whom the kernel knows on its links, by ARP and NDP. */
+/** An entry of the kernel's ARP or NDP table. */
 export interface Neighbour {
   readonly address: string
   readonly interfaceIndex: number
-  /** Six bytes. Empty: it has not answered, or its link has no such addresses. */
+  /** Six bytes, or empty if the entry is unresolved or the link has no MAC addresses. */
   readonly mac: Uint8Array
   readonly state: keyof typeof neighbourState
   readonly isRouter: boolean
-  /** Since it last was heard, in ticks of the kernel's clock. */
+  /** The time since the entry was last confirmed, in clock ticks. */
   readonly age: number
 }
 
 const headerLength = 16
 const neighbourLength = 12
 
-/** Of both families, or of one. */
-export function listNeighbours(of: "ipv4" | "ipv6" | undefined, most?: number): Outcome<readonly Neighbour[]> {
+/** Lists neighbor entries of one address family, or of both. */
+export function listNeighbours(of: "ipv4" | "ipv6" | undefined, limit?: number): SyscallResult<readonly Neighbour[]> {
   const request = Buffer.alloc(headerLength + neighbourLength)
   request.writeUInt32LE(request.length, 0)
   request.writeUInt16LE(netlinkType.getNeighbour, 4)
   request.writeUInt16LE(netlinkFlag.request | netlinkFlag.dump, 6)
   request.writeUInt8(of === undefined ? 0 : family[of], headerLength)
-  return withNetlink((fd) => dump(fd, request, netlinkType.newNeighbour, decodeNeighbour, "neighbours", most))
+  return withNetlink((fd) => dumpNetlink(fd, request, netlinkType.newNeighbour, decodeNeighbour, "neighbours", limit))
 }
 
-/** ndmsg and its attributes. Undefined for what has no IP address, as the entries of a bridge. */
+/** Decodes an ndmsg. Returns undefined for entries without an IP address, such as those of a bridge. */
 export function decodeNeighbour(body: DataView): Neighbour | undefined {
   if (body.byteLength < neighbourLength) return undefined
-  const attributes = attributesIn(body, neighbourLength)
+  const attributes = decodeNetlinkAttributes(body, neighbourLength)
   const destination = attributes.get(neighbourAttribute.destination)
   if (destination?.length !== 4 && destination?.length !== 16) return undefined
   const flags = body.getUint16(8, true)
@@ -43,7 +43,7 @@ export function decodeNeighbour(body: DataView): Neighbour | undefined {
     address: addressText(destination),
     interfaceIndex: body.getInt32(4, true),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
-    // NUD_NONE: an entry that nobody has asked for yet.
+    // NUD_NONE: resolution has not started.
     state: state ?? "incomplete",
     isRouter: (body.getUint8(10) & neighbourFlag.router) !== 0,
     age: info === undefined || info.length < 4 ? 0 : Buffer.from(info).readUInt32LE(0),

@@ -1,10 +1,10 @@
 import { addressBytes, addressText } from "./ip-address.ts"
 import { family, netlinkFlag, netlinkType, routeAttribute, routeType, ruleAction, ruleAttribute } from "./linux.ts"
-import { attributesIn } from "./netlink.ts"
+import { decodeNetlinkAttributes } from "./netlink.ts"
 
-/** Routes and rules of rtnetlink(7): values to bytes and back, no socket. */
+/** Encodes and decodes the routes and rules of rtnetlink(7). */
 export interface NextHop {
-  /** Of either family, whatever the route's: IPv4 by an IPv6 neighbour is RTA_VIA. */
+  /** May be of another family than the route. It is then encoded as RTA_VIA. */
   readonly gateway: string
   readonly interfaceIndex: number
 }
@@ -14,47 +14,47 @@ export interface KernelRoute {
   /** Canonical CIDR text. */
   readonly prefix: string
   readonly metric: number
-  /** At least one; more are used together. In the kernel's order. */
+  /** One next hop, or several for ECMP, in the kernel's order. */
   readonly nextHops: readonly NextHop[]
 }
 
-/** What comes from there looks into this table first. */
+/** A policy rule that selects a table by source prefix. */
 export interface KernelRule {
   readonly from: string
   readonly table: number
   readonly priority: number
-  /** A route of the table whose prefix is no longer than this does not count: 0 leaves out its default route. */
+  /** Ignores routes with a prefix of at most this length. 0 ignores the default route. */
   readonly suppressPrefixLength?: number
 }
 
 const headerLength = 16
-/** rtmsg, and fib_rule_hdr. */
+/** The size of rtmsg and of fib_rule_hdr. */
 const bodyLength = 12
-/** rtnexthop. */
+/** The size of rtnexthop. */
 const hopLength = 8
 const compatibleTable = 256
 
-/** RTM_NEWROUTE that takes the place of what is there, or RTM_DELROUTE; answered only when it fails. Undefined: no prefix, or no address. */
-export function routeRequest(
-  what: "set" | "remove",
+/** Encodes a replacing RTM_NEWROUTE or an RTM_DELROUTE, without NLM_F_ACK. Returns undefined if the route is invalid. */
+export function encodeRouteRequest(
+  action: "set" | "remove",
   { table, prefix, metric, nextHops }: KernelRoute,
   protocol: number,
 ): Uint8Array | undefined {
   const to = prefixBytes(prefix)
   if (to === undefined) return undefined
   const hops = nextHops.map((hop) => hopAttributes(hop, to.family))
-  if (hops.some((hop) => hop === undefined) || (what === "set" && hops.length === 0)) return undefined
+  if (hops.some((hop) => hop === undefined) || (action === "set" && hops.length === 0)) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(to.family, 0)
   body.writeUInt8(to.length, 1)
   body.writeUInt8(table < compatibleTable ? table : 0, 4)
   body.writeUInt8(protocol, 5)
-  body.writeUInt8(what === "set" ? routeType.unicast : 0, 7)
+  body.writeUInt8(action === "set" ? routeType.unicast : 0, 7)
   const attributes = [
     ...(to.length === 0 ? [] : [attribute(routeAttribute.destination, to.bytes)]),
     attribute(routeAttribute.table, number(table)),
     attribute(routeAttribute.priority, number(metric)),
-    ...(what === "remove"
+    ...(action === "remove"
       ? []
       : nextHopAttributes(
           nextHops,
@@ -62,7 +62,7 @@ export function routeRequest(
         )),
   ]
   const flags = netlinkFlag.create | netlinkFlag.replace
-  return what === "set"
+  return action === "set"
     ? message(netlinkType.newRoute, flags, [body, ...attributes])
     : message(netlinkType.delRoute, 0, [body, ...attributes])
 }
@@ -93,9 +93,9 @@ function hopAttributes({ gateway }: NextHop, routeFamily: number): Buffer | unde
   return attribute(routeAttribute.via, via)
 }
 
-/** RTM_NEWRULE or RTM_DELRULE. Undefined: no prefix. */
-export function ruleRequest(
-  what: "set" | "remove",
+/** Encodes RTM_NEWRULE or RTM_DELRULE. Returns undefined if the prefix is invalid. */
+export function encodeRuleRequest(
+  action: "set" | "remove",
   { from, table, priority, suppressPrefixLength }: KernelRule,
   protocol: number,
 ): Uint8Array | undefined {
@@ -116,27 +116,27 @@ export function ruleRequest(
       ? []
       : [attribute(ruleAttribute.suppressPrefixLength, number(suppressPrefixLength))]),
   ]
-  return what === "set"
+  return action === "set"
     ? message(netlinkType.newRule, netlinkFlag.create | netlinkFlag.exclusive, parts)
     : message(netlinkType.delRule, 0, parts)
 }
 
-/** All routes of a family by that protocol; kernels before 4.20 send those of others too. */
-export function routeDump(of: number, protocol: number): Uint8Array {
+/** Encodes a dump request for the routes of one family and protocol. Kernels before 4.20 ignore the protocol. */
+export function encodeRouteDump(of: number, protocol: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(of, 0)
   body.writeUInt8(protocol, 5)
   return withFlags(message(netlinkType.getRoute, 0, [body]), netlinkFlag.request | netlinkFlag.dump)
 }
 
-export function ruleDump(of: number): Uint8Array {
+export function encodeRuleDump(of: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(of, 0)
   return withFlags(message(netlinkType.getRule, 0, [body]), netlinkFlag.request | netlinkFlag.dump)
 }
 
-/** How would a packet go there? Undefined: no address. */
-export function lookupRequest(address: string, interfaceIndex: number | undefined): Uint8Array | undefined {
+/** Encodes a route lookup. Returns undefined if the address is invalid. */
+export function encodeRouteLookup(address: string, interfaceIndex: number | undefined): Uint8Array | undefined {
   const bytes = addressBytes(address)
   if (bytes === undefined) return undefined
   const body = Buffer.alloc(bodyLength)
@@ -147,8 +147,8 @@ export function lookupRequest(address: string, interfaceIndex: number | undefine
   return withFlags(message(netlinkType.getRoute, 0, parts), netlinkFlag.request)
 }
 
-/** What would the kernel do with a packet that comes in there? Undefined: not two addresses of one family. */
-export function arrivalRequest(from: string, to: string, interfaceIndex: number): Uint8Array | undefined {
+/** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
+export function encodeInputRouteLookup(from: string, to: string, interfaceIndex: number): Uint8Array | undefined {
   const [source, destination] = [addressBytes(from), addressBytes(to)]
   if (source === undefined || source.length !== destination?.length) return undefined
   const body = Buffer.alloc(bodyLength)
@@ -163,17 +163,17 @@ export function arrivalRequest(from: string, to: string, interfaceIndex: number)
   ])
 }
 
-/** One way of a route, the first where there are several. */
-export interface Way {
+/** A unicast route with its first next hop. */
+export interface UnicastRoute {
   /** Canonical CIDR text. */
   readonly prefix: string
   readonly interfaceIndex: number
-  /** Absent: the prefix is on the link. */
+  /** Absent for a directly connected prefix. */
   readonly gateway?: string
 }
 
-/** Undefined for what is no way to others, such as the addresses of this host. */
-export function decodeWay(body: DataView): Way | undefined {
+/** Decodes a unicast route. Returns undefined for other types, such as local routes. */
+export function decodeUnicastRoute(body: DataView): UnicastRoute | undefined {
   const route = decodeRoute(body)
   if (route?.type !== routeType.unicast) return undefined
   const [hop] = route.nextHops
@@ -187,12 +187,12 @@ export interface DecodedRoute extends KernelRoute {
   readonly type: number
 }
 
-/** rtmsg and its attributes. Undefined when it is too short or of another family. A way without a gateway is not in it. */
+/** Decodes an rtmsg, without next hops that lack a gateway. Returns undefined if it is truncated or not an IP route. */
 export function decodeRoute(body: DataView): DecodedRoute | undefined {
   if (body.byteLength < bodyLength) return undefined
   const of = body.getUint8(0)
   if (of !== family.ipv4 && of !== family.ipv6) return undefined
-  const attributes = attributesIn(body, bodyLength)
+  const attributes = decodeNetlinkAttributes(body, bodyLength)
   const prefix = prefixText(of, body.getUint8(1), attributes.get(routeAttribute.destination))
   if (prefix === undefined) return undefined
   const multipath = attributes.get(routeAttribute.multipath)
@@ -209,9 +209,11 @@ export function decodeRoute(body: DataView): DecodedRoute | undefined {
   }
 }
 
-/** Out of which interface, also where there is no gateway: the answer to `lookupRequest`. */
+/** Returns the RTA_OIF of a route, or undefined if it has none. */
 export const outInterfaceOf = (body: DataView): number | undefined =>
-  body.byteLength < bodyLength ? undefined : numberIn(attributesIn(body, bodyLength).get(routeAttribute.outInterface))
+  body.byteLength < bodyLength
+    ? undefined
+    : numberIn(decodeNetlinkAttributes(body, bodyLength).get(routeAttribute.outInterface))
 
 function hopsIn(bytes: Uint8Array): readonly NextHop[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -220,7 +222,7 @@ function hopsIn(bytes: Uint8Array): readonly NextHop[] {
     const length = view.getUint16(at, true)
     if (length < hopLength || at + length > view.byteLength) break
     const one = new DataView(view.buffer, view.byteOffset + at, length)
-    const gateway = gatewayIn(attributesIn(one, hopLength))
+    const gateway = gatewayIn(decodeNetlinkAttributes(one, hopLength))
     if (gateway !== undefined) hops.push({ gateway, interfaceIndex: view.getInt32(at + 4, true) })
     at += (length + 3) & ~3
   }
@@ -233,10 +235,10 @@ function gatewayIn(attributes: ReadonlyMap<number, Uint8Array>): string | undefi
   return bytes?.length === 4 || bytes?.length === 16 ? addressText(bytes) : undefined
 }
 
-/** fib_rule_hdr and its attributes; only rules that look a source address up in a table. */
+/** Decodes a fib_rule_hdr. Returns undefined unless the rule selects a table. */
 export function decodeRule(body: DataView): (KernelRule & { readonly protocol: number }) | undefined {
   if (body.byteLength < bodyLength || body.getUint8(7) !== ruleAction.toTable) return undefined
-  const attributes = attributesIn(body, bodyLength)
+  const attributes = decodeNetlinkAttributes(body, bodyLength)
   const from = prefixText(body.getUint8(0), body.getUint8(2), attributes.get(ruleAttribute.source))
   if (from === undefined) return undefined
   const suppress = numberIn(attributes.get(ruleAttribute.suppressPrefixLength))
@@ -245,7 +247,7 @@ export function decodeRule(body: DataView): (KernelRule & { readonly protocol: n
     table: numberIn(attributes.get(ruleAttribute.table)) ?? body.getUint8(4),
     priority: numberIn(attributes.get(ruleAttribute.priority)) ?? 0,
     protocol: attributes.get(ruleAttribute.protocol)?.[0] ?? 0,
-    // The kernel's word for none.
+    // The kernel reports an unset value as 0xffffffff.
     ...(suppress === undefined || suppress === 0xffff_ffff ? {} : { suppressPrefixLength: suppress }),
   }
 }
@@ -289,14 +291,15 @@ function message(type: number, flags: number, parts: readonly Uint8Array[]): Buf
   return withFlags(bytes, netlinkFlag.request | flags)
 }
 
-/** The same with a number of its own, by which an error refers to it. */
-export function numbered(request: Uint8Array, number: number): Uint8Array {
+/** Sets the sequence number of a request in place, and returns the request. */
+export function setSequenceNumber(request: Uint8Array, number: number): Uint8Array {
   new DataView(request.buffer, request.byteOffset).setUint32(8, number, true)
   return request
 }
 
-/** The number of the message that an NLMSG_ERROR is about: its header follows the error. */
-export const answeredBy = (body: DataView): number => (body.byteLength < 16 ? 0 : body.getUint32(12, true))
+/** Returns the sequence number of the request that an NLMSG_ERROR refers to. */
+export const readFailedSequenceNumber = (body: DataView): number =>
+  body.byteLength < 16 ? 0 : body.getUint32(12, true)
 
 function withFlags(bytes: Buffer, flags: number): Buffer {
   bytes.writeUInt16LE(flags, 6)

@@ -10,79 +10,91 @@ import {
   netlinkType,
   socketType,
 } from "./linux.ts"
-import { errorIn, messagesIn, type NetlinkMessage } from "./netlink.ts"
-import { type Outcome, refusal } from "./outcome.ts"
+import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./netlink.ts"
+import { type SyscallResult, plainSyscallFailure } from "./outcome.ts"
 import { closeDescriptor, receive, setsockopt, socket, transmit } from "./system-calls.ts"
 
-/** The kernel's advice for dumps. */
+/** Large enough for any datagram of a netlink dump. */
 export const bufferLength = 65_536
-/** A dump that changed while it was read is begun again, but not for ever. */
+/** A dump is retried if a concurrent change interrupts it. */
 const attempts = 5
 
-/** An rtnetlink socket for as long as `use` takes. Every call is done when it returns. */
-export function withNetlink<T>(use: (fd: number) => Outcome<T>): Outcome<T> {
+/** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
+export function withNetlink<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
   const fd = socket(family.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
-  if (fd < 0) return refusal("opening a netlink socket", fd)
+  if (fd < 0) return plainSyscallFailure("opening a netlink socket", fd)
   try {
     const bound = bindNetlink(fd, 0)
-    return bound < 0 ? refusal("binding a netlink socket", bound) : use(fd)
+    return bound < 0 ? plainSyscallFailure("binding a netlink socket", bound) : use(fd)
   } finally {
     closeDescriptor(fd)
   }
 }
 
-/** The kernel leaves out of a dump what was not asked for. Old kernels refuse this, and filter less. */
+/** Makes the kernel apply the filters of dump requests. Old kernels ignore this. */
 export function filterStrictly(fd: number): void {
   setsockopt(fd, level.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
 }
 
-/** All messages of that type that the request brings. With `most`, the rest is not read: ask nothing more by this socket. */
-export function dump<T>(
+/**
+ * Runs a dump and decodes the messages of `type`. If `limit` is reached, the rest is unread and the socket must not be
+ * reused.
+ */
+export function dumpNetlink<T>(
   fd: number,
   request: Uint8Array,
   type: number,
   decode: (body: DataView) => T | undefined,
-  what = "routes",
-  most = Number.POSITIVE_INFINITY,
-): Outcome<T[]> {
+  subject = "routes",
+  limit = Number.POSITIVE_INFINITY,
+): SyscallResult<T[]> {
   for (let attempt = 1; ; attempt++) {
     const sent = transmit(fd, request, request.length, messageFlag.noSignal)
-    if (sent < 0) return refusal(`asking for ${what}`, sent)
-    let left = most
-    const found = answers(fd, (message) => message.type === netlinkType.done || --left <= 0, what)
+    if (sent < 0) return plainSyscallFailure(`requesting ${subject}`, sent)
+    let left = limit
+    const found = readResponse(fd, (message) => message.type === netlinkType.done || --left <= 0, subject)
     if (!found.ok) return found
     const changed = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
     if (changed && attempt < attempts && left > 0) continue
     const failed = found.value.find((message) => message.type === netlinkType.error)
-    // A family that this kernel does not have, or a table that nobody has made yet.
-    if (failed !== undefined && errorIn(failed.body) !== errno.noEntry) {
-      return refusal(`reading ${what}`, errorIn(failed.body))
+    // ENOENT means that the address family or table does not exist.
+    if (failed !== undefined && readNetlinkError(failed.body) !== errno.noEntry) {
+      return plainSyscallFailure(`reading ${subject}`, readNetlinkError(failed.body))
     }
     const values = found.value.filter((message) => message.type === type).map(({ body }) => decode(body))
     return { ok: true, value: values.filter((value) => value !== undefined) }
   }
 }
 
-/** The one message that answers a question about one thing. */
-export function askKernel(fd: number, request: Uint8Array, type: number, doing: string): Outcome<DataView> {
+/** Sends a request and returns the body of its single response. */
+export function queryNetlink(
+  fd: number,
+  request: Uint8Array,
+  type: number,
+  operation: string,
+): SyscallResult<DataView> {
   const sent = transmit(fd, request, request.length, messageFlag.noSignal)
-  if (sent < 0) return refusal(doing, sent)
-  const answered = answers(fd, (message) => message.type === type, "an answer")
+  if (sent < 0) return plainSyscallFailure(operation, sent)
+  const answered = readResponse(fd, (message) => message.type === type, "an answer")
   if (!answered.ok) return answered
   const [answer] = answered.value
   if (answer?.type === type) return { ok: true, value: answer.body }
-  return refusal(doing, answer === undefined ? errno.noEntry : errorIn(answer.body))
+  return plainSyscallFailure(operation, answer === undefined ? errno.noEntry : readNetlinkError(answer.body))
 }
 
-/** The kernel prepares each part when it is asked for: nothing here waits. */
-function answers(fd: number, last: (message: NetlinkMessage) => boolean, what: string): Outcome<NetlinkMessage[]> {
+/** Reads all parts of a response. It never blocks, because the kernel builds each part during the read. */
+function readResponse(
+  fd: number,
+  last: (message: NetlinkMessage) => boolean,
+  subject: string,
+): SyscallResult<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
   for (;;) {
     const buffer = new Uint8Array(bufferLength)
     const length = receive(fd, buffer, bufferLength, messageFlag.doNotWait)
     if (length === errno.intr) continue
-    if (length < 0) return refusal(`reading ${what}`, length)
-    for (const message of messagesIn(buffer.subarray(0, length))) {
+    if (length < 0) return plainSyscallFailure(`reading ${subject}`, length)
+    for (const message of splitNetlinkMessages(buffer.subarray(0, length))) {
       all.push(message)
       if (last(message) || message.type === netlinkType.error) return { ok: true, value: all }
     }

@@ -1,11 +1,11 @@
 import { stringifyIp } from "ip-bigint"
 import { addressAttribute, addressFlag, linkAttribute, linkFlag, netlinkFlag, netlinkType } from "./linux.ts"
 
-/** rtnetlink messages, RFC 3549 §3: bytes to values and back, no socket. All numbers are in host order. */
+/** Encodes and decodes rtnetlink messages (RFC 3549 §3). All numbers are in host byte order. */
 export interface NetlinkMessage {
   readonly type: number
   readonly flags: number
-  /** The family's own structure and attributes; a view. */
+  /** A view of the payload after the netlink header. */
   readonly body: DataView
 }
 
@@ -14,7 +14,7 @@ const linkLength = 16
 const addressLength = 8
 const aligned = (length: number): number => (length + 3) & ~3
 
-/** RTM_GETLINK or RTM_GETADDR for everything. The body is the same zeros for all families. */
+/** Encodes a dump request for all links or addresses. */
 export function dumpRequest(type: typeof netlinkType.getLink | typeof netlinkType.getAddress): Uint8Array {
   const length = headerLength + (type === netlinkType.getLink ? linkLength : addressLength)
   const bytes = Buffer.alloc(length)
@@ -37,8 +37,8 @@ export function requestForLink(type: Parameters<typeof dumpRequest>[0], index: n
 export const linkIndexIn = (body: DataView): number | undefined =>
   body.byteLength < addressLength ? undefined : body.getInt32(4, true)
 
-/** The messages of one datagram; ends at the first whose length cannot be. */
-export function messagesIn(datagram: Uint8Array): NetlinkMessage[] {
+/** Splits a datagram into messages. Stops at the first invalid length. */
+export function splitNetlinkMessages(datagram: Uint8Array): NetlinkMessage[] {
   const view = new DataView(datagram.buffer, datagram.byteOffset, datagram.byteLength)
   const messages: NetlinkMessage[] = []
   for (let at = 0; at + headerLength <= view.byteLength; ) {
@@ -55,9 +55,9 @@ export function messagesIn(datagram: Uint8Array): NetlinkMessage[] {
 }
 
 /** NLMSG_ERROR carries a negated errno. */
-export const errorIn = (body: DataView): number => (body.byteLength < 4 ? 0 : body.getInt32(0, true))
+export const readNetlinkError = (body: DataView): number => (body.byteLength < 4 ? 0 : body.getInt32(0, true))
 
-export interface Link {
+export interface NetlinkLink {
   readonly index: number
   readonly name: string
   readonly mac: Uint8Array
@@ -69,10 +69,10 @@ export interface Link {
   readonly masterIndex?: number
 }
 
-/** ifinfomsg and its attributes. Undefined when it is too short or has no name. */
-export function decodeLink(body: DataView): Link | undefined {
+/** Decodes an ifinfomsg. Returns undefined if it is truncated or has no name. */
+export function decodeLink(body: DataView): NetlinkLink | undefined {
   if (body.byteLength < linkLength) return undefined
-  const attributes = attributesIn(body, linkLength)
+  const attributes = decodeNetlinkAttributes(body, linkLength)
   const name = attributes.get(linkAttribute.name)
   if (name === undefined) return undefined
   const flags = body.getUint32(8, true)
@@ -91,7 +91,10 @@ export function decodeLink(body: DataView): Link | undefined {
   }
 }
 
-/** The index in a DELLINK. Not of family AF_UNSPEC, it tells that a port left its bridge, and the interface lives on. */
+/**
+ * Returns the interface index of an RTM_DELLINK. Returns undefined if the message only reports that a port left its
+ * bridge.
+ */
 export function deletedLink(body: DataView): number | undefined {
   return body.byteLength < linkLength || body.getUint8(0) !== 0 ? undefined : body.getInt32(4, true)
 }
@@ -100,14 +103,14 @@ export interface LinkAddress {
   readonly index: number
   readonly address: string
   readonly prefixLength: number
-  /** Duplicate address detection is not over, or found a duplicate: not to be used. */
+  /** True if duplicate address detection is pending or has failed. */
   readonly tentative: boolean
 }
 
 /** ifaddrmsg and its attributes. On a point-to-point link IFA_ADDRESS is the peer, IFA_LOCAL is ours. */
 export function decodeAddress(body: DataView): LinkAddress | undefined {
   if (body.byteLength < addressLength) return undefined
-  const attributes = attributesIn(body, addressLength)
+  const attributes = decodeNetlinkAttributes(body, addressLength)
   const address = textOf(attributes.get(addressAttribute.local) ?? attributes.get(addressAttribute.address))
   if (address === undefined) return undefined
   const wide = attributes.get(addressAttribute.flags)
@@ -121,7 +124,7 @@ export function decodeAddress(body: DataView): LinkAddress | undefined {
 }
 
 /** rtattr: length with header, type, payload, padded to four bytes. The payloads are views. */
-export function attributesIn(body: DataView, from: number): Map<number, Uint8Array> {
+export function decodeNetlinkAttributes(body: DataView, from: number): Map<number, Uint8Array> {
   const found = new Map<number, Uint8Array>()
   for (let at = from; at + 4 <= body.byteLength; ) {
     const length = body.getUint16(at, true)

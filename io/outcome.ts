@@ -1,28 +1,33 @@
 import { getSystemErrorMessage, getSystemErrorName } from "node:util"
 
-/** `code` is the system's name for it (`ENODEV`), `message` a sentence for people. */
+/** A failed system call. `code` is the errno name, such as `ENODEV`. */
 export interface SystemError {
   readonly code: string
   readonly message: string
 }
-export type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: SystemError }
+export type SyscallResult<T> =
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly error: SystemError }
 
-export const done: Outcome<void> = { ok: true, value: undefined }
+export const done: SyscallResult<void> = { ok: true, value: undefined }
 
-/** `result` is what a function of `system-calls.ts` returned: an error number, negative. */
-export function failure(doing: string, result: number): { readonly ok: false; readonly error: SystemError } {
-  return { ok: false, error: systemError(doing, result) }
+/** Converts a negative errno to a failed result. The message ends with the errno name. */
+export function syscallFailure(operation: string, result: number): { readonly ok: false; readonly error: SystemError } {
+  return { ok: false, error: systemError(operation, result) }
 }
 
-export function systemError(doing: string, result: number): SystemError {
+export function systemError(operation: string, result: number): SystemError {
   const code = getSystemErrorName(result)
-  return { code, message: `${doing}: ${getSystemErrorMessage(result)} (${code})` }
+  return { code, message: `${operation}: ${getSystemErrorMessage(result)} (${code})` }
 }
 
-/** For one who prints the code beside the message. */
-export function refusal(doing: string, result: number): { readonly ok: false; readonly error: SystemError } {
+/** Like `syscallFailure`, but without the errno name in the message. */
+export function plainSyscallFailure(
+  operation: string,
+  result: number,
+): { readonly ok: false; readonly error: SystemError } {
   return {
     ok: false,
-    error: { code: getSystemErrorName(result), message: `${doing}: ${getSystemErrorMessage(result)}` },
+    error: { code: getSystemErrorName(result), message: `${operation}: ${getSystemErrorMessage(result)}` },
   }
 }

@@ -1,13 +1,10 @@
-/**
- * Classic BPF programs that the kernel runs on every frame of an interface: what they refuse never wakes this process.
- * One row is one instruction: code, jump if true, jump if false, operand.
- */
-export type Instruction = readonly [code: number, jumpTrue: number, jumpFalse: number, operand: number]
+/** A classic BPF instruction. The kernel filters each frame, so a rejected frame never wakes this process. */
+export type BpfInstruction = readonly [code: number, jumpTrue: number, jumpFalse: number, operand: number]
 
 const wordAt = 0x20
 const halfWordAt = 0x28
 const byteAt = 0x30
-/** Four times the low half of the byte, into the index register: the length of the IPv4 header. */
+/** Loads the length of the IPv4 header into the index register. */
 const headerLengthAt = 0xb1
 const halfWordBehindHeader = 0x48
 const byteBehindHeader = 0x50
@@ -16,13 +13,13 @@ const keepBits = 0x54
 const jumpIfEqual = 0x15
 const jumpIfIndex = 0x1d
 const jumpIfAnyBit = 0x45
-const give = 0x06
+const returnValue = 0x06
 
-const accept: Instruction = [give, 0, 0, 0x40000]
-const refuse: Instruction = [give, 0, 0, 0]
+const accept: BpfInstruction = [returnValue, 0, 0, 0x40000]
+const refuse: BpfInstruction = [returnValue, 0, 0, 0]
 
-/** EtherType ARP, operation request. Replies are none of a responder's business. */
-const arpRequests: readonly Instruction[] = [
+/** Accepts ARP requests. */
+const arpRequests: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 3, 0x0806],
   [halfWordAt, 0, 0, 20],
@@ -32,7 +29,7 @@ const arpRequests: readonly Instruction[] = [
 ]
 
 /** EtherType ARP; a reply, or a request for the sender's own address (RFC 5227 §2.3). */
-const arpClaims: readonly Instruction[] = [
+const arpClaims: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 7, 0x0806],
   [halfWordAt, 0, 0, 20],
@@ -46,7 +43,7 @@ const arpClaims: readonly Instruction[] = [
 ]
 
 /** EtherType IPv6, next header ICMPv6, hop limit 255 (RFC 4861 §7.1.1, §7.1.2). */
-const neighbourDiscovery = (type: number): readonly Instruction[] => [
+const neighbourDiscovery = (type: number): readonly BpfInstruction[] => [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 7, 0x86dd],
   [byteAt, 0, 0, 20],
@@ -59,8 +56,8 @@ const neighbourDiscovery = (type: number): readonly Instruction[] => [
   refuse,
 ]
 
-/** EtherType IPv4, UDP, no fragment after the first, to port 3784 or 3785 behind however many IP options (RFC 5881 §4). */
-const bfd: readonly Instruction[] = [
+/** Accepts IPv4 UDP to port 3784 or 3785 (RFC 5881 §4), with any IP options. Rejects later fragments. */
+const bfd: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 8, 0x0800],
   [byteAt, 0, 0, 23],
@@ -75,11 +72,11 @@ const bfd: readonly Instruction[] = [
   accept,
 ]
 
-/** 61440 to 61503: beyond the ports that Linux gives to its own connections. */
+/** Ports 61440 to 61503, above Linux's default ephemeral range. */
 const connectionPorts = { mask: 0xffc0, value: 0xf000 }
 
-/** EtherType IPv4; TCP from or to such a port, or ICMP about a packet that did not arrive. */
-const connections: readonly Instruction[] = [
+/** Accepts IPv4 TCP from or to `connectionPorts`, and ICMP Destination Unreachable and Time Exceeded. */
+const connections: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 15, 0x0800],
   [byteAt, 0, 0, 23],
@@ -101,8 +98,8 @@ const connections: readonly Instruction[] = [
   accept,
 ]
 
-/** The same for IPv6, without extension headers. */
-const connections6: readonly Instruction[] = [
+/** The IPv6 version of `connections`. Extension headers are not supported. */
+const connections6: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 12, 0x86dd],
   [byteAt, 0, 0, 20],
@@ -133,7 +130,7 @@ const otherHost = 3
  * Drops frames that a socket on `eth0` receives although they belong to another segment or host: frames of upper devices such as
  * `eth0.100`, and PACKET_OTHERHOST frames. The kernel gives that type to a frame of an unknown VLAN, and removes its tag.
  */
-const onlyOf = (interfaceIndex: number): readonly Instruction[] => [
+const onlyOf = (interfaceIndex: number): readonly BpfInstruction[] => [
   [wordAt, 0, 0, interfaceIndexOffset],
   [jumpIfEqual, 0, 2, interfaceIndex],
   [wordAt, 0, 0, packetTypeOffset],
@@ -156,9 +153,9 @@ const filters = {
 export type FrameKind = keyof typeof filters
 
 export const filterProgram = (frames: FrameKind, interfaceIndex: number): Buffer =>
-  assemble([...onlyOf(interfaceIndex), ...filters[frames]])
+  assembleBpf([...onlyOf(interfaceIndex), ...filters[frames]])
 
-export function assemble(program: readonly Instruction[]): Buffer {
+export function assembleBpf(program: readonly BpfInstruction[]): Buffer {
   const bytes = Buffer.alloc(program.length * 8)
   for (const [i, [code, jumpTrue, jumpFalse, operand]] of program.entries()) {
     bytes.writeUInt16LE(code, i * 8)

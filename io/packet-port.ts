@@ -1,27 +1,27 @@
 import type { CaptureFilter } from "./capture-filter.ts"
 import { InterfaceCache, listInterfaces, type NetworkInterface } from "./interfaces.ts"
 import { monitorLinks } from "./link-monitor.ts"
-import { done, type Outcome } from "./outcome.ts"
+import { done, type SyscallResult } from "./outcome.ts"
 import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSocket } from "./packet-socket.ts"
 import type { Cancel, RawLoop } from "./raw-loop.ts"
 
-/** The same shape as the environment's packet port: raw frames on interfaces, and which interfaces there are. */
+/** Matches `Environment.packets`, which documents the methods. */
 export interface PacketPort {
-  interfaces(source?: "cached"): Outcome<readonly NetworkInterface[]>
-  watchInterfaces(changed: () => void): Outcome<Cancel>
-  open(at: PacketFilter, on: PacketHandlers): Outcome<PacketSocket>
-  capture(at: CaptureFilter, on: PacketHandlers): Outcome<PacketSocket>
+  interfaces(source?: "cached"): SyscallResult<readonly NetworkInterface[]>
+  watchInterfaces(changed: () => void): SyscallResult<Cancel>
+  open(at: PacketFilter, on: PacketHandlers): SyscallResult<PacketSocket>
+  capture(at: CaptureFilter, on: PacketHandlers): SyscallResult<PacketSocket>
 }
 
-/** For the worker thread whose loop it is; everything happens in that thread. */
+/** Creates the packet port for the thread that runs `loop`. */
 export function packetPort(loop: RawLoop): PacketPort {
   const watchers = new Set<() => void>()
   const sockets = new Set<PacketSocket>()
   const cache = new InterfaceCache(loop.descriptors)
   let stopMonitor: Cancel | undefined
 
-  /** One netlink socket for all, from the first that needs it: a packet socket alone does not hear that its interface is gone. */
-  const monitored = (): Outcome<void> => {
+  /** Starts the shared link monitor on first use. A packet socket does not report that its interface was deleted. */
+  const ensureMonitor = (): SyscallResult<void> => {
     if (stopMonitor !== undefined) return done
     const monitor = monitorLinks(loop, {
       changed: () => {
@@ -37,21 +37,21 @@ export function packetPort(loop: RawLoop): PacketPort {
     stopMonitor = monitor.value
     return done
   }
-  const unmonitored = () => {
+  const stopMonitorIfUnused = () => {
     if (watchers.size > 0 || sockets.size > 0) return
     stopMonitor?.()
     stopMonitor = undefined
   }
 
-  const open = (at: PacketFilter | CaptureFilter, on: PacketHandlers): Outcome<PacketSocket> => {
-    const monitor = monitored()
+  const open = (at: PacketFilter | CaptureFilter, on: PacketHandlers): SyscallResult<PacketSocket> => {
+    const monitor = ensureMonitor()
     if (!monitor.ok) return monitor
     const opened = openPacketSocket(loop, at, on, (socket) => {
       sockets.delete(socket)
-      unmonitored()
+      stopMonitorIfUnused()
     })
     if (opened.ok) sockets.add(opened.value)
-    else unmonitored()
+    else stopMonitorIfUnused()
     return opened
   }
 
@@ -59,7 +59,7 @@ export function packetPort(loop: RawLoop): PacketPort {
     interfaces: (source) =>
       source === "cached" && stopMonitor !== undefined ? cache.list() : listInterfaces(loop.descriptors),
     watchInterfaces(changed) {
-      const monitor = monitored()
+      const monitor = ensureMonitor()
       if (!monitor.ok) return monitor
       const watcher = () => changed()
       watchers.add(watcher)
@@ -67,7 +67,7 @@ export function packetPort(loop: RawLoop): PacketPort {
         ok: true,
         value: () => {
           watchers.delete(watcher)
-          unmonitored()
+          stopMonitorIfUnused()
         },
       }
     },

@@ -1,113 +1,111 @@
 import v8 from "node:v8"
 import { realTimeLimit, scheduler } from "./linux.ts"
-import { done, failure, type Outcome } from "./outcome.ts"
+import { done, syscallFailure, type SyscallResult } from "./outcome.ts"
 import type { Cancel, RawLoop } from "./raw-loop.ts"
 import { setLimit, setScheduler } from "./system-calls.ts"
 
-/** A second in which the thread used more than this share of a core costs it its real-time priority … */
-const mostShare = 0.1
+/** The thread loses real-time priority if it uses more than this share of a core in one second. */
+const maxCpuShare = 0.1
 const secondMs = 1000
-/** … until it has kept below that for so many seconds. */
+/** The thread regains real-time priority after this many seconds below the limit. */
 const calmSeconds = 10
 /**
- * What the kernel allows a thread at real-time priority without ever sleeping. Then it ends the process: such a thread does
- * not even come to its own timers, and supervision, at ordinary priority, had twice its time to end the thread alone.
+ * RLIMIT_RTTIME. The kernel kills the process if a real-time thread runs this long without blocking. It is a last
+ * resort, because supervision terminates an unresponsive thread earlier.
  */
-const longestSeconds = 10
+const maxRunSeconds = 10
 
 export interface PriorityChange {
   readonly realTime: boolean
-  /** Of a core, in the last second. */
+  /** The share of a core that the thread used in the last second. */
   readonly share: number
 }
 
 /**
- * Real-time priority for the calling thread alone, the lowest there is: it runs as soon as it has something to do, before
- * every ordinary thread of the machine. For threads whose work is short. A nice value would not do: in a container it counts
- * among the threads of that container only.
+ * Gives the calling thread the lowest real-time priority, so that it preempts all ordinary threads. A nice value would
+ * apply only within the container's cgroup.
  *
- * Whatever makes such a thread run on and on would starve the node. So its use of the processor is looked at every second,
- * and a thread that uses much goes on at ordinary priority for a while.
+ * A busy real-time thread could starve the node. Its CPU use is checked every second, and it is demoted temporarily if
+ * that is too high.
  */
-export class Priority {
+export class ThreadPriority {
   readonly #timers: RawLoop["timers"]
   readonly #changed: (change: PriorityChange) => void
-  #stopLooking: Cancel | undefined
+  #cancelCheck: Cancel | undefined
   #realTime = false
   #usedMs = 0
-  #lookedMs = 0
+  #checkedMs = 0
   #calmSeconds = 0
 
   constructor(
     timers: RawLoop["timers"],
-    /** Told when the thread's own use of the processor changes its priority. */
+    /** Called when the thread is demoted or promoted for its CPU use. */
     changed: (change: PriorityChange) => void,
   ) {
     this.#timers = timers
     this.#changed = changed
   }
 
-  /** Needs CAP_SYS_NICE: EPERM without it, and everything goes on as before. */
-  preferThisThread(): Outcome<void> {
-    if (this.#stopLooking !== undefined) return done
-    const asked = this.#ask(true)
-    if (!asked.ok) return asked
-    this.#begin()
+  /** Requests real-time priority. Without CAP_SYS_NICE, it returns EPERM and the priority is unchanged. */
+  preferThisThread(): SyscallResult<void> {
+    if (this.#cancelCheck !== undefined) return done
+    const result = this.#setPolicy(true)
+    if (!result.ok) return result
+    this.#scheduleCheck()
     return done
   }
 
-  /** There is nothing to do that must be punctual. */
+  /** Returns to ordinary priority. */
   rest(): void {
-    this.#stopLooking?.()
-    this.#stopLooking = undefined
-    if (this.#realTime) this.#ask(false)
+    this.#cancelCheck?.()
+    this.#cancelCheck = undefined
+    if (this.#realTime) this.#setPolicy(false)
   }
 
-  #ask(realTime: boolean): Outcome<void> {
+  #setPolicy(realTime: boolean): SyscallResult<void> {
     if (realTime) {
-      const seconds = new BigUint64Array(2).fill(BigInt(longestSeconds) * 1_000_000n)
+      const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
       const limited = setLimit(realTimeLimit, new Uint8Array(seconds.buffer))
-      if (limited < 0) return failure("limiting real-time priority", limited)
+      if (limited < 0) return syscallFailure("limiting real-time priority", limited)
     }
     const [policy, priority] = realTime ? [scheduler.roundRobin, 1] : [scheduler.ordinary, 0]
     const result = setScheduler(0, policy, Uint8Array.of(priority, 0, 0, 0))
-    if (result < 0) return failure("asking for real-time priority", result)
+    if (result < 0) return syscallFailure("asking for real-time priority", result)
     this.#realTime = realTime
     return done
   }
 
-  #begin(): void {
+  #scheduleCheck(): void {
     this.#usedMs = usedMs()
-    this.#lookedMs = performance.now()
-    this.#stopLooking = this.#timers.after(secondMs, () => this.#look())
+    this.#checkedMs = performance.now()
+    this.#cancelCheck = this.#timers.after(secondMs, () => this.#checkCpuUse())
   }
 
-  /** `settled`: nothing is left to Node, so the loop may wait on at once. */
-  #look(): "settled" | undefined {
-    const share = (usedMs() - this.#usedMs) / (performance.now() - this.#lookedMs)
-    this.#calmSeconds = share > mostShare ? 0 : this.#calmSeconds + 1
-    const deserved = this.#realTime ? share <= mostShare : this.#calmSeconds >= calmSeconds
-    const isChanged = deserved !== this.#realTime && this.#ask(deserved).ok
+  /** Checks the CPU use. Returns "settled" if the loop need not yield to Node. */
+  #checkCpuUse(): "settled" | undefined {
+    const share = (usedMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
+    this.#calmSeconds = share > maxCpuShare ? 0 : this.#calmSeconds + 1
+    const deserved = this.#realTime ? share <= maxCpuShare : this.#calmSeconds >= calmSeconds
+    const isChanged = deserved !== this.#realTime && this.#setPolicy(deserved).ok
     if (isChanged) this.#changed({ realTime: deserved, share })
-    this.#begin()
+    this.#scheduleCheck()
     return isChanged ? undefined : "settled"
   }
 }
 
-/** Of the calling thread. */
+/** Returns the CPU time of the calling thread. */
 function usedMs(): number {
   const { user, system } = process.threadCpuUsage()
   return (user + system) / 1000
 }
 
 /**
- * From now on threads collect their garbage alone. V8 shares that work with helper threads, and these have ordinary priority.
- * On a node that is short of processors a thread at real-time priority would wait for them; or ask again and again whether
- * they are done, and so keep them from ever getting there. Called before such threads begin, by who starts them.
+ * Disables V8's helper threads for garbage collection. They have ordinary priority, so a real-time thread that waits
+ * for them on a busy node would suffer priority inversion. Call it before starting real-time threads.
  */
-export function collectWithoutHelpers(): void {
-  // What is shared out when objects die young.
+export function disableParallelGc(): void {
+  // Applies to the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // At run time this one changes how the objects behind Node's own are swept, and nothing else.
+  // Set at run time, this flag affects only the sweeping of Node's native objects.
   v8.setFlagsFromString("--single-threaded-gc")
 }

@@ -1,4 +1,4 @@
-import { Descriptors, descriptorTable, reclaim } from "./descriptors.ts"
+import { Descriptors, descriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
 import { errno, pollEvent } from "./linux.ts"
 import { systemError } from "./outcome.ts"
 import { PollSet } from "./poll-set.ts"
@@ -16,19 +16,18 @@ interface Timer {
   readonly run: () => unknown
 }
 
-/** struct pollfd: a descriptor of four bytes, then what is asked for and what came of it, of two bytes each. */
+/** The size of struct pollfd: `fd` (4 bytes), `events` and `revents` (2 bytes each). */
 const entryLength = 8
 const entryShorts = 4
-/** Node's own timers in this thread are late by up to this much; ours are not. Each time it ends costs a turn for nothing. */
-const longestWaitMs = 1000
+/** The maximum time without yielding to libuv. Node's own timers in this thread can be this late. */
+const maxWaitMs = 1000
 /** Further descriptors go to a `PollSet`, which costs one more system call for each packet. */
 const maxPolled = 24
 
 /**
- * Waits for sockets that Node cannot wait for, in a worker thread of its own. Each turn is one `ppoll` on those sockets
- * and on libuv's own descriptor, which becomes readable when a message comes or the thread is terminated; then libuv
- * gets a turn. While it waits the thread is inside the system call: no setTimeout and no setImmediate of Node's runs.
- * So the environment of such a thread takes its timers and its `immediate` from here.
+ * An event loop for sockets that Node cannot poll, for use in a worker thread. It calls `ppoll` on those sockets and on
+ * libuv's descriptor, which signals messages and termination. `setTimeout` and `setImmediate` do not run during
+ * `ppoll`, so the thread must use this loop's `timers` and `immediate`.
  */
 export class RawLoop {
   readonly descriptors: Descriptors
@@ -36,7 +35,7 @@ export class RawLoop {
   #pollEntries = new Uint8Array(entryLength)
   #events = new Int16Array(this.#pollEntries.buffer)
   readonly #timeout = new Uint8Array(16)
-  /** The same as seconds and nanoseconds, of eight bytes each. */
+  /** A view of the timeout as struct timespec. */
   readonly #timespec = new Uint32Array(this.#timeout.buffer)
   readonly #wake = eventLoopDescriptor()
   readonly #timers: Timer[] = []
@@ -49,7 +48,7 @@ export class RawLoop {
     this.#layOut()
   }
 
-  /** Punctual to a fraction of a millisecond; same shape as the environment's timers. */
+  /** Timers with sub-millisecond precision, for `Environment.timers`. */
   readonly timers = {
     after: (delayMs: number, run: () => unknown): Cancel => {
       const timer = { atMs: performance.now() + Math.max(0, delayMs), run }
@@ -62,7 +61,7 @@ export class RawLoop {
     },
   }
 
-  /** In the next turn, after libuv has had its own; what is added meanwhile waits for the turn after. */
+  /** Schedules a callback for the next iteration, for `Environment.immediate`. */
   readonly immediate = (run: () => void): Cancel => {
     const entry: { run: (() => void) | undefined } = { run }
     this.#immediates.push(entry)
@@ -72,8 +71,8 @@ export class RawLoop {
   }
 
   /**
-   * `ready` is called while the descriptor has something to read or an error to tell, which it must then read, or the
-   * loop spins. It reads a bounded number of packets a call, so that messages and timers get their turn.
+   * Calls `ready` while the descriptor is readable or has an error (level-triggered). `ready` must read from it, but
+   * only a bounded number of packets.
    */
   add(fd: number, ready: () => void): Cancel {
     if (this.#entries.length < maxPolled) return this.#addPolled(fd, ready)
@@ -99,29 +98,27 @@ export class RawLoop {
   start(): void {
     if (this.#running) return
     this.#running = true
-    setImmediate(this.#turn)
+    setImmediate(this.#run)
   }
 
-  /** After it the thread ends by itself once nothing else holds it. */
+  /** Stops the loop, so that it no longer keeps the thread alive. */
   stop(): void {
     this.#running = false
   }
 
   /**
-   * As long as only packets come, and timers that leave nothing to Node, they are handled round by round without a turn of
-   * libuv's, which costs more than an answer. Everything else needs one afterwards: messages, and the promises that other
-   * timers and immediates may have settled.
-   * A throw in a callback leaves the loop stopped and ends the thread like any uncaught exception.
+   * Polls repeatedly, and yields to libuv only for messages and promises, because yielding costs more than handling a
+   * packet. An exception in a callback ends the thread.
    */
-  readonly #turn = (): void => {
+  readonly #run = (): void => {
     if (!this.#running) return
-    const endMs = performance.now() + longestWaitMs
-    while (this.#round() && performance.now() < endMs);
-    setImmediate(this.#turn)
+    const endMs = performance.now() + maxWaitMs
+    while (this.#pollOnce() && performance.now() < endMs);
+    setImmediate(this.#run)
   }
 
-  /** Waits, and handles what came. True when nothing of it needs a turn of libuv's. */
-  #round(): boolean {
+  /** Polls once and runs the handlers. Returns true if there is no need to yield to libuv. */
+  #pollOnce(): boolean {
     this.#setTimeout()
     const entries = this.#entries
     const events = this.#events
@@ -141,14 +138,14 @@ export class RawLoop {
 
   #setTimeout(): void {
     const next = this.#timers[0]
-    const untilMs = next === undefined ? longestWaitMs : Math.min(longestWaitMs, next.atMs - performance.now())
+    const untilMs = next === undefined ? maxWaitMs : Math.min(maxWaitMs, next.atMs - performance.now())
     const waitMs = this.#immediates.length > 0 ? 0 : Math.max(0, untilMs)
     const seconds = Math.floor(waitMs / 1000)
     this.#timespec[0] = seconds
     this.#timespec[2] = (waitMs - seconds * 1000) * 1e6
   }
 
-  /** False when a timer may have left something to Node. */
+  /** Runs the due timers. Returns false if one may have started asynchronous work. */
   #runDue(): boolean {
     const first = this.#timers[0]
     if (first === undefined) return true
@@ -182,11 +179,11 @@ export class RawLoop {
 }
 
 /**
- * The loop of the present worker thread, started. `descriptors` is the thread's table: what a terminated predecessor
- * left open in it is closed first. Without one the thread must not be terminated while it holds sockets.
+ * Creates and starts the loop of the current worker thread. It first closes the `descriptors` that a previous worker
+ * left open. Without a shared table, a terminated thread leaks its sockets.
  */
 export function createRawLoop(descriptors: SharedArrayBuffer = descriptorTable()): RawLoop {
-  reclaim(descriptors)
+  closeLeakedDescriptors(descriptors)
   const loop = new RawLoop(new Descriptors(descriptors))
   loop.start()
   return loop

@@ -1,54 +1,54 @@
 import { errno, family, messageFlag, netlinkType, routeType } from "./linux.ts"
-import { errorIn, messagesIn } from "./netlink.ts"
+import { readNetlinkError, splitNetlinkMessages } from "./netlink.ts"
 import {
   decodeRoute,
   decodeRule,
   type KernelRoute,
   type KernelRule,
-  answeredBy,
-  lookupRequest,
-  numbered,
+  readFailedSequenceNumber,
+  encodeRouteLookup,
+  setSequenceNumber,
   outInterfaceOf,
-  routeDump,
-  routeRequest,
-  ruleDump,
-  ruleRequest,
+  encodeRouteDump,
+  encodeRouteRequest,
+  encodeRuleDump,
+  encodeRuleRequest,
 } from "./netlink-routes.ts"
-import { askKernel, bufferLength, dump, filterStrictly, withNetlink } from "./netlink-socket.ts"
-import { done, type Outcome, refusal } from "./outcome.ts"
+import { queryNetlink, bufferLength, dumpNetlink, filterStrictly, withNetlink } from "./netlink-socket.ts"
+import { done, type SyscallResult, plainSyscallFailure } from "./outcome.ts"
 import { interfaceIndex, receive, transmit } from "./system-calls.ts"
 
 export type RoutingChange =
-  /** In place of what there is for the same table, prefix and metric. */
+  /** Replaces any route with the same table, prefix and metric. */
   | { readonly kind: "set-route"; readonly route: KernelRoute }
   | { readonly kind: "remove-route"; readonly route: KernelRoute }
   | { readonly kind: "set-rule"; readonly rule: KernelRule }
   | { readonly kind: "remove-rule"; readonly rule: KernelRule }
 
-/** How a packet leaves: to a neighbour, or by a router. */
-export interface Reach {
+/** The result of a route lookup. */
+export interface RouteLookupResult {
   readonly interfaceIndex: number
-  /** Absent: the address is on the link. */
+  /** Absent if the address is directly connected. */
   readonly gateway?: string
 }
 
 export interface RoutingPort {
   /** All routes and rules, of both families, that carry our protocol number. */
-  ours(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
-  /** In order; each has its own outcome. What is there already, or is gone already, is no failure. */
-  apply(changes: readonly RoutingChange[]): readonly Outcome<void>[]
-  /** By the kernel's routing tables as they are now. An address of this host is an error. */
-  reach(address: string, device?: string): Outcome<Reach>
+  ours(): SyscallResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
+  /** Applies the changes in order and returns one result for each. The changes are idempotent. */
+  apply(changes: readonly RoutingChange[]): readonly SyscallResult<void>[]
+  /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
+  reach(address: string, device?: string): SyscallResult<RouteLookupResult>
 }
 
-/** The kernel's tables and rules in this network namespace. Every call is done when it returns. */
+/** Creates synchronous access to the kernel's routes and rules. `protocol` tags the entries that it manages. */
 export const routingPort = (protocol: number): RoutingPort => ({
   ours: () => ours(protocol),
   apply: (changes) => apply(changes, protocol),
   reach,
 })
 
-/** Failures wait in the socket's buffer until all of a batch has been worked on. */
+/** Limits a batch, because all its errors must fit into the socket's receive buffer. */
 const batchSize = 128
 
 function ours(protocol: number): ReturnType<RoutingPort["ours"]> {
@@ -57,9 +57,9 @@ function ours(protocol: number): ReturnType<RoutingPort["ours"]> {
     const routes: KernelRoute[] = []
     const rules: KernelRule[] = []
     for (const one of [family.ipv4, family.ipv6]) {
-      const someRoutes = dump(fd, routeDump(one, protocol), netlinkType.newRoute, decodeRoute)
+      const someRoutes = dumpNetlink(fd, encodeRouteDump(one, protocol), netlinkType.newRoute, decodeRoute)
       if (!someRoutes.ok) return someRoutes
-      const someRules = dump(fd, ruleDump(one), netlinkType.newRule, decodeRule)
+      const someRules = dumpNetlink(fd, encodeRuleDump(one), netlinkType.newRule, decodeRule)
       if (!someRules.ok) return someRules
       for (const { protocol: by, type: _, ...route } of someRoutes.value) if (by === protocol) routes.push(route)
       for (const { protocol: by, ...rule } of someRules.value) if (by === protocol) rules.push(rule)
@@ -68,8 +68,8 @@ function ours(protocol: number): ReturnType<RoutingPort["ours"]> {
   })
 }
 
-function apply(changes: readonly RoutingChange[], protocol: number): readonly Outcome<void>[] {
-  const outcomes: Outcome<void>[] = []
+function apply(changes: readonly RoutingChange[], protocol: number): readonly SyscallResult<void>[] {
+  const outcomes: SyscallResult<void>[] = []
   for (let at = 0; at < changes.length; at += batchSize) {
     const batch = changes.slice(at, at + batchSize)
     const result = withNetlink((fd) => applyBatch(fd, batch, protocol))
@@ -78,37 +78,41 @@ function apply(changes: readonly RoutingChange[], protocol: number): readonly Ou
   return outcomes
 }
 
-/** Many messages at once; the kernel has worked on all of them when `transmit` returns, and speaks of failures only. */
-function applyBatch(fd: number, batch: readonly RoutingChange[], protocol: number): Outcome<readonly Outcome<void>[]> {
+/** Sends the changes in one datagram. The kernel processes them synchronously and reports only failures. */
+function applyBatch(
+  fd: number,
+  batch: readonly RoutingChange[],
+  protocol: number,
+): SyscallResult<readonly SyscallResult<void>[]> {
   const requests = batch.map((change, i) => {
     const request = requestFor(change, protocol)
-    return request === undefined ? undefined : numbered(request, i)
+    return request === undefined ? undefined : setSequenceNumber(request, i)
   })
   const bytes = Buffer.concat(requests.filter((request) => request !== undefined))
   const sent = bytes.length === 0 ? 0 : transmit(fd, bytes, bytes.length, messageFlag.noSignal)
-  if (sent < 0) return refusal("changing routes", sent)
+  if (sent < 0) return plainSyscallFailure("changing routes", sent)
   const failed = failures(fd)
   if (!failed.ok) return failed
   const outcomes = batch.map((change, i) => {
     const result = requests[i] === undefined ? errno.invalid : (failed.value.get(i) ?? 0)
     const already = change.kind === "set-rule" ? [errno.exists] : [errno.noProcess, errno.noEntry]
     const harmless = change.kind !== "set-route" && already.some((one) => one === result)
-    return result === 0 || harmless ? done : refusal(describe(change), result)
+    return result === 0 || harmless ? done : plainSyscallFailure(describe(change), result)
   })
   return { ok: true, value: outcomes }
 }
 
-/** Errors by the number of the message that they answer. */
-function failures(fd: number): Outcome<ReadonlyMap<number, number>> {
+/** Reads the pending errors, by sequence number. */
+function failures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
   const found = new Map<number, number>()
   const buffer = new Uint8Array(bufferLength)
   for (;;) {
     const length = receive(fd, buffer, bufferLength, messageFlag.doNotWait)
     if (length === errno.intr) continue
     if (length === errno.again) return { ok: true, value: found }
-    if (length < 0) return refusal("changing routes", length)
-    for (const { type, body } of messagesIn(buffer.subarray(0, length))) {
-      if (type === netlinkType.error) found.set(answeredBy(body), errorIn(body))
+    if (length < 0) return plainSyscallFailure("changing routes", length)
+    for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
+      if (type === netlinkType.error) found.set(readFailedSequenceNumber(body), readNetlinkError(body))
     }
   }
 }
@@ -116,36 +120,36 @@ function failures(fd: number): Outcome<ReadonlyMap<number, number>> {
 function requestFor(change: RoutingChange, protocol: number): Uint8Array | undefined {
   switch (change.kind) {
     case "set-route":
-      return routeRequest("set", change.route, protocol)
+      return encodeRouteRequest("set", change.route, protocol)
     case "remove-route":
-      return routeRequest("remove", change.route, protocol)
+      return encodeRouteRequest("remove", change.route, protocol)
     case "set-rule":
-      return ruleRequest("set", change.rule, protocol)
+      return encodeRuleRequest("set", change.rule, protocol)
     case "remove-rule":
-      return ruleRequest("remove", change.rule, protocol)
+      return encodeRuleRequest("remove", change.rule, protocol)
   }
 }
 
 function describe(change: RoutingChange): string {
-  const doing = change.kind.startsWith("set") ? "setting" : "removing"
+  const operation = change.kind.startsWith("set") ? "setting" : "removing"
   return "route" in change
-    ? `${doing} route ${change.route.prefix} in table ${change.route.table}`
-    : `${doing} rule from ${change.rule.from} lookup ${change.rule.table}`
+    ? `${operation} route ${change.route.prefix} in table ${change.route.table}`
+    : `${operation} rule from ${change.rule.from} lookup ${change.rule.table}`
 }
 
-function reach(address: string, device?: string): Outcome<Reach> {
+function reach(address: string, device?: string): SyscallResult<RouteLookupResult> {
   const index = device === undefined ? undefined : interfaceIndex(device)
-  const doing = `looking for a way to ${address}`
-  if (index !== undefined && index <= 0) return refusal(`${doing} by "${device}"`, errno.noDevice)
-  const request = lookupRequest(address, index)
-  if (request === undefined) return refusal(doing, errno.invalid)
+  const operation = `looking up the route to ${address}`
+  if (index !== undefined && index <= 0) return plainSyscallFailure(`${operation} by "${device}"`, errno.noDevice)
+  const request = encodeRouteLookup(address, index)
+  if (request === undefined) return plainSyscallFailure(operation, errno.invalid)
   return withNetlink((fd) => {
-    const answer = askKernel(fd, request, netlinkType.newRoute, doing)
+    const answer = queryNetlink(fd, request, netlinkType.newRoute, operation)
     return answer.ok ? reachIn(answer.value, address) : answer
   })
 }
 
-function reachIn(body: DataView, address: string): Outcome<Reach> {
+function reachIn(body: DataView, address: string): SyscallResult<RouteLookupResult> {
   const route = decodeRoute(body)
   const [hop] = route?.nextHops ?? []
   const out = outInterfaceOf(body)
@@ -153,7 +157,7 @@ function reachIn(body: DataView, address: string): Outcome<Reach> {
     return { ok: false, error: { code: "EADDRINUSE", message: `${address} is an address of this host` } }
   }
   if (route?.type !== routeType.unicast || (hop === undefined && out === undefined)) {
-    return { ok: false, error: { code: "EHOSTUNREACH", message: `there is no way to ${address}` } }
+    return { ok: false, error: { code: "EHOSTUNREACH", message: `there is no route to ${address}` } }
   }
   return { ok: true, value: hop === undefined ? { interfaceIndex: out ?? 0 } : hop }
 }

@@ -1,13 +1,18 @@
 import type { Descriptors } from "./descriptors.ts"
 import { errno } from "./linux.ts"
-import { failure, type Outcome } from "./outcome.ts"
+import { syscallFailure, type SyscallResult } from "./outcome.ts"
 import { closeDescriptor, socket } from "./system-calls.ts"
 
-/** A socket whose number is in the thread's table; closed by `descriptors.close`. */
-export function openSocket(descriptors: Descriptors, family: number, type: number, protocol: number): Outcome<number> {
+/** Opens a socket and records it in the thread's table. Close it with `descriptors.close`. */
+export function openSocket(
+  descriptors: Descriptors,
+  family: number,
+  type: number,
+  protocol: number,
+): SyscallResult<number> {
   const fd = socket(family, type, protocol)
-  if (fd < 0) return failure("opening a socket", fd)
+  if (fd < 0) return syscallFailure("opening a socket", fd)
   if (descriptors.keep(fd)) return { ok: true, value: fd }
   closeDescriptor(fd)
-  return failure("opening a socket: the thread's descriptor table is full", errno.tooManyFiles)
+  return syscallFailure("opening a socket: the thread's descriptor table is full", errno.tooManyFiles)
 }

@@ -1,12 +1,8 @@
-/**
- * Everything that goes through the foreign function interface, and nothing else: the one module that knows koffi.
- * Only calls that return at once, but for `poll`. Results are the kernel's own convention: zero or more is the value,
- * below zero the negated errno.
- */
+/** Bindings to libc. This is the only module that uses koffi. Only `poll` blocks. A negative result is a negated errno. */
 import { constants } from "node:os"
 import koffi from "koffi"
 
-/** The process itself: libc, libuv and Node-API are all in it. */
+/** The symbols of this process, which include libc, libuv and Node-API. */
 const self = koffi.load(null)
 
 type Call<A extends unknown[]> = (...args: A) => number
@@ -44,29 +40,29 @@ export const transmit = native<[fd: number, bytes: Uint8Array, length: number, f
 export const transmitTo = native<
   [fd: number, bytes: Uint8Array, length: number, flags: number, address: Uint8Array, addressLength: number]
 >("intptr_t sendto(int fd, const void *bytes, size_t length, int flags, const void *address, uint32_t addressLength)")
-/** `message` is a msghdr, which names by address where everything goes. */
+/** recvmsg(2). `message` is a struct msghdr. */
 export const receiveMessage = native<[fd: number, message: Uint8Array, flags: number]>(
   "intptr_t recvmsg(int fd, void *message, int flags)",
 )
-/** 0 when there is none of that name. */
+/** Returns the index of an interface, or 0 if it does not exist. */
 export const interfaceIndex = native<[name: string]>("unsigned int if_nametoindex(const char *name)")
 export const closeDescriptor = native<[fd: number]>("int close(int fd)")
-/** Of the calling thread, when `thread` is 0. */
+/** sched_setscheduler(2). Thread 0 is the calling thread. */
 export const setScheduler = native<[thread: number, policy: number, parameters: Uint8Array]>(
   "int sched_setscheduler(int thread, int policy, const void *parameters)",
 )
-/** Both of the thread that `header` names, 0 being the caller. */
+/** capget(2). A pid of 0 in `header` selects the calling thread. */
 export const getCapabilities = native<[header: Uint8Array, data: Uint8Array]>("int capget(void *header, void *data)")
 export const setCapabilities = native<[header: Uint8Array, data: Uint8Array]>(
   "int capset(void *header, const void *data)",
 )
-/** Of the process. `limit` is a struct rlimit: the soft one, then the hard one. */
+/** setrlimit(2). `limit` is a struct rlimit. */
 export const setLimit = native<[resource: number, limit: Uint8Array]>("int setrlimit(int resource, const void *limit)")
 
-/** Of the C library, for all threads. Gives back what is free of the memory that it keeps; 1 if there was any. */
+/** malloc_trim(3). Returns 1 if it released memory to the system. */
 export const trimMemory = native<[keptBytes: number]>("int malloc_trim(size_t keptBytes)")
 
-/** Of the process. What the kernel is to know about these pages of its memory. */
+/** madvise(2). */
 export const adviseMemory = native<[address: bigint, length: number, advice: number]>(
   "int madvise(uintptr_t address, size_t length, int advice)",
 )
@@ -84,13 +80,13 @@ export const poll = native<[entries: Uint8Array, count: number, timeout: Uint8Ar
   "int ppoll(void *entries, unsigned long count, const void *timeout, const void *mask)",
 )
 
-/**
- * The address of a buffer, to be written into a structure that the kernel follows. It does not keep the buffer alive:
- * the caller must, for as long as the kernel may look.
- */
+/** Returns the memory address of a buffer. The caller must keep the buffer alive while the kernel uses the address. */
 export const addressOf = (bytes: Uint8Array): bigint => koffi.address(bytes)
 
-/** The descriptor that becomes readable when this thread's event loop has something to do: a message, a terminate. */
+/**
+ * Returns libuv's backend descriptor, which is readable when this thread's event loop has work.
+ * @throws if the thread has no event loop.
+ */
 export function eventLoopDescriptor(): number {
   const loop: unknown[] = [null]
   const environment = (koffi as unknown as { node: { env: unknown } }).node.env

@@ -1,19 +1,19 @@
 import { readFileSync } from "node:fs"
 
-/** The kernel's counters of what it dropped or refused on TCP connections, of this whole network namespace. */
+/** The kernel's `TcpExt` counters by name. They cover the whole network namespace. */
 export type TcpCounters = ReadonlyMap<string, number>
 
-/** `TcpExt` of the thread's network namespace; empty where it cannot be read. */
+/** Reads the counters of this thread's network namespace. Returns an empty map on failure. */
 export function tcpCounters(): TcpCounters {
   try {
-    return tcpExtension(readFileSync("/proc/thread-self/net/netstat", "utf8"))
+    return parseTcpExt(readFileSync("/proc/thread-self/net/netstat", "utf8"))
   } catch {
     return new Map()
   }
 }
 
-/** proc_pid_net(5): a line of names and a line of values, both behind the name of the group. */
-export function tcpExtension(netstat: string): TcpCounters {
+/** Parses the `TcpExt` lines of /proc/net/netstat. */
+export function parseTcpExt(netstat: string): TcpCounters {
   const [names = [], values = []] = netstat
     .split("\n")
     .filter((line) => line.startsWith("TcpExt: "))
@@ -21,12 +21,12 @@ export function tcpExtension(netstat: string): TcpCounters {
   return new Map(names.map((name, i) => [name, Number(values[i] ?? 0)]))
 }
 
-interface Asked {
+interface SecurityOptions {
   readonly signed: "md5" | "ao" | undefined
   readonly minimumTtl: number | undefined
 }
 
-/** Each with what it means when it grows while we wait for an answer. */
+/** The meaning of an increase of each counter during a connection attempt. */
 const meanings = {
   md5: [
     ["TCPMD5Failure", "arrived with a wrong signature: the passwords differ"],
@@ -42,16 +42,19 @@ const meanings = {
 } as const
 
 /**
- * Why nobody answered, as far as what was asked of the socket and the counters since then tell. A segment with a wrong
- * signature, or none, is dropped in silence on either side (RFC 2385 §2, RFC 5925 §7.3), so silence is the symptom.
+ * Explains a connection timeout from the socket's options and the change of the counters. Segments with a wrong or
+ * missing signature are dropped silently (RFC 2385 §2, RFC 5925 §7.3). Returns undefined if no security option is set.
  */
-export function explainSilence(
-  { signed, minimumTtl }: Asked,
+export function explainConnectTimeout(
+  { signed, minimumTtl }: SecurityOptions,
   before: TcpCounters,
   now: TcpCounters,
 ): string | undefined {
-  const asked = [...(signed === undefined ? [] : meanings[signed]), ...(minimumTtl === undefined ? [] : meanings.ttl)]
-  const seen = asked.flatMap(([name, meaning]) => {
+  const relevant = [
+    ...(signed === undefined ? [] : meanings[signed]),
+    ...(minimumTtl === undefined ? [] : meanings.ttl),
+  ]
+  const seen = relevant.flatMap(([name, meaning]) => {
     const more = (now.get(name) ?? 0) - (before.get(name) ?? 0)
     return more > 0 ? [`${more} ${more === 1 ? "segment" : "segments"} ${meaning} (${name} of this host)`] : []
   })
@@ -61,6 +64,6 @@ export function explainSilence(
     ...(minimumTtl === undefined ? [] : ["TTL security on one side only"]),
   ]
   if (hints.length === 0) return undefined
-  const names = asked.map(([name]) => name).join(", ")
+  const names = relevant.map(([name]) => name).join(", ")
   return `${hints.join(", or ")} looks like this; no segment was dropped here, the peer's counters ${names} may tell`
 }

@@ -1,17 +1,17 @@
 import { addressBytes } from "./ip-address.ts"
 import { errno, family, ipOption, ipv6Option, level, socketOption, tcpOption } from "./linux.ts"
-import { done, type Outcome, refusal, type SystemError } from "./outcome.ts"
+import { done, type SyscallResult, plainSyscallFailure, type SystemError } from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
-/** What a TCP socket can be asked for before it connects or listens. The same shape as the environment's target. */
+/** Options to set before a TCP socket connects or listens. `TcpTarget` in `supervision/environment.ts` documents them. */
 export interface TcpOptions {
   readonly md5Password?: string
-  readonly authentication?: Authentication
+  readonly authentication?: TcpAoKey
   readonly device?: string
   readonly ttl?: number
   readonly minimumTtl?: number
 }
-export interface Authentication {
+export interface TcpAoKey {
   readonly key: string
   readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
   readonly sendId: number
@@ -19,25 +19,25 @@ export interface Authentication {
 }
 
 /** TCP_MD5SIG_MAXKEYLEN, TCP_AO_MAXKEYLEN. */
-const longestKey = 80
-/** IFNAMSIZ without the end: the kernel would cut a longer name, and find another interface. */
-const longestName = 15
+const maxKeyBytes = 80
+/** IFNAMSIZ without the NUL. The kernel truncates longer names, which could select another interface. */
+const maxInterfaceNameBytes = 15
 
-/** All that are asked for; nothing is left out in silence. */
+/** Sets the options on a socket and returns the first failure. */
 export function setTcpOptions(
   fd: number,
   { md5Password, authentication, ...rest }: TcpOptions,
   peer: string,
-): Outcome<void> {
+): SyscallResult<void> {
   const { device, ttl, minimumTtl } = rest
-  const six = peer.includes(":")
-  const [atLevel, hops, minimum] = six
+  const isIpv6 = peer.includes(":")
+  const [atLevel, hops, minimum] = isIpv6
     ? [level.ipv6, ipv6Option.unicastHops, ipv6Option.minimumHopCount]
     : [level.ip, ipOption.ttl, ipOption.minimumTtl]
-  const steps: readonly (() => Outcome<void>)[] = [
+  const steps: readonly (() => SyscallResult<void>)[] = [
     () => (device === undefined ? done : bindToDevice(fd, device)),
-    () => (ttl === undefined ? done : setNumber(fd, atLevel, hops, ttl, "the TTL of what is sent")),
-    () => (minimumTtl === undefined ? done : setNumber(fd, atLevel, minimum, minimumTtl, "the smallest TTL to take")),
+    () => (ttl === undefined ? done : setIntegerOption(fd, atLevel, hops, ttl, "the outgoing TTL")),
+    () => (minimumTtl === undefined ? done : setIntegerOption(fd, atLevel, minimum, minimumTtl, "the minimum TTL")),
     () => (md5Password === undefined ? done : setMd5Key(fd, peer, md5Password)),
     () => (authentication === undefined ? done : addAuthenticationKey(fd, peer, authentication)),
   ]
@@ -48,17 +48,24 @@ export function setTcpOptions(
   return done
 }
 
-export function setNumber(fd: number, at: number, option: number, value: number, what: string): Outcome<void> {
+export function setIntegerOption(
+  fd: number,
+  at: number,
+  option: number,
+  value: number,
+  what: string,
+): SyscallResult<void> {
   const bytes = new Uint8Array(Int32Array.of(value).buffer)
   const result = setsockopt(fd, at, option, bytes, bytes.length)
-  return result < 0 ? refusal(`setting ${what}`, result) : done
+  return result < 0 ? plainSyscallFailure(`setting ${what}`, result) : done
 }
 
-function bindToDevice(fd: number, name: string): Outcome<void> {
+function bindToDevice(fd: number, name: string): SyscallResult<void> {
   const bytes = new TextEncoder().encode(`${name}\0`)
-  const fits = bytes.length <= longestName + 1
+  const fits = bytes.length <= maxInterfaceNameBytes + 1
   const result = fits ? setsockopt(fd, level.socket, socketOption.bindToDevice, bytes, bytes.length) : errno.noDevice
-  if (result !== errno.noDevice) return result < 0 ? refusal(`binding to network device "${name}"`, result) : done
+  if (result !== errno.noDevice)
+    return result < 0 ? plainSyscallFailure(`binding to network device "${name}"`, result) : done
   return deviceMissing(name)
 }
 
@@ -67,24 +74,28 @@ export const deviceMissing = (name: string): { readonly ok: false; readonly erro
   error: { code: "ENODEV", message: `network device "${name}" doesn't exist on this host` },
 })
 
-export function bindTo(fd: number, address: string, port: number): Outcome<void> {
+export function bindTo(fd: number, address: string, port: number): SyscallResult<void> {
   const bytes = socketAddress(address, port)
   const result = bytes === undefined ? errno.invalid : bind(fd, bytes, bytes.length)
-  return result < 0 ? refusal(`binding to ${address} port ${port}`, result) : done
+  return result < 0 ? plainSyscallFailure(`binding to ${address} port ${port}`, result) : done
 }
 
-/** RFC 2385. For what goes to and comes from that peer; an empty password takes the key away. */
-export function setMd5Key(fd: number, peer: string, password: string): Outcome<void> {
-  const signature = md5Signature(peer, password)
+/** Sets the TCP MD5 key for a peer (RFC 2385). An empty password removes it. */
+export function setMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
+  const signature = encodeMd5Key(peer, password)
   if (signature === undefined) return tooLong("a TCP MD5 password")
   const result = setsockopt(fd, level.tcp, tcpOption.md5Signature, signature, signature.length)
   signature.fill(0)
-  if (result !== errno.noProtocolOption) return result < 0 ? refusal("setting a TCP MD5 password", result) : done
-  return lacking("TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
+  if (result !== errno.noProtocolOption)
+    return result < 0 ? plainSyscallFailure("setting a TCP MD5 password", result) : done
+  return unsupportedByKernel("TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
 }
 
-/** The keys of a listening socket, by peer: what was there before goes first, since the two kinds exclude each other. */
-export function listenerKeys(fd: number): (peer: string, key: Pick<TcpOptions, Kind>) => Outcome<void> {
+/**
+ * Returns a function that replaces a peer's key on a listening socket. It removes the old key first, because MD5 and
+ * TCP-AO exclude each other.
+ */
+export function listenerKeys(fd: number): (peer: string, key: Pick<TcpOptions, Kind>) => SyscallResult<void> {
   const known = new Map<string, Pick<TcpOptions, Kind>>()
   return (peer, { md5Password, authentication }) => {
     const before = known.get(peer) ?? {}
@@ -114,43 +125,43 @@ export function listenerKeys(fd: number): (peer: string, key: Pick<TcpOptions, K
 }
 type Kind = "md5Password" | "authentication"
 
-function removeAuthenticationKey(fd: number, peer: string, key: Authentication): Outcome<void> {
-  const request = authenticationRemoval(peer, key)
-  const what = "taking a TCP-AO key away"
-  if (request === undefined) return refusal(what, errno.invalid)
+function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): SyscallResult<void> {
+  const request = encodeAoKeyRemoval(peer, key)
+  const what = "removing a TCP-AO key"
+  if (request === undefined) return plainSyscallFailure(what, errno.invalid)
   const result = setsockopt(fd, level.tcp, tcpOption.removeAuthenticationKey, request, request.length)
-  return result < 0 && result !== errno.noEntry ? refusal(what, result) : done
+  return result < 0 && result !== errno.noEntry ? plainSyscallFailure(what, result) : done
 }
 
-/** RFC 5925. The one key of the connection, current in both directions; a socket that listens has no current one. */
+/** Adds a TCP-AO key (RFC 5925). On a connecting socket, it becomes the current key in both directions. */
 function addAuthenticationKey(
   fd: number,
   peer: string,
-  key: Authentication,
+  key: TcpAoKey,
   use: "connecting" | "listening" = "connecting",
-): Outcome<void> {
-  const request = authenticationKey(peer, key, use)
+): SyscallResult<void> {
+  const request = encodeAoKey(peer, key, use)
   if (request === undefined) return tooLong("a TCP-AO key")
   const result = setsockopt(fd, level.tcp, tcpOption.addAuthenticationKey, request, request.length)
   request.fill(0)
-  if (result !== errno.noProtocolOption) return result < 0 ? refusal("setting a TCP-AO key", result) : done
-  return lacking("TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
+  if (result !== errno.noProtocolOption) return result < 0 ? plainSyscallFailure("setting a TCP-AO key", result) : done
+  return unsupportedByKernel("TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
 }
 
-const tooLong = (what: string): Outcome<void> => ({
+const tooLong = (what: string): SyscallResult<void> => ({
   ok: false,
-  error: { code: "EINVAL", message: `${what} has 1 to ${longestKey} octets` },
+  error: { code: "EINVAL", message: `${what} has 1 to ${maxKeyBytes} octets` },
 })
-const lacking = (what: string): Outcome<void> => ({
+const unsupportedByKernel = (what: string): SyscallResult<void> => ({
   ok: false,
   error: { code: "ENOPROTOOPT", message: `this kernel has no ${what}` },
 })
 
 /** struct tcp_md5sig. Undefined when the password is too long. */
-export function md5Signature(peer: string, password: string): Uint8Array | undefined {
+export function encodeMd5Key(peer: string, password: string): Uint8Array | undefined {
   const address = socketAddress(peer, 0)
   const key = new TextEncoder().encode(password)
-  if (address === undefined || key.length > longestKey) return undefined
+  if (address === undefined || key.length > maxKeyBytes) return undefined
   const bytes = Buffer.alloc(216)
   bytes.set(address)
   bytes.writeUInt16LE(key.length, 130)
@@ -158,7 +169,7 @@ export function md5Signature(peer: string, password: string): Uint8Array | undef
   return bytes
 }
 
-const algorithms: Readonly<Record<Authentication["algorithm"], string>> = {
+const algorithms: Readonly<Record<TcpAoKey["algorithm"], string>> = {
   "hmac-sha-1-96": "hmac(sha1)",
   "aes-128-cmac-96": "cmac(aes128)",
 }
@@ -167,14 +178,14 @@ const setCurrent = 1
 const setReceiveNext = 2
 
 /** struct tcp_ao_add. Undefined when the key is too long or empty. */
-export function authenticationKey(
+export function encodeAoKey(
   peer: string,
-  key: Authentication,
+  key: TcpAoKey,
   use: "connecting" | "listening" = "connecting",
 ): Uint8Array | undefined {
   const address = socketAddress(peer, 0)
   const secret = new TextEncoder().encode(key.key)
-  if (address === undefined || secret.length === 0 || secret.length > longestKey) return undefined
+  if (address === undefined || secret.length === 0 || secret.length > maxKeyBytes) return undefined
   const bytes = Buffer.alloc(288)
   bytes.set(address)
   bytes.write(algorithms[key.algorithm], 128)
@@ -184,10 +195,10 @@ export function authenticationKey(
   return bytes
 }
 
-/** struct tcp_ao_del. */
-export function authenticationRemoval(
+/** Encodes struct tcp_ao_del. Returns undefined if the address is invalid. */
+export function encodeAoKeyRemoval(
   peer: string,
-  { sendId, receiveId }: Pick<Authentication, "sendId" | "receiveId">,
+  { sendId, receiveId }: Pick<TcpAoKey, "sendId" | "receiveId">,
 ): Uint8Array | undefined {
   const address = socketAddress(peer, 0)
   if (address === undefined) return undefined

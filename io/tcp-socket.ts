@@ -1,16 +1,16 @@
 import net from "node:net"
-import { routerOn } from "./link-routers.ts"
+import { discoverRouter } from "./link-routers.ts"
 import { errno, family, ipv6Option, level, socketOption, socketType } from "./linux.ts"
-import { done, type Outcome, refusal } from "./outcome.ts"
+import { done, type SyscallResult, plainSyscallFailure } from "./outcome.ts"
 import { closeDescriptor, interfaceIndex, listen, socket } from "./system-calls.ts"
-import { explainSilence, tcpCounters } from "./tcp-counters.ts"
-import { bindTo, listenerKeys, setNumber, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
+import { explainConnectTimeout, tcpCounters } from "./tcp-counters.ts"
+import { bindTo, listenerKeys, setIntegerOption, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
 
 export interface TcpTarget extends TcpOptions {
   readonly address: string
   readonly port: number
   readonly sourceAddress?: string
-  /** The router on the link of `device`, whoever it is. */
+  /** Connects to the router that is discovered on `device`. */
   readonly unnumbered?: boolean
 }
 
@@ -19,15 +19,12 @@ export interface PreparedTcp {
   readonly socket: net.Socket
   /** The address to connect to, with its zone where it needs one. */
   readonly host: string
-  /** Why nobody has answered so far, as far as the kernel tells. */
+  /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain: () => string | undefined
 }
 
-/**
- * A socket with options that must be there before the first segment. It needs no loop of its own: Node takes it over and
- * waits for it like for any other, in the main thread or in an ordinary worker.
- */
-export function prepareTcp(to: TcpTarget): Outcome<PreparedTcp> {
+/** Creates a socket with the options that must be set before the SYN. Node takes it over, so it needs no `RawLoop`. */
+export function prepareTcp(to: TcpTarget): SyscallResult<PreparedTcp> {
   const host = hostOf(to)
   if (!host.ok) return host
   const zoned = withZone(host.value, to.device)
@@ -42,20 +39,20 @@ export function prepareTcp(to: TcpTarget): Outcome<PreparedTcp> {
     return bound
   }
   const signed = to.md5Password !== undefined ? "md5" : to.authentication !== undefined ? "ao" : undefined
-  const asked = { signed, minimumTtl: to.minimumTtl } as const
+  const securityOptions = { signed, minimumTtl: to.minimumTtl } as const
   const before = tcpCounters()
   return {
     ok: true,
     value: {
       socket: new net.Socket({ fd, readable: true, writable: true, allowHalfOpen: true }),
       host: zoned.value,
-      explain: () => explainSilence(asked, before, tcpCounters()),
+      explain: () => explainConnectTimeout(securityOptions, before, tcpCounters()),
     },
   }
 }
 
-/** libuv gives a link-local address without a zone the link of whichever interface comes first. */
-function withZone(host: string, device: string | undefined): Outcome<string> {
+/** Adds the zone to a link-local address. Without one, libuv would choose the first interface. */
+function withZone(host: string, device: string | undefined): SyscallResult<string> {
   if (!isLinkLocal(host) || device === undefined) return { ok: true, value: host }
   const zoned = `${host}%${device}`
   if (net.isIPv6(zoned)) return { ok: true, value: zoned }
@@ -63,23 +60,23 @@ function withZone(host: string, device: string | undefined): Outcome<string> {
   return { ok: false, error: { code: "EINVAL", message } }
 }
 
-/** Who is meant. A link-local address is looked for on the link of the device that the socket gets bound to. */
-function hostOf({ address, device, unnumbered }: TcpTarget): Outcome<string> {
-  if (unnumbered === true && device !== undefined) return routerOn(device)
+/** Returns the address to connect to. A link-local address requires a device. */
+function hostOf({ address, device, unnumbered }: TcpTarget): SyscallResult<string> {
+  if (unnumbered === true && device !== undefined) return discoverRouter(device)
   if (!isLinkLocal(address) || device !== undefined) return { ok: true, value: address }
-  const message = `${address} is link-local: without an interface it means nothing`
+  const message = `${address} is link-local and needs an interface`
   return { ok: false, error: { code: "EINVAL", message } }
 }
 
 /**
- * What an environment's network gets from here. The abilities are the kernel's to refuse, one connection at a time and in words:
- * asking it before would only say the same.
+ * TCP socket options for `Environment.network`. If the kernel lacks an option, each connection reports that as its
+ * error.
  */
 export const tcpWithOptions = {
   prepare: prepareTcp,
   prepareListener: listenTcp,
   tcpMd5: true,
-  /** Asked of the kernel once: it has it or not, whoever the peer is. */
+  /** True if the kernel supports TCP-AO. */
   get tcpAo() {
     return kernelHasAuthentication()
   },
@@ -98,10 +95,10 @@ function kernelHasAuthentication(): boolean {
 export interface TcpListener {
   readonly port: number
   readonly server: net.Server
-  /** For connections to come from that peer; without either of them its key is taken away. */
-  readonly setKey: (peer: string, key: Pick<TcpOptions, "md5Password" | "authentication">) => Outcome<void>
-  /** Of a connection that it has accepted (RFC 5082): the first packet of all came as it came. */
-  readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => Outcome<void>
+  /** Sets the key for future connections from `peer`. An empty object removes it. */
+  readonly setKey: (peer: string, key: Pick<TcpOptions, "md5Password" | "authentication">) => SyscallResult<void>
+  /** Enables GTSM (RFC 5082) on an accepted connection. The handshake was not checked. */
+  readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => SyscallResult<void>
 }
 
 interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
@@ -110,8 +107,8 @@ interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
   readonly onlyIpv6?: true
 }
 
-/** A listening socket. Connections that it accepts inherit its options, and the key of their peer. */
-export function listenTcp(at: ListenAt): Promise<Outcome<TcpListener>> {
+/** Opens a listening socket. Accepted connections inherit its options and their peer's key. */
+export function listenTcp(at: ListenAt): Promise<SyscallResult<TcpListener>> {
   const opened = openStream(at.address)
   if (!opened.ok) return Promise.resolve(opened)
   const fd = opened.value
@@ -122,7 +119,7 @@ export function listenTcp(at: ListenAt): Promise<Outcome<TcpListener>> {
   }
   return new Promise((resolve) => {
     const server = net.createServer({ allowHalfOpen: true, noDelay: true })
-    // The kernel closes the number with the server; then it may be somebody else's.
+    // After the server has closed, the descriptor number may be reused.
     let open = true
     server.once("close", () => (open = false))
     server.once("error", ({ message }) => resolve({ ok: false, error: { code: "EIO", message } }))
@@ -131,43 +128,43 @@ export function listenTcp(at: ListenAt): Promise<Outcome<TcpListener>> {
       const port = local === null || typeof local === "string" ? at.port : local.port
       const keys = listenerKeys(fd)
       const setKey: TcpListener["setKey"] = (peer, key) =>
-        open ? keys(peer, key) : refusal("setting the key of a peer", errno.badDescriptor)
+        open ? keys(peer, key) : plainSyscallFailure("setting the key of a peer", errno.badDescriptor)
       resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
     })
   })
 }
 
-function setMinimumTtl(socket: net.Socket, minimumTtl: number): Outcome<void> {
+function setMinimumTtl(socket: net.Socket, minimumTtl: number): SyscallResult<void> {
   const fd = descriptorOf(socket)
-  if (fd === undefined) return refusal("setting the smallest TTL to take", errno.badDescriptor)
+  if (fd === undefined) return plainSyscallFailure("setting the minimum TTL", errno.badDescriptor)
   return setTcpOptions(fd, { minimumTtl }, socket.localAddress ?? "")
 }
 
-/** Node has no word for it; its own cluster module reads it there. */
+/** Returns a socket's descriptor from Node's private handle. There is no public API for it. */
 function descriptorOf(socket: net.Socket): number | undefined {
   const { _handle: handle } = socket as unknown as { readonly _handle?: { readonly fd?: unknown } }
   return typeof handle?.fd === "number" && handle.fd >= 0 ? handle.fd : undefined
 }
 
-function startListening(fd: number, at: ListenAt): Outcome<void> {
-  // Else the port is taken for a minute after a restart.
-  const reusable = setNumber(fd, level.socket, socketOption.reuseAddress, 1, "the reuse of its address")
+function startListening(fd: number, at: ListenAt): SyscallResult<void> {
+  // Without SO_REUSEADDR, connections in TIME_WAIT would block the port after a restart.
+  const reusable = setIntegerOption(fd, level.socket, socketOption.reuseAddress, 1, "SO_REUSEADDR")
   const single =
-    reusable.ok && at.onlyIpv6 === true ? setNumber(fd, level.ipv6, ipv6Option.only, 1, "IPv6 alone") : reusable
+    reusable.ok && at.onlyIpv6 === true ? setIntegerOption(fd, level.ipv6, ipv6Option.only, 1, "IPv6 alone") : reusable
   const ready = single.ok ? setTcpOptions(fd, at, at.address) : single
   const bound = ready.ok ? bindTo(fd, at.address, at.port) : ready
   if (!bound.ok) return bound
   const result = listen(fd, 128)
-  return result < 0 ? refusal(`listening on ${at.address} port ${at.port}`, result) : done
+  return result < 0 ? plainSyscallFailure(`listening on ${at.address} port ${at.port}`, result) : done
 }
 
-function openStream(address: string): Outcome<number> {
+function openStream(address: string): SyscallResult<number> {
   const type = socketType.stream | socketType.nonBlocking | socketType.closeOnExec
   const fd = socket(address.includes(":") ? family.ipv6 : family.ipv4, type, 0)
-  return fd < 0 ? refusal("opening a TCP socket", fd) : { ok: true, value: fd }
+  return fd < 0 ? plainSyscallFailure("opening a TCP socket", fd) : { ok: true, value: fd }
 }
 
-function bindSource(fd: number, address: string, source: string): Outcome<void> {
+function bindSource(fd: number, address: string, source: string): SyscallResult<void> {
   if (address.includes(":") !== source.includes(":")) {
     const message = `source address ${source} and ${address} are of different families`
     return { ok: false, error: { code: "EINVAL", message } }

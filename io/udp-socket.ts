@@ -1,6 +1,6 @@
 import { addressBytes, addressText } from "./ip-address.ts"
 import { errno, family, ipOption, ipv6Option, level, messageFlag, socketOption, socketType } from "./linux.ts"
-import { done, failure, type Outcome, type SystemError, systemError } from "./outcome.ts"
+import { done, syscallFailure, type SyscallResult, type SystemError, systemError } from "./outcome.ts"
 import type { RawLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
 import { addressOf, bind, receiveMessage, setsockopt, transmitTo } from "./system-calls.ts"
@@ -14,31 +14,31 @@ export interface DatagramBinding extends Endpoint {
   readonly interface?: string
   readonly shared?: true
 }
-export interface Arrival {
+export interface DatagramMetadata {
   readonly to: string
   readonly ttl: number
   readonly interfaceIndex: number
 }
 export interface DatagramHandlers {
   /** The bytes are valid during the call only. */
-  datagram(bytes: Uint8Array, from: Endpoint, arrival: Arrival): void
+  datagram(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata): void
   error(error: SystemError): void
 }
-/** The same shape as the environment's port for datagrams. */
+/** Matches `Environment.datagrams`. */
 export interface DatagramPort {
-  open(at: DatagramBinding, on: DatagramHandlers): Outcome<UdpSocket>
+  open(at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket>
 }
 
-/** For the worker thread whose loop it is. */
+/** Creates the datagram port for the thread that runs `loop`. */
 export const datagramPort = (loop: RawLoop): DatagramPort => ({ open: (at, on) => openUdpSocket(loop, at, on) })
 
-/** What the protocols that use this send and receive is far shorter; what comes longer is cut. */
-const longestDatagram = 2048
-/** So that messages and timers get their turn under a flood. */
-const datagramsPerTurn = 256
-/** DSCP CS6, for the network. */
+/** Longer received datagrams are truncated. */
+const maxDatagramBytes = 2048
+/** Limits each read, so that a flood does not starve messages and timers. */
+const maxDatagramsPerRead = 256
+/** DSCP CS6 (network control). */
 const internetworkControl = 0xc0
-/** For this machine's own queues, which go by it and not by the DSCP; the highest that needs no right. */
+/** SO_PRIORITY for the host's queues. 6 is the highest value that needs no capability. */
 const highPriority = 6
 
 /** Offset of sin6_scope_id in sockaddr_in6. */
@@ -46,39 +46,39 @@ const scopeIdAt = 24
 
 type Version = 4 | 6
 
-/** A UDP socket that tells of each datagram its TTL, its interface and the address it was sent to. */
+/** A UDP socket that reports the TTL, interface and destination of each datagram. */
 export class UdpSocket {
   readonly #fd: number
   readonly #version: Version
   readonly #loop: RawLoop
   readonly #on: DatagramHandlers
   readonly #unwatch: () => void
-  readonly #incoming: Incoming
-  readonly #out = new Uint8Array(longestDatagram)
-  /** Whom the last one went to, as the kernel wants it: nearly always whom the next one goes to. */
+  readonly #incoming: ReceiveBuffer
+  readonly #out = new Uint8Array(maxDatagramBytes)
+  /** Caches the sockaddr of the last destination. */
   #target: { readonly to: Endpoint; readonly address: Uint8Array } | undefined
   #open = true
 
-  /** Made by `datagramPort`. */
+  /** Use `datagramPort`. */
   constructor(fd: number, version: Version, loop: RawLoop, on: DatagramHandlers) {
     this.#fd = fd
     this.#version = version
     this.#loop = loop
     this.#on = on
-    this.#incoming = new Incoming(version)
+    this.#incoming = new ReceiveBuffer(version)
     this.#unwatch = loop.add(fd, () => this.#read())
   }
 
-  send(bytes: Uint8Array, to: Endpoint, scopeId = 0): Outcome<void> {
-    if (!this.#open) return failure("sending a datagram", errno.badDescriptor)
-    if (bytes.length > longestDatagram) return failure("sending a datagram", errno.messageSize)
+  send(bytes: Uint8Array, to: Endpoint, scopeId = 0): SyscallResult<void> {
+    if (!this.#open) return syscallFailure("sending a datagram", errno.badDescriptor)
+    if (bytes.length > maxDatagramBytes) return syscallFailure("sending a datagram", errno.messageSize)
     const address = this.#addressOf(to)
-    if (address === undefined) return failure(`sending a datagram to ${to.address}`, errno.invalid)
+    if (address === undefined) return syscallFailure(`sending a datagram to ${to.address}`, errno.invalid)
     if (this.#version === 6) new DataView(address.buffer, address.byteOffset).setUint32(scopeIdAt, scopeId, true)
     this.#out.set(bytes)
     const flags = messageFlag.doNotWait | messageFlag.noSignal
     const sent = transmitTo(this.#fd, this.#out, bytes.length, flags, address, address.length)
-    return sent < 0 ? failure(`sending a datagram to ${to.address}`, sent) : done
+    return sent < 0 ? syscallFailure(`sending a datagram to ${to.address}`, sent) : done
   }
 
   close(): void {
@@ -98,7 +98,7 @@ export class UdpSocket {
   }
 
   #read(): void {
-    for (let i = 0; i < datagramsPerTurn && this.#open; i++) {
+    for (let i = 0; i < maxDatagramsPerRead && this.#open; i++) {
       const length = this.#incoming.receive(this.#fd)
       if (length === errno.again) return
       if (length >= 0) this.#on.datagram(this.#incoming.bytes(length), this.#incoming.from(), this.#incoming.arrival())
@@ -107,9 +107,9 @@ export class UdpSocket {
   }
 }
 
-function openUdpSocket(loop: RawLoop, at: DatagramBinding, on: DatagramHandlers): Outcome<UdpSocket> {
+function openUdpSocket(loop: RawLoop, at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket> {
   const address = socketAddress(at)
-  if (address === undefined) return failure(`binding to ${at.address} port ${at.port}`, errno.invalid)
+  if (address === undefined) return syscallFailure(`binding to ${at.address} port ${at.port}`, errno.invalid)
   const version = versionOf(at.address)
   const type = socketType.datagram | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, version === 6 ? family.ipv6 : family.ipv4, type, 0)
@@ -124,7 +124,7 @@ function openUdpSocket(loop: RawLoop, at: DatagramBinding, on: DatagramHandlers)
 
 const versionOf = (address: string): Version => (address.includes(":") ? 6 : 4)
 
-type Failure = ReturnType<typeof failure>
+type Failure = ReturnType<typeof syscallFailure>
 
 function setOptions(fd: number, version: Version, ttl: number): Failure | undefined {
   const common = [[level.socket, socketOption.priority, highPriority]] as const
@@ -143,11 +143,11 @@ function setOptions(fd: number, version: Version, ttl: number): Failure | undefi
           [level.ipv6, ipv6Option.receiveHopLimit, 1],
           [level.ipv6, ipv6Option.receivePacketInfo, 1],
         ] as const)
-  // The type of service first: setting it sets the priority.
+  // Set IP_TOS first, because it overwrites SO_PRIORITY.
   for (const [at, option, value] of [...own, ...common]) {
     const bytes = new Uint8Array(Int32Array.of(value).buffer)
     const result = setsockopt(fd, at, option, bytes, bytes.length)
-    if (result < 0) return failure("setting the options of a UDP socket", result)
+    if (result < 0) return syscallFailure("setting the options of a UDP socket", result)
   }
   return undefined
 }
@@ -156,19 +156,19 @@ function share(fd: number, shared: true | undefined): Failure | undefined {
   if (shared === undefined) return undefined
   const bytes = new Uint8Array(Int32Array.of(1).buffer)
   const result = setsockopt(fd, level.socket, socketOption.reuseAddress, bytes, bytes.length)
-  return result < 0 ? failure("sharing the port of a UDP socket", result) : undefined
+  return result < 0 ? syscallFailure("sharing the port of a UDP socket", result) : undefined
 }
 
 function bindToDevice(fd: number, name: string | undefined): Failure | undefined {
   if (name === undefined) return undefined
   const bytes = new TextEncoder().encode(`${name}\0`)
   const result = setsockopt(fd, level.socket, socketOption.bindToDevice, bytes, bytes.length)
-  return result < 0 ? failure(`binding to interface ${name}`, result) : undefined
+  return result < 0 ? syscallFailure(`binding to interface ${name}`, result) : undefined
 }
 
 function bindTo(fd: number, { address, port }: Endpoint, bytes: Uint8Array): Failure | undefined {
   const result = bind(fd, bytes, bytes.length)
-  return result < 0 ? failure(`binding to ${address} port ${port}`, result) : undefined
+  return result < 0 ? syscallFailure(`binding to ${address} port ${port}`, result) : undefined
 }
 
 /** sockaddr_in or sockaddr_in6; a link-local address needs no scope on a socket that is bound to its interface. */
@@ -182,7 +182,7 @@ function socketAddress({ address, port }: Endpoint): Uint8Array | undefined {
   return bytes
 }
 
-/** Where each part lies in the memory of `Incoming`: socket address, iovec, control messages, msghdr, data. */
+/** Offsets in `ReceiveBuffer`: socket address, iovec, control messages, msghdr, data. */
 const nameAt = 0
 const iovecAt = 32
 const controlAt = 48
@@ -190,17 +190,17 @@ const controlLength = 208
 const headerAt = 256
 const dataAt = 320
 
-/** One msghdr and all it points to, in one piece of memory that does not move. Each `receive` fills it anew. */
-class Incoming {
+/** A msghdr and its buffers in one allocation with a fixed address. Each `receive` overwrites it. */
+class ReceiveBuffer {
   readonly #version: Version
-  readonly #memory = Buffer.from(new ArrayBuffer(dataAt + longestDatagram))
+  readonly #memory = Buffer.from(new ArrayBuffer(dataAt + maxDatagramBytes))
   readonly #header = this.#memory.subarray(headerAt, dataAt)
 
   constructor(version: Version) {
     this.#version = version
     const base = addressOf(this.#memory)
     this.#memory.writeBigUInt64LE(base + BigInt(dataAt), iovecAt)
-    this.#memory.writeBigUInt64LE(BigInt(longestDatagram), iovecAt + 8)
+    this.#memory.writeBigUInt64LE(BigInt(maxDatagramBytes), iovecAt + 8)
     this.#header.writeBigUInt64LE(base + BigInt(nameAt), 0)
     this.#header.writeBigUInt64LE(base + BigInt(iovecAt), 16)
     this.#header.writeBigUInt64LE(1n, 24)
@@ -208,7 +208,7 @@ class Incoming {
   }
 
   receive(fd: number): number {
-    // The kernel writes how much of each it used.
+    // Reset the lengths, which the kernel overwrites.
     this.#header.writeUInt32LE(iovecAt - nameAt, 8)
     this.#header.writeBigUInt64LE(BigInt(controlLength), 40)
     return receiveMessage(fd, this.#header, messageFlag.doNotWait)
@@ -222,7 +222,7 @@ class Incoming {
     return { address: this.#addressAt(this.#version === 4 ? 4 : 8), port: this.#memory.readUInt16BE(2) }
   }
 
-  arrival(): Arrival {
+  arrival(): DatagramMetadata {
     let [to, ttl, interfaceIndex] = ["", 0, 0]
     const memory = this.#memory
     const end = controlAt + Number(this.#header.readBigUInt64LE(40))

@@ -7,19 +7,20 @@ import type { Environment } from "./environment.ts"
  * its parent's supervision decides what follows. A restarted actor begins from `start`.
  */
 export interface Actor<Config, State, Message> {
-  /** What it is, for people: `pool`, `bgp-session`. */
+  /** The actor's type as shown in logs and in the actor tree, such as `pool` or `bgp-session`. */
   readonly kind: string
-  /** How this actor looks after its children; see `policy.ts` for the default. */
+  /** The supervision policy for this actor's children. Default: `defaultPolicy`. */
   readonly supervision?: SupervisionPolicy
   start(config: Config, context: Context<Message>): State | Promise<State>
   receive(state: State, message: Message, context: Context<Message>): State | Promise<State>
-  /** After the last message and after all children have stopped; not called when `start` failed. */
+  /** Runs after the last message, when all children have stopped. Not called if `start` failed. */
   stop?(state: State, context: Context<Message>): void | Promise<void>
 }
 
+/** How a supervisor restarts its children. The strategies are those of Erlang/OTP. */
 export interface SupervisionPolicy {
   readonly strategy: "one_for_one" | "one_for_all" | "rest_for_one"
-  /** More restarts than this within the window, and the supervisor itself crashes. */
+  /** The supervisor itself crashes if there are more restarts than this within the window. */
   readonly intensity: { readonly restarts: number; readonly withinMs: number }
   /** Delay before restart n of a child: min·2ⁿ up to max, plus or minus the jitter share. */
   readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly jitter: number }
@@ -28,19 +29,21 @@ export interface SupervisionPolicy {
 /** permanent: always restarted. transient: after a crash only. temporary: never. */
 export type Restart = "permanent" | "transient" | "temporary"
 
+/** Describes a child actor to its supervisor. */
 export interface ChildSpec<Config, State, Message, ParentMessage = never> {
-  /** Last part of the path; unique among its siblings. */
+  /** The last segment of the actor's path. It must be unique among siblings. */
   readonly id: string
   readonly actor: Actor<Config, State, Message>
   readonly config: Config
   readonly restart?: Restart
-  /** How long `stop` may take before the child is given up. */
+  /** The timeout for `stop`. Default: 5 seconds. */
   readonly shutdownMs?: number
   readonly mailbox?: MailboxLimits
-  /** Message to the parent each time an incarnation is ready, the first included: the moment to tell it what should be. */
+  /** Builds the message that the parent receives after each start of the child. The parent then sends the desired state. */
   readonly started?: (child: ActorRef<Message>) => ParentMessage
 }
 
+/** The size of a mailbox, and which message is dropped when it is full. */
 export interface MailboxLimits {
   readonly capacity: number
   readonly overflow: "drop-newest" | "drop-oldest"
@@ -52,50 +55,57 @@ export interface ThreadSpec<Message, ParentMessage = never> {
   readonly entry: ThreadEntry<Message>
   readonly restart?: Restart
   readonly shutdownMs?: number
-  /** The worker is asked every so often whether it lives; silent for longer, it is terminated. */
+  /** The worker is pinged every `everyMs` and terminated after `silentMs` without a reply. */
   readonly liveness?: { readonly everyMs: number; readonly silentMs: number }
   readonly started?: (child: ActorRef<Message>) => ParentMessage
 }
 
 /**
- * `module`: file URL of a module that calls `serveThread`; the config must survive structured clone. It may be a promise:
- * the thread is created when it is there, and meanwhile the actor is starting.
- * `inline`: the same actor in this thread, for simulation.
+ * The code that a thread runs.
+ * - `module`: the file URL of a module that calls `serveThread`. The config must support structured clone. If it is a
+ * promise, the worker is created when it resolves.
+ * - `inline`: runs the actor in the current thread, for simulations.
  */
 export type ThreadEntry<Message> =
   | { readonly kind: "module"; readonly url: string; readonly config: unknown }
   | { readonly kind: "inline"; readonly actor: Actor<unknown, unknown, Message>; readonly config: unknown }
 
+/** Describes how one incarnation of an actor ended. */
 export type Exit = {
   readonly path: string
   readonly uid: number
-  /** normal: by itself or by its parent's wish. crash: `error` says why. gone: nobody lived there. */
+  /** `normal`: it stopped itself, or its parent stopped it. `crash`: see `error`. `gone`: the actor did not exist. */
   readonly reason: "normal" | "crash" | "gone"
   readonly error?: string
 }
 
+/** The reason that an `ask` got no reply. */
 export type AskFailure = { readonly kind: "timeout" } | { readonly kind: "exit"; readonly exit: Exit }
-type Asked<R> = { readonly ok: true; readonly value: R } | { readonly ok: false; readonly error: AskFailure }
+type AskResult<R> = { readonly ok: true; readonly value: R } | { readonly ok: false; readonly error: AskFailure }
 
+/** An actor's access to the runtime: messages, children, timers and the environment. */
 export interface Context<Message> {
-  /** This incarnation. */
+  /** A reference to this incarnation of the actor. */
   readonly self: ActorRef<Message>
   readonly environment: Environment
   readonly log: Log
-  /** Never fails and never waits: what cannot be delivered is a dead letter, counted. */
+  /** Sends a message without waiting. Never throws. An undeliverable message is counted as a dead letter. */
   send<M>(to: ActorRef<M>, message: M): void
-  /** Ahead of ordinary messages in the same mailbox. */
+  /** Sends a message that overtakes ordinary messages in the mailbox. */
   sendUrgent<M>(to: ActorRef<M>, message: M): void
-  ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<Asked<R>>
-  /** The reference has uid 0: it follows the child through its restarts. Throws when the id is taken. */
+  ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
+  /**
+   * Starts a child and returns a reference that survives its restarts.
+   * @throws if the ID is in use.
+   */
   spawn<C, S, M>(child: ChildSpec<C, S, M, Message>): ActorRef<M>
   spawnThread<M>(thread: ThreadSpec<M, Message>): ActorRef<M>
-  /** A child, for good; or without an argument this actor, after the present message. */
+  /** Stops a child permanently. Without an argument, stops this actor after the current message. */
   stop(child?: ActorRef<never>): void
-  /** One message when that incarnation is no more; at once when there is none. */
+  /** Delivers one message when the target exits, or immediately if it does not exist. */
   watch(target: ActorRef<never>, onExit: (exit: Exit) => Message): void
   unwatch(target: ActorRef<never>): void
-  /** Die with the actor. Setting a name again replaces what was set: the old message will not arrive, even if already due. */
+  /** Named timers that end with the actor. Setting a name again cancels the earlier timer, even if it is already due. */
   readonly timers: {
     set(name: string, delayMs: number, message: Message): void
     every(name: string, periodMs: number, message: Message): void
@@ -103,10 +113,12 @@ export interface Context<Message> {
   }
 }
 
+/** A log level. */
 export type Severity = Exclude<keyof Log, "debugs">
 
+/** A structured logger. */
 export interface Log {
-  /** False: nobody reads what `debug` says, so it need not be put together. Absent: somebody may. */
+  /** False if debug logging is disabled, so that callers can skip building debug messages. */
   readonly debugs?: boolean
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void
   info(message: string, fields?: Readonly<Record<string, unknown>>): void

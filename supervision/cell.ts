@@ -1,20 +1,20 @@
 import { Actor as NactActor } from "nact/lib/actor.js"
 import type { Actor, Exit, MailboxLimits, Restart } from "./actor.ts"
 import { ActorContext } from "./context.ts"
-import { describe } from "./describe.ts"
-import type { Family } from "./family.ts"
+import { describeThrown } from "./describe.ts"
+import type { ChildSupervisor } from "./family.ts"
 import type { TreeNode } from "./introspection.ts"
-import type { Kernel } from "./kernel.ts"
-import { type Letter, Mailbox, nothing } from "./mailbox.ts"
+import type { ActorRuntime } from "./kernel.ts"
+import { type SystemMessage, Mailbox, cancelledMessage } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Runnable } from "./run-queue.ts"
-import { treeNode } from "./tree-node.ts"
+import { snapshotActor } from "./tree-node.ts"
 import type { Cancel } from "./environment.ts"
 
 export type AnyActor = Actor<unknown, unknown, unknown>
 
-/** A child as its supervisor remembers it, with every default filled in and the types left behind. */
-export interface Spec {
+/** A `ChildSpec` with defaults applied and type parameters erased. */
+export interface ResolvedChildSpec {
   readonly id: string
   readonly actor: AnyActor
   readonly config: unknown
@@ -22,49 +22,54 @@ export interface Spec {
   readonly shutdownMs: number
   readonly mailbox?: MailboxLimits
   readonly started?: (child: ActorRef<unknown>) => unknown
-  /** Told by the kernel, not by a message. */
+  /** Called synchronously when `start` has succeeded. */
   readonly ready?: () => void
-  readonly create: (kernel: Kernel, parent: Cell, spec: Spec) => Cell
+  readonly create: (kernel: ActorRuntime, parent: ActorCell, spec: ResolvedChildSpec) => ActorCell
 }
 
 type Watcher = (exit: Exit) => void
 
-/** Messages one actor handles before the next has its turn, so that one flood does not hold up all others. */
-const turn = 32
+/** An actor yields after this many messages, so that one full mailbox does not starve other actors. */
+const maxMessagesPerRun = 32
 
 /**
- * One incarnation of an actor. nact gives the name, the place in the tree and the path; life and death are ours: a crash
- * always stops the actor, and what follows is its supervisor's affair.
+ * One incarnation of an actor. nact provides its name and position in the tree. This class implements the lifecycle:
+ * waiting → starting → running → stopping → dead.
  *
- *     waiting ──► starting ──► running ──► stopping ──► dead
- *      turn comes    `start` done   crash or stop   handler in flight, children, `stop`: in this order
+ * A crash always stops the actor. Stopping waits for the current handler, stops the children, then calls `stop`.
  */
-export class Cell extends NactActor implements Runnable {
-  readonly kernel: Kernel
-  readonly spec: Spec
-  readonly parentCell: Cell | undefined
+export class ActorCell extends NactActor implements Runnable {
+  readonly kernel: ActorRuntime
+  readonly spec: ResolvedChildSpec
+  readonly parentCell: ActorCell | undefined
   readonly location: string
   readonly uid: number
   readonly mailbox: Mailbox
   phase: "waiting" | "starting" | "running" | "stopping" | "dead" = "waiting"
   handled = 0
-  /** Of the same name, stopped for good but not gone yet: this one starts after it. */
-  predecessor: Cell | undefined
+  /** A removed actor of the same name that is still stopping. This one starts after it has exited. */
+  predecessor: ActorCell | undefined
   exit: Exit | undefined
-  family: Family | undefined
+  family: ChildSupervisor | undefined
   readonly context: ActorContext
   #state: unknown
   #started = false
   /** A promise of `start` or `receive` is pending. */
   #inFlight = false
   #queued = false
-  #stopWanted = false
+  #isStopRequested = false
   #detached = false
-  #guard: Cancel | undefined
+  #cancelTimeout: Cancel | undefined
   #watchers: Set<Watcher> | undefined
   #crashWatchers: Set<Watcher> | undefined
 
-  constructor(kernel: Kernel, parent: Cell | undefined, spec: Spec, location: string, uid = kernel.nextUid()) {
+  constructor(
+    kernel: ActorRuntime,
+    parent: ActorCell | undefined,
+    spec: ResolvedChildSpec,
+    location: string,
+    uid = kernel.nextUid(),
+  ) {
     super(parent ?? kernel.tree, nactName(spec.id), kernel.tree, undefined, {})
     this.kernel = kernel
     this.parentCell = parent
@@ -75,7 +80,7 @@ export class Cell extends NactActor implements Runnable {
     this.context = new ActorContext(this)
   }
 
-  /** A message for this incarnation. What cannot be taken is a dead letter. */
+  /** Enqueues a message. It becomes a dead letter if the actor has stopped or the mailbox is full. */
   accept(message: unknown, urgent: boolean): void {
     if (this.phase === "stopping" || this.phase === "dead")
       return this.kernel.deadLetter(this.ref(), message, "stopped")
@@ -84,7 +89,7 @@ export class Cell extends NactActor implements Runnable {
     this.#schedule()
   }
 
-  post(letter: Letter): void {
+  post(letter: SystemMessage): void {
     if (this.phase === "stopping" || this.phase === "dead") return
     this.mailbox.post(letter)
     this.#schedule()
@@ -112,7 +117,7 @@ export class Cell extends NactActor implements Runnable {
 
   run(): void {
     this.#queued = false
-    for (let left = turn; left > 0; left--) {
+    for (let left = maxMessagesPerRun; left > 0; left--) {
       if (this.phase !== "running" || this.#inFlight || this.mailbox.length === 0) return
       this.#handleNext()
       if (!this.kernel.queue.mayContinue()) break
@@ -120,10 +125,10 @@ export class Cell extends NactActor implements Runnable {
     this.#schedule()
   }
 
-  /** After the present message. */
+  /** Stops the actor after the current message. */
   requestStop(): void {
-    this.#stopWanted = true
-    this.kernel.queue.pushFirst(() => this.#stopIfWanted())
+    this.#isStopRequested = true
+    this.kernel.queue.pushFirst(() => this.#stopIfRequested())
   }
 
   end(reason: "normal" | "crash", error?: string, stack?: string): void {
@@ -145,14 +150,14 @@ export class Cell extends NactActor implements Runnable {
     }
     if (!this.#inFlight) return this.#unwind()
     if (before === "starting") this.abortStart()
-    this.#guard = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
+    this.#cancelTimeout = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
       this.kernel.log.warn("actor did not finish its message in time", { actor: this.location })
       this.#inFlight = false
       this.#unwind()
     })
   }
 
-  /** The exit once this incarnation is gone; with `early`, a crash is told when it happens rather than after `stop`. */
+  /** Calls `watcher` when this incarnation has exited. With `early`, a crash is reported before the cleanup. */
   watch(watcher: Watcher, early = false): Cancel {
     const sets = [(this.#watchers ??= new Set())]
     if (early) sets.push((this.#crashWatchers ??= new Set()))
@@ -162,7 +167,7 @@ export class Cell extends NactActor implements Runnable {
     }
   }
 
-  /** Leaves its name to a successor. */
+  /** Releases the actor's name for a successor. */
   detach(): void {
     if (this.#detached) return
     this.#detached = true
@@ -174,26 +179,26 @@ export class Cell extends NactActor implements Runnable {
     this.end("crash", reason)
   }
 
-  /** This actor and all below it. */
+  /** Returns a snapshot of this actor and its descendants. */
   subtree(restarts: number, lastError: string | undefined): Promise<TreeNode> {
-    return treeNode(this, restarts, lastError)
+    return snapshotActor(this, restarts, lastError)
   }
 
-  /** The actor is not wanted any more while its `start` is pending; a kind that can hurry does. */
+  /** Called if the actor is stopped while `start` is pending. Subclasses can cancel the start. */
   protected abortStart(): void {}
 
-  /** How long `stop` may take. */
+  /** Returns the timeout for `stop`. */
   protected stopLimitMs(): number {
     return this.spec.shutdownMs
   }
 
   crash(error: unknown): void {
-    this.end("crash", describe(error), error instanceof Error ? error.stack : undefined)
+    this.end("crash", describeThrown(error), error instanceof Error ? error.stack : undefined)
   }
 
-  // What nact's own functions call leads here as well.
+  // These overrides connect nact's functions to our lifecycle.
   override childSpawned(child: NactActor): void {
-    if (child instanceof Cell) super.childSpawned(child)
+    if (child instanceof ActorCell) super.childSpawned(child)
     else this.kernel.nact.adopt(this, child)
   }
   override initializeState(): void {}
@@ -222,7 +227,7 @@ export class Cell extends NactActor implements Runnable {
   #handleNext(): void {
     try {
       const message = this.mailbox.take()
-      if (message === nothing) return
+      if (message === cancelledMessage) return
       this.handled++
       this.kernel.messages++
       const next = this.spec.actor.receive(this.#state, message, this.context)
@@ -235,7 +240,7 @@ export class Cell extends NactActor implements Runnable {
         return
       }
       this.#state = next
-      if (this.#stopWanted) this.end("normal")
+      if (this.#isStopRequested) this.end("normal")
     } catch (error) {
       this.crash(error)
     }
@@ -250,11 +255,11 @@ export class Cell extends NactActor implements Runnable {
     this.phase = "running"
     this.spec.ready?.()
     this.parentCell?.family?.ready(this)
-    if (this.#stopWanted) this.end("normal")
+    if (this.#isStopRequested) this.end("normal")
     else this.#schedule()
   }
 
-  /** It was given up while starting; what it has opened since must be closed. */
+  /** Handles a `start` that completed after the shutdown timeout. Its resources must still be released. */
   #startedTooLate(state: unknown): void {
     this.#state = state
     this.#started = true
@@ -266,44 +271,45 @@ export class Cell extends NactActor implements Runnable {
     this.#inFlight = false
     this.#state = state
     if (this.phase === "stopping") this.#unwind()
-    else if (this.#stopWanted) this.end("normal")
+    else if (this.#isStopRequested) this.end("normal")
     else this.#schedule()
   }
 
   #failed(error: unknown): void {
     const late = this.phase === "stopping" || this.phase === "dead"
-    if (late) this.kernel.log.warn("actor failed while stopping", { actor: this.location, error: describe(error) })
+    if (late)
+      this.kernel.log.warn("actor failed while stopping", { actor: this.location, error: describeThrown(error) })
     const pending = this.#inFlight
     this.#inFlight = false
     if (!late) this.crash(error)
     else if (pending) this.#unwind()
   }
 
-  #stopIfWanted(): void {
+  #stopIfRequested(): void {
     if (this.phase === "running" && !this.#inFlight) this.end("normal")
   }
 
-  /** Nothing of this actor runs any more: its children go, then `stop` is called, then it is gone. */
+  /** Stops the children, calls `stop`, and exits. No handler is running at this point. */
   #unwind(): void {
     if (this.phase !== "stopping") return
-    this.#guard?.()
-    this.#guard = undefined
+    this.#cancelTimeout?.()
+    this.#cancelTimeout = undefined
     if (this.family === undefined) this.#release()
     else this.family.stopAll(() => this.#release())
   }
 
   #release(): void {
     const { actor } = this.spec
-    if (!this.#started || actor.stop === undefined) return this.#gone()
+    if (!this.#started || actor.stop === undefined) return this.#finishExit()
     try {
       const done: unknown = actor.stop(this.#state, this.context)
-      if (!isPromise(done)) return this.#gone()
-      this.#guard = this.kernel.environment.timers.after(this.stopLimitMs(), () => {
+      if (!isPromise(done)) return this.#finishExit()
+      this.#cancelTimeout = this.kernel.environment.timers.after(this.stopLimitMs(), () => {
         this.kernel.log.warn("actor did not stop in time", { actor: this.location })
-        this.#gone()
+        this.#finishExit()
       })
       done.then(
-        () => this.#gone(),
+        () => this.#finishExit(),
         (error: unknown) => this.#stopFailed(error),
       )
     } catch (error) {
@@ -312,14 +318,14 @@ export class Cell extends NactActor implements Runnable {
   }
 
   #stopFailed(error: unknown): void {
-    this.kernel.log.error("stop failed", { actor: this.location, error: describe(error) })
-    this.#gone()
+    this.kernel.log.error("stop failed", { actor: this.location, error: describeThrown(error) })
+    this.#finishExit()
   }
 
-  #gone(): void {
+  #finishExit(): void {
     if (this.phase === "dead") return
     this.phase = "dead"
-    this.#guard?.()
+    this.#cancelTimeout?.()
     this.#state = undefined
     this.context.abandonAsks()
     this.detach()

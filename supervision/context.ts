@@ -1,26 +1,27 @@
 import type { AskFailure, ChildSpec, Context, Exit, Log, ThreadSpec } from "./actor.ts"
-import type { Cell } from "./cell.ts"
+import type { ActorCell } from "./cell.ts"
 import { NamedTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Cancel, Environment } from "./environment.ts"
 
-export type Asked<R> = { readonly ok: true; readonly value: R } | { readonly ok: false; readonly error: AskFailure }
+/** The reply to an `ask`, or the reason that none arrived. */
+export type AskResult<R> = { readonly ok: true; readonly value: R } | { readonly ok: false; readonly error: AskFailure }
 
 interface Watch {
   wanted: boolean
   cancel: Cancel
 }
 
-/** What an actor may do, bound to one incarnation. Calls that come after its death do nothing or fail as the dead do. */
+/** Implements `Context` for one incarnation of an actor. */
 export class ActorContext implements Context<unknown> {
-  readonly #cell: Cell
+  readonly #cell: ActorCell
   readonly self: ActorRef<unknown>
   #log: Log | undefined
   #timers: NamedTimers | undefined
   #watches: Map<string, Watch> | undefined
   #asks: Set<Cancel> | undefined
 
-  constructor(cell: Cell) {
+  constructor(cell: ActorCell) {
     this.#cell = cell
     this.self = cell.ref()
   }
@@ -45,7 +46,7 @@ export class ActorContext implements Context<unknown> {
     this.#cell.kernel.deliver(to, message, true)
   }
 
-  ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<Asked<R>> {
+  ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>> {
     return this.#cell.kernel.ask(this.#cell.location, to, make, timeoutMs, (this.#asks ??= new Set()))
   }
 
@@ -60,7 +61,7 @@ export class ActorContext implements Context<unknown> {
   stop(child?: ActorRef<never>): void {
     if (child === undefined) return this.#cell.requestStop()
     const prefix = `${this.#cell.location}/`
-    if (!child.path.startsWith(prefix)) throw new Error(`${child.path} is no child of ${this.#cell.location}`)
+    if (!child.path.startsWith(prefix)) throw new Error(`${child.path} is not a child of ${this.#cell.location}`)
     this.#cell.family?.remove(child.path.slice(prefix.length), child.uid)
   }
 
@@ -91,14 +92,14 @@ export class ActorContext implements Context<unknown> {
     this.#watches?.delete(key)
   }
 
-  /** The actor handles no further message. */
+  /** Cancels timers and watches when the actor begins to stop. */
   ending(): void {
     this.#timers?.cancelAll()
     for (const watch of this.#watches?.values() ?? []) watch.cancel()
     this.#watches = undefined
   }
 
-  /** Pending asks fail now, so that a handler which waits for one can end. */
+  /** Fails all pending asks, so that a handler that awaits one can finish. */
   abandonAsks(): void {
     for (const abandon of this.#asks ?? []) abandon()
   }

@@ -1,17 +1,18 @@
 import type { SystemCounters } from "./introspection.ts"
 
+/** The actor and message counters of one thread. */
 export interface ThreadCounters {
   readonly counters: SystemCounters
   readonly deadLetters: Readonly<Partial<Record<DeadLetterReason, number>>>
 }
 
-export const nothingCounted: ThreadCounters = {
+export const zeroCounters: ThreadCounters = {
   counters: { deadLetters: 0, restarts: 0, actors: 0, messages: 0 },
   deadLetters: {},
 }
 
-/** `counters.deadLetters` is always the sum of the reasons. */
-export function sum(a: ThreadCounters, b: ThreadCounters): ThreadCounters {
+/** Adds two sets of counters. `counters.deadLetters` is recomputed as the total of all reasons. */
+export function addCounters(a: ThreadCounters, b: ThreadCounters): ThreadCounters {
   const deadLetters = { ...a.deadLetters }
   for (const [reason, count] of Object.entries(b.deadLetters) as [DeadLetterReason, number][])
     deadLetters[reason] = (deadLetters[reason] ?? 0) + count
@@ -26,15 +27,16 @@ export function sum(a: ThreadCounters, b: ThreadCounters): ThreadCounters {
   }
 }
 
+/** The reason that a message was not delivered. */
 export type DeadLetterReason =
   | "no-such-actor"
-  /** The reference names an incarnation that is no more. */
+  /** The reference names an incarnation that has exited. */
   | "stale"
   | "stopped"
   | "mailbox-full"
-  /** More is under way to another thread than it takes in. */
+  /** The flow control window to the other thread is full. */
   | "thread-busy"
-  /** It holds what cannot cross a thread: a function, a socket. */
+  /** The message contains a value that cannot cross threads, such as a function. */
   | "not-cloneable"
-  /** An answer after the time-out. */
+  /** A reply arrived after its `ask` had timed out. */
   | "late-reply"

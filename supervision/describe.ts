@@ -1,5 +1,5 @@
-/** A sentence for whatever was thrown. */
-export function describe(error: unknown): string {
+/** Formats any thrown value as an error message. */
+export function describeThrown(error: unknown): string {
   if (error instanceof Error) return error.name === "Error" ? error.message : `${error.name}: ${error.message}`
   try {
     return String(error)

@@ -1,56 +1,61 @@
 /**
- * Everything an actor may not reach for by itself: clock, timers, random numbers, sockets, frames. The real environment is
- * made in `real-world.ts`; the simulator hands in another, where time is virtual and every choice comes from a seed.
+ * An actor's only access to time, random numbers and the network. `real-environment.ts` uses the operating system. The
+ * simulator uses virtual time and a seed.
  */
 export interface Environment {
   readonly clock: Clock
   readonly timers: Timers
-  /** Runs in a later turn of the event loop, before any timer that is not yet due. */
+  /** Schedules a callback for the next iteration of the event loop, like `setImmediate`. */
   immediate(run: () => void): Cancel
   readonly random: Random
   readonly network: Network
   readonly packets: PacketPort
   readonly datagrams: DatagramPort
-  /** Absent: this thread has nothing to do with the kernel's routing. */
+  /** Absent in threads that do not manage kernel routes. */
   readonly routing?: RoutingPort
-  /** Absent: this thread does not ask how its host is set up. */
+  /** Absent in threads that do not inspect the host's network configuration. */
   readonly host?: HostPort
-  /** Whether this thread has work that must be punctual, even on a node that is busy. Absent: nobody can see to that. */
+  /** Requests or releases real-time priority for this thread. Absent if unsupported. */
   readonly realTime?: (wanted: boolean) => void
-  /** The simulator's wish: hand each runnable actor to `immediate` by itself, so that the seed chooses who is next. */
+  /** Set by the simulator. Each runnable actor is scheduled separately, so that the seed determines their order. */
   readonly interleave?: boolean
 }
 
+/** Cancels a timer, watch or subscription. */
 export type Cancel = () => void
 
+/** The source of the current time. */
 export interface Clock {
-  /** Milliseconds that only ever grow, with fractions; the origin means nothing. */
+  /** Returns monotonic time in fractional milliseconds, from an arbitrary origin. */
   monotonicMs(): number
-  /** Milliseconds since 1970, for people and for Kubernetes timestamps only. */
+  /** Returns Unix time in milliseconds. Use it for timestamps, never for durations. */
   wallMs(): number
 }
 
+/** One-shot timers. */
 export interface Timers {
   /**
-   * A `run` that gives `"settled"` has left nothing to Node: no promise, no connection that begins. A thread that waits for
-   * frames (`io/`) then waits on at once, and is spared a turn of Node's event loop.
+   * Calls `run` after the delay. `run` may return `"settled"` if it started no asynchronous work. A packet thread
+   * (`io/raw-loop.ts`) then skips an iteration of Node's event loop.
    */
   after(delayMs: number, run: () => unknown): Cancel
 }
 
+/** The source of random numbers. It is seeded in simulations. */
 export interface Random {
-  /** Uniform in 0 … 2³²−1. */
+  /** Returns a uniformly distributed integer from 0 to 2³²−1. */
   u32(): number
   bytes(length: number): Uint8Array
 }
 
+/** An IP address and a port. */
 export interface Endpoint {
   /** IPv4 dotted quad or IPv6, as text. */
   readonly address: string
   readonly port: number
 }
 
-/** `code` is the system's name for it (`ECONNREFUSED`), `message` a sentence for people. */
+/** A socket error. `code` is the errno name, such as `ECONNREFUSED`. */
 export interface NetworkError {
   readonly code: string
   readonly message: string
@@ -58,132 +63,139 @@ export interface NetworkError {
 
 type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: NetworkError }
 
+/** UDP and TCP sockets. */
 export interface Network {
   openUdp(at: Endpoint, on: UdpHandlers): Promise<Outcome<UdpPort>>
-  listenTcp(at: TcpListenAt, on: ListenHandlers): Promise<Outcome<TcpListener>>
-  /** Returns at once; `on.opened` or `on.closed` tells what became of it. Exactly one `closed` follows in every case. */
+  listenTcp(at: TcpListenOptions, on: ListenHandlers): Promise<Outcome<TcpListener>>
+  /** Starts to connect and returns immediately. `on.opened` reports success. `on.closed` is always called exactly once. */
   connectTcp(to: TcpTarget, on: TcpHandlers): TcpConnection
-  /** `connectTcp` signs segments where `md5Password` asks for it (RFC 2385). Absent: it cannot. */
+  /** True if `connectTcp` supports TCP MD5 signatures (RFC 2385). */
   readonly tcpMd5?: boolean
-  /** The same for `authentication` (RFC 5925). */
+  /** True if `connectTcp` supports TCP-AO (RFC 5925). */
   readonly tcpAo?: boolean
-  /** `connectTcp` honours `device`, `ttl` and `minimumTtl`. Absent: it cannot. */
+  /** True if `connectTcp` supports `device`, `ttl` and `minimumTtl`. */
   readonly tcpRouting?: boolean
   /**
-   * An ICMPv6 message to all nodes on the link of a device (ff02::1), with hop limit 255, from our link-local address
-   * there. `message` is told our MAC, where the link has such; the system adds the checksum. Absent: it cannot.
+   * Sends an ICMPv6 message to ff02::1 from the device's link-local address, with hop limit 255. The kernel adds the
+   * checksum. Absent if unsupported.
    */
-  readonly tellLink?: (device: string, message: Uint8Array) => Outcome<void>
-  /** `listenTcp` honours all that `TcpListenAt` and `TcpListener` can say. Absent: an address and a port, and no more. */
+  readonly sendToAllNodes?: (device: string, message: Uint8Array) => Outcome<void>
+  /** True if `listenTcp` supports socket options and per-peer keys. */
   readonly tcpListening?: boolean
   /** Returns the ifindex of a device, or 0 if it does not exist. Absent where sockets cannot be bound to devices. */
   readonly interfaceIndex?: (device: string) => number
 }
 
 export interface UdpHandlers {
-  /** The bytes belong to the receiver. */
+  /** Called for each datagram. The handler may keep `bytes`. */
   datagram(bytes: Uint8Array, from: Endpoint): void
   error(error: NetworkError): void
 }
+/** A bound UDP socket. */
 export interface UdpPort {
   readonly local: Endpoint
-  /** Never throws; a failure comes to `on.error`. */
+  /** Sends a datagram. Never throws; failures go to `on.error`. */
   send(bytes: Uint8Array, to: Endpoint): void
   close(): void
 }
 
-export interface TcpListenAt extends Endpoint {
-  /** On `::`: IPv6 alone, so that another listener may have the port for IPv4. */
+/** The address and socket options of a TCP listener. */
+export interface TcpListenOptions extends Endpoint {
+  /** Sets IPV6_V6ONLY, so that another listener can use the port for IPv4. */
   readonly onlyIpv6?: true
-  /** Within the VRF whose device it is, or through this interface only. */
+  /** Binds the listener to this interface or VRF. */
   readonly device?: string
-  /** TTL or hop limit of what is sent, the answer to the first packet included. */
+  /** The TTL or hop limit of outgoing segments, including the SYN-ACK. */
   readonly ttl?: number
 }
 export interface ListenHandlers {
   connection(connection: TcpConnection): TcpHandlers
   error(error: NetworkError): void
 }
+/** A listening TCP socket. */
 export interface TcpListener {
   readonly local: Endpoint
-  /** How connections of that address have to be signed from now on; nothing: not at all. Absent: it cannot. */
+  /** Sets the key for future connections from `peer`. An empty object removes it. Absent if unsupported. */
   readonly setKey?: (peer: string, key: TcpKey) => Outcome<void>
-  /** Of what is open already, nothing is closed. */
+  /** Stops listening. Established connections stay open. */
   close(): void
 }
-/** At most one of them. Reaches no log and no error. */
+/** Either a TCP MD5 password or a TCP-AO key. It must not appear in logs or errors. */
 export interface TcpKey {
   readonly md5Password?: string
   readonly authentication?: TcpAuthentication
 }
 
+/** The destination and socket options of an outgoing TCP connection. */
 export interface TcpTarget extends Endpoint {
   readonly timeoutMs: number
   readonly sourceAddress?: string
-  /** Only for a network with `tcpMd5`. Reaches no log and no error. */
+  /** Requires `Network.tcpMd5`. It must not appear in logs or errors. */
   readonly md5Password?: string
-  /** Only for a network with `tcpAo`. Its key reaches no log and no error. */
+  /** Requires `Network.tcpAo`. The key must not appear in logs or errors. */
   readonly authentication?: TcpAuthentication
-  /** The router on the link of `device` is meant, whoever it is; `address` is only a name for it. Needs `tcpRouting`. */
+  /** Connects to the router that is discovered on `device`. `address` is then only a label. Requires `tcpRouting`. */
   readonly unnumbered?: boolean
-  /** Through this interface only, or within the VRF whose device it is. Gives a link-local address its link. */
+  /** Binds the socket to this interface or VRF. It is also the zone of a link-local address. */
   readonly device?: string
-  /** TTL or hop limit of what is sent, 1 … 255. Absent: the system's. */
+  /** The outgoing TTL or hop limit, from 1 to 255. Default: the kernel's. */
   readonly ttl?: number
-  /** What arrives with a smaller TTL or hop limit is dropped unseen (RFC 5082). */
+  /** The kernel drops segments with a lower TTL or hop limit (GTSM, RFC 5082). */
   readonly minimumTtl?: number
 }
 /** A master key tuple of TCP-AO (RFC 5925 §3.1): one for the whole connection. */
 export interface TcpAuthentication {
-  /** Octets of its UTF-8 text, at most 80. */
+  /** The master key, at most 80 bytes in UTF-8. */
   readonly key: string
   readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
   /** KeyIDs, 0 … 255. */
   readonly sendId: number
   readonly receiveId: number
 }
+/** Callbacks for the events of a TCP connection. */
 export interface TcpHandlers {
   opened(): void
   data(bytes: Uint8Array): void
-  /** After `send` was false: what waited has gone to the system, which takes more. */
+  /** Called when the send buffer has drained after `send` returned false. */
   drained?(): void
-  /** Everything sent before has left; the other side will send no more. Absent: the connection is closed for us. */
+  /** Called when the peer has closed its direction. Without this handler, our direction is closed too. */
   ended?(): void
-  /** The end, once. Without an error it was an orderly close. */
+  /** Called once when the connection has closed. `error` is absent after an orderly close. */
   closed(error?: NetworkError): void
 }
+/** One end of a TCP connection. */
 export interface TcpConnection {
-  /** Known once opened. */
+  /** Undefined until the connection is established. */
   readonly local: Endpoint | undefined
-  /** All addresses of the interface that has the local one, as far as the system tells. Known once opened. */
+  /** All addresses of the interface that has the local address. Available once the connection is established. */
   readonly interfaceAddresses?: readonly string[]
-  /** Of an unnumbered target, who was found on the link. */
+  /** The peer. For an unnumbered target, this is the discovered router. */
   readonly remote: Endpoint
-  /** False when more waits in memory than the system takes at once. */
+  /** Queues the bytes. Returns false if the caller should wait for `drained`. */
   send(bytes: Uint8Array): boolean
-  /** Sends what waits, then closes our direction. */
+  /** Sends the queued bytes, then closes our direction. */
   end(): void
-  /** Closes at once, both directions. */
+  /** Closes both directions immediately. */
   destroy(): void
-  /** Reads no more until `resume`: what the other side sends waits in the system, then over there. Absent: it cannot. */
+  /** Stops reading until `resume`, which applies backpressure to the peer. Absent if unsupported. */
   pause?(): void
   resume?(): void
-  /** What arrives from now on with a smaller TTL or hop limit is dropped unseen. Absent: it cannot. */
+  /** Makes the kernel drop later segments with a lower TTL or hop limit. Absent if unsupported. */
   readonly setMinimumTtl?: (minimumTtl: number) => Outcome<void>
 }
 
-/** Raw frames on network interfaces, and which interfaces there are. */
+/** Lists network interfaces and opens packet sockets on them. */
 export interface PacketPort {
   /** `cached` is for callers of `watchInterfaces`: only links with an event are read again, and the others keep their identity. */
   interfaces(source?: "cached"): Outcome<readonly NetworkInterface[]>
-  /** Called after any change of links or addresses; a hint to ask `interfaces` again. */
+  /** Calls `changed` after any change of links or addresses. The caller should then read `interfaces` again. */
   watchInterfaces(changed: () => void): Outcome<Cancel>
   open(at: PacketFilter, on: PacketHandlers): Outcome<PacketSocket>
-  /** For people who look for a fault: received and sent frames. Absent: it cannot. */
+  /** Opens a socket for `troupe capture`, which sees received and sent frames. Absent if unsupported. */
   readonly capture?: (at: CaptureFilter, on: PacketHandlers) => Outcome<PacketSocket>
 }
 
-/** ARP, NDP, BGP and BFD from, to or about one address, and gossip. */
+/** Selects gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
 export interface CaptureFilter {
   readonly interfaceIndex: number
   /** IPv4 or IPv6, as text. */
@@ -192,10 +204,11 @@ export interface CaptureFilter {
   readonly gossip: Endpoint | undefined
 }
 
+/** A network interface with its flags and addresses. */
 export interface NetworkInterface {
   readonly name: string
   readonly index: number
-  /** Six bytes; empty where the link has none. */
+  /** Six bytes, or empty if the link has no MAC address. */
   readonly mac: Uint8Array
   /** Administratively up and with carrier. */
   readonly up: boolean
@@ -203,7 +216,7 @@ export interface NetworkInterface {
   /** No ARP on this link (IFF_NOARP). */
   readonly noArp: boolean
   readonly loopback: boolean
-  /** Part of a bridge, bond, team or VRF; its master speaks for it. */
+  /** True for a member of a bridge, bond, team or VRF. */
   readonly hasMaster: boolean
   /** The interface index of that master. */
   readonly masterIndex?: number
@@ -214,13 +227,14 @@ export interface NetworkInterface {
   }[]
 }
 
-/** What the kernel lets through; all else is dropped before it reaches us. */
+/** Selects the frames that a packet socket receives. The kernel drops all others. */
 export interface PacketFilter {
   readonly interfaceIndex: number
   /**
-   * `arp`: requests. `arp-claim`: replies, and requests for the sender's own address. `bfd`: IPv4 UDP to the ports of
-   * BFD on one hop and of its echoes. `connection`: TCP from or to the ports 61440 to 61503, which the system leaves to such
-   * use, and ICMP about packets that did not arrive.
+   * - `arp`: ARP requests.
+   * - `arp-claim`: ARP replies and gratuitous requests.
+   * - `bfd`: single-hop BFD control and echo packets over IPv4.
+   * - `connection`: TCP on the probe ports 61440 to 61503, and ICMP errors.
    */
   readonly frames:
     | "arp"
@@ -231,118 +245,127 @@ export interface PacketFilter {
     | "bfd"
     | "connection"
     | "connection-ipv6"
-  /** What the network card is asked for besides its own frames, broadcasts and joined groups, while the socket is open. */
+  /** Puts the interface into this mode while the socket is open. */
   readonly receive?: "all-multicast" | "promiscuous"
 }
+/** Callbacks for a packet socket. */
 export interface PacketHandlers {
-  /** The bytes are valid during the call only: copy what must outlive it. */
+  /** `bytes` is valid only during the call. Copy it to keep it. */
   frame(bytes: Uint8Array): void
   /** Called when all frames that had arrived are read. During a flood it is called after some hundred frames. */
   allRead?(): void
   /** `ENETDOWN` while the link is down; `ENODEV` when the interface is gone and the socket with it. */
   error(error: NetworkError): void
 }
+/** A socket for raw Ethernet frames on one interface. */
 export interface PacketSocket {
   send(frame: Uint8Array): Outcome<void>
-  /** Ethernet multicast group to receive as well, `33:33:…` as six bytes. */
+  /** Joins an Ethernet multicast group, such as `33:33:…`. `mac` has six bytes. */
   joinGroup(mac: Uint8Array): Outcome<void>
   leaveGroup(mac: Uint8Array): void
   close(): void
 }
 
-/** UDP for protocols whose packets mean something only with the hop limit and the interface they came with. */
+/** Opens UDP sockets that report the TTL and interface of each datagram, as BFD requires. */
 export interface DatagramPort {
   open(at: DatagramBinding, on: DatagramHandlers): Outcome<DatagramSocket>
 }
+/** The local address and options of a `DatagramSocket`. */
 export interface DatagramBinding extends Endpoint {
-  /** TTL or hop limit of what is sent, 1 … 255. */
+  /** The outgoing TTL or hop limit, from 1 to 255. */
   readonly ttl: number
-  /** Only through this interface, in and out; or within the VRF whose device it is. */
+  /** Binds the socket to this interface or VRF. */
   readonly interface?: string
-  /** Other sockets that say the same may have the port too; each gets what comes through its interface. */
+  /** Sets SO_REUSEADDR, so that sockets on other interfaces can use the same port. */
   readonly shared?: true
 }
 export interface DatagramHandlers {
-  /** The bytes are valid during the call only: copy what must outlive it. */
-  datagram(bytes: Uint8Array, from: Endpoint, arrival: Arrival): void
+  /** `bytes` is valid only during the call. Copy it to keep it. */
+  datagram(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata): void
   error(error: NetworkError): void
 }
-export interface Arrival {
-  /** The address it was sent to. */
+/** The ancillary data of a received datagram. */
+export interface DatagramMetadata {
+  /** The destination address. */
   readonly to: string
   /** TTL or hop limit as it arrived. */
   readonly ttl: number
   readonly interfaceIndex: number
 }
+/** A UDP socket that was opened with `DatagramPort`. */
 export interface DatagramSocket {
   /** `scopeId` is the index of the interface through which a link-local IPv6 address is reached. */
   send(bytes: Uint8Array, to: Endpoint, scopeId?: number): Outcome<void>
   close(): void
 }
 
-/** Routing tables and policy rules of this host. What is ours is known by its protocol number, also after a crash. */
+/** Manages kernel routes and policy rules. A protocol number identifies Troupe's entries, also after a crash. */
 export interface RoutingPort {
-  /** All routes and rules of ours, of both families. */
+  /** Lists Troupe's routes and rules of both address families. */
   ours(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
-  /** In order; each has its own outcome. What is there already, or is gone already, is no failure. */
+  /** Applies the changes in order and returns one result for each. The changes are idempotent. */
   apply(changes: readonly RoutingChange[]): readonly Outcome<void>[]
-  /** How a packet would leave now: to a neighbour, or by a router. An address of this host is an error. */
+  /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
   reach(address: string, device?: string): Outcome<{ readonly interfaceIndex: number; readonly gateway?: string }>
 }
+/** A route in a kernel routing table. */
 export interface KernelRoute {
   readonly table: number
   /** Canonical CIDR text. */
   readonly prefix: string
   readonly metric: number
-  /** At least one; more are used together. An IPv4 route may go by an IPv6 gateway. */
+  /** One next hop, or several for ECMP. An IPv4 route may have an IPv6 gateway. */
   readonly nextHops: readonly { readonly gateway: string; readonly interfaceIndex: number }[]
 }
-/** What comes from there looks into this table first; a smaller priority is asked earlier. */
+/** A policy rule that selects a table by source prefix. Rules with a lower `priority` are evaluated first. */
 export interface KernelRule {
   readonly from: string
   readonly table: number
   readonly priority: number
-  /** A route of the table whose prefix is no longer than this does not count: 0 leaves out its default route. */
+  /** Ignores routes with a prefix of at most this length. 0 ignores the default route. */
   readonly suppressPrefixLength?: number
 }
+/** One change to the kernel's routes or policy rules. */
 export type RoutingChange =
-  /** In place of what there is for the same table, prefix and metric. */
+  /** Replaces any route with the same table, prefix and metric. */
   | { readonly kind: "set-route"; readonly route: KernelRoute }
   | { readonly kind: "remove-route"; readonly route: KernelRoute }
   | { readonly kind: "set-rule"; readonly rule: KernelRule }
   | { readonly kind: "remove-rule"; readonly rule: KernelRule }
 
-/** What the kernel of this host says about itself. Changes nothing. */
+/** Read-only access to the host's network configuration. */
 export interface HostPort {
-  /** How the kernel treats IPv4 on an interface: what is in force there, the settings for all interfaces counted in. */
+  /** Returns the effective IPv4 sysctls of an interface, including `conf.all`. */
   settings(interfaceName: string): Outcome<{
     readonly arpIgnore: number
     readonly arpAnnounce: number
     readonly rpFilter: number
     readonly proxyArp: boolean
   }>
-  /** Whom the kernel knows on its links. */
-  neighbours(most: number): Outcome<readonly HostNeighbour[]>
-  /** The IPv4 routes of all tables that lead to others. */
-  ways(most: number): Outcome<readonly HostWay[]>
-  /** Whether a packet that comes in there is taken, or dropped because of its source. `to` is an address of this host. */
+  /** Lists entries of the ARP and NDP tables. */
+  neighbours(limit: number): Outcome<readonly HostNeighbour[]>
+  /** Lists IPv4 unicast routes of all tables. */
+  ways(limit: number): Outcome<readonly HostRoute[]>
+  /** Returns whether a packet on this interface passes the reverse path filter. `to` must be a local address. */
   accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
-  /** How a packet would leave now. An address of this host is an error. */
+  /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
   reach(address: string, vrf?: string): ReturnType<RoutingPort["reach"]>
-  /** What the kernel has counted on TCP connections since it started, by its own names. */
+  /** Returns the kernel's `TcpExt` counters by name. */
   tcpCounters(): ReadonlyMap<string, number>
 }
+/** An entry of the kernel's ARP or NDP table. */
 export interface HostNeighbour {
   readonly address: string
   readonly interfaceIndex: number
-  /** Six bytes. Empty: it has not answered. */
+  /** Six bytes, or empty if the entry is unresolved. */
   readonly mac: Uint8Array
   readonly state: "incomplete" | "reachable" | "stale" | "delay" | "probe" | "failed" | "noarp" | "permanent"
 }
-export interface HostWay {
+/** A unicast route with its first next hop. */
+export interface HostRoute {
   /** Canonical CIDR text. */
   readonly prefix: string
   readonly interfaceIndex: number
-  /** Absent: on the link. */
+  /** Absent for a directly connected prefix. */
   readonly gateway?: string
 }

@@ -1,46 +1,46 @@
-import type { Cell, Spec } from "./cell.ts"
+import type { ActorCell, ResolvedChildSpec } from "./cell.ts"
 import { Fifo } from "./fifo.ts"
-import { defaultPolicy, type Effect, onExit, type Supervised, type Supervisor } from "./policy.ts"
+import { defaultPolicy, type SupervisorEffect, onExit, type SupervisedChild, type Supervisor } from "./policy.ts"
 import type { Cancel } from "./environment.ts"
 
-/** A child that its siblings no longer wait for under one_for_one, where they do not depend on each other. */
+/** Under one_for_one, siblings are independent and wait at most this long for a child to start. */
 const siblingWaitMs = 5_000
 
-interface Child extends Supervised {
-  readonly spec: Spec
+interface Child extends SupervisedChild {
+  readonly spec: ResolvedChildSpec
   failures: number
   readySinceMs: number | undefined
   restarts: number
   lastError: string | undefined
   /** Absent between an exit and the restart. */
-  cell: Cell | undefined
-  /** Stopped, or waiting to be started, by a restart that its supervisor decided on. */
-  plan: Plan | undefined
+  cell: ActorCell | undefined
+  /** The pending restart that includes this child, if any. */
+  plan: RestartPlan | undefined
 }
 
-interface Plan {
+interface RestartPlan {
   readonly start: readonly string[]
   readonly afterMs: number
 }
 
-/** The children of one actor: performs what `onExit` decides. */
-export class Family {
-  readonly #owner: Cell
+/** Manages the children of one actor and performs the restarts that `onExit` decides. */
+export class ChildSupervisor {
+  readonly #owner: ActorCell
   readonly #children = new Map<string, Child>()
-  /** Stopped for good, not gone yet. */
-  readonly #leaving = new Set<Cell>()
-  /** The last of each name among them. */
-  readonly #leavingById = new Map<string, Cell>()
+  /** Removed children that are still stopping. */
+  readonly #leaving = new Set<ActorCell>()
+  /** The most recently removed child for each ID. */
+  readonly #leavingById = new Map<string, ActorCell>()
   #supervisor: Supervisor
-  readonly #toStart = new Fifo<Cell>()
-  #starting: Cell | undefined
+  readonly #toStart = new Fifo<ActorCell>()
+  #starting: ActorCell | undefined
   #pumping = false
   #siblingWait: Cancel | undefined
   readonly #delays = new Set<Cancel>()
   #stopped: (() => void) | undefined
   #toStop: Child[] = []
 
-  constructor(owner: Cell) {
+  constructor(owner: ActorCell) {
     this.#owner = owner
     this.#supervisor = {
       policy: owner.spec.actor.supervision ?? defaultPolicy,
@@ -49,14 +49,17 @@ export class Family {
     }
   }
 
-  /** Throws when the id is taken. */
-  add(spec: Spec): Cell {
+  /**
+   * Adds a child and schedules its start.
+   * @throws if the ID is empty or in use, or if the parent is stopping.
+   */
+  add(spec: ResolvedChildSpec): ActorCell {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
     if (spec.id === "") throw new Error(`a child of ${location} needs an id`)
     if (this.#stopped !== undefined || this.#owner.phase === "dead")
       throw new Error(`${path} cannot start: its parent is stopping`)
-    if (this.#children.has(spec.id) || kernel.isTaken(path)) throw new Error(`there is an actor ${path} already`)
+    if (this.#children.has(spec.id) || kernel.isTaken(path)) throw new Error(`actor ${path} already exists`)
     const cell = this.#create(spec)
     cell.predecessor = this.#leavingById.get(spec.id)
     this.#children.set(spec.id, {
@@ -73,7 +76,7 @@ export class Family {
     return cell
   }
 
-  /** For good: the supervisor forgets it, and its name is free at once. */
+  /** Stops a child permanently. Its ID can be reused immediately. */
   remove(id: string, uid = 0): void {
     const child = this.#children.get(id)
     if (child === undefined || (uid !== 0 && uid !== child.cell?.uid)) return
@@ -86,7 +89,7 @@ export class Family {
     cell.end("normal")
   }
 
-  ready(cell: Cell): void {
+  ready(cell: ActorCell): void {
     const child = this.#children.get(cell.spec.id)
     if (child?.cell === cell) {
       child.readySinceMs = this.#nowMs()
@@ -99,9 +102,9 @@ export class Family {
     this.#startNext(cell)
   }
 
-  exited(cell: Cell): void {
+  exited(cell: ActorCell): void {
     if (this.#leaving.delete(cell) && this.#leavingById.get(cell.spec.id) === cell) {
-      const before = living(cell.predecessor)
+      const before = findLivePredecessor(cell.predecessor)
       if (before === undefined) this.#leavingById.delete(cell.spec.id)
       else this.#leavingById.set(cell.spec.id, before)
     }
@@ -116,7 +119,7 @@ export class Family {
     if (this.#stopped !== undefined) this.#stopNext()
   }
 
-  /** All of them, the last started first; `done` when none is left. */
+  /** Stops all children in reverse start order, then calls `done`. */
   stopAll(done: () => void): void {
     this.#stopped = done
     for (const cancel of this.#delays) cancel()
@@ -125,13 +128,18 @@ export class Family {
     this.#stopNext()
   }
 
-  /** Living children, those that wait for a restart, and those about to leave. */
-  *members(): Iterable<{ spec: Spec; cell: Cell | undefined; restarts: number; lastError: string | undefined }> {
+  /** Yields all children, including those that await a restart or are still stopping. */
+  *members(): Iterable<{
+    spec: ResolvedChildSpec
+    cell: ActorCell | undefined
+    restarts: number
+    lastError: string | undefined
+  }> {
     for (const child of this.#children.values()) yield child
     for (const cell of this.#leaving) yield { spec: cell.spec, cell, restarts: 0, lastError: undefined }
   }
 
-  #decide(child: Child, cell: Cell): void {
+  #decide(child: Child, cell: ActorCell): void {
     const { kernel } = this.#owner
     const exit = cell.exit ?? { reason: "normal" }
     const { id } = child.spec
@@ -141,7 +149,7 @@ export class Family {
     for (const effect of effects) this.#perform(effect, child, stop)
   }
 
-  #perform(effect: Effect, child: Child, stop: readonly string[]): void {
+  #perform(effect: SupervisorEffect, child: Child, stop: readonly string[]): void {
     switch (effect.kind) {
       case "stop":
         return
@@ -152,7 +160,7 @@ export class Family {
         return this.#owner.end("crash", effect.error)
       case "start": {
         child.failures = effect.failures
-        const plan: Plan = { start: effect.ids, afterMs: effect.afterMs }
+        const plan: RestartPlan = { start: effect.ids, afterMs: effect.afterMs }
         for (const id of effect.ids) {
           const member = this.#children.get(id)
           if (member !== undefined) member.plan = plan
@@ -168,7 +176,7 @@ export class Family {
   }
 
   /** Stops the affected siblings one by one, then starts the plan's delay. */
-  #clear(plan: Plan, stop: string[]): void {
+  #clear(plan: RestartPlan, stop: string[]): void {
     if (this.#stopped !== undefined) return
     for (let id = stop.shift(); id !== undefined; id = stop.shift()) {
       const child = this.#children.get(id)
@@ -184,8 +192,8 @@ export class Family {
     this.#delays.add(cancel)
   }
 
-  /** By a message to oneself: a stop that came first has been heard by now. */
-  #launch(plan: Plan): void {
+  /** Restarts the plan's children through the run queue, so that an earlier stop request takes precedence. */
+  #launch(plan: RestartPlan): void {
     this.#soon(() => {
       if (this.#stopped !== undefined || this.#owner.phase === "stopping") return
       for (const id of plan.start) {
@@ -201,16 +209,16 @@ export class Family {
     })
   }
 
-  #create(spec: Spec): Cell {
+  #create(spec: ResolvedChildSpec): ActorCell {
     return spec.create(this.#owner.kernel, this.#owner, spec)
   }
 
-  #enqueue(cell: Cell): void {
+  #enqueue(cell: ActorCell): void {
     this.#toStart.push(cell)
     this.#pump()
   }
 
-  /** The next in line begins, in a turn of its own, once the one before it is ready or has failed. */
+  /** Starts the next queued child once the previous one is ready or has failed. */
   #pump(): void {
     if (this.#pumping || this.#starting !== undefined || this.#toStart.length === 0) return
     this.#pumping = true
@@ -221,7 +229,7 @@ export class Family {
       const planned = this.#children.get(cell.spec.id)?.plan !== undefined
       if (cell.phase !== "waiting" || planned) return this.#pump()
       this.#starting = cell
-      const before = living(cell.predecessor)
+      const before = findLivePredecessor(cell.predecessor)
       cell.predecessor = undefined
       if (before === undefined) cell.begin()
       else before.watch(() => this.#soon(() => cell.begin()))
@@ -230,7 +238,7 @@ export class Family {
     })
   }
 
-  #startNext(cell: Cell): void {
+  #startNext(cell: ActorCell): void {
     if (this.#starting !== cell) return
     this.#siblingWait?.()
     this.#siblingWait = undefined
@@ -260,8 +268,8 @@ export class Family {
   }
 }
 
-/** The nearest predecessor that is not gone. */
-function living(cell: Cell | undefined): Cell | undefined {
+/** Returns the nearest predecessor that has not exited. */
+function findLivePredecessor(cell: ActorCell | undefined): ActorCell | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell
 }

@@ -1,4 +1,4 @@
-/** First in, first out, in a ring that doubles. An empty one holds no memory to speak of: most mailboxes are empty. */
+/** A FIFO queue in a growing ring buffer. An empty queue uses almost no memory, because most mailboxes are empty. */
 export class Fifo<T> {
   #ring: (T | undefined)[] = []
   #head = 0
@@ -13,13 +13,13 @@ export class Fifo<T> {
     this.#ring[(this.#head + this.#length++) & (this.#ring.length - 1)] = item
   }
 
-  /** Undefined when there is none; ask `length` first where undefined is also an item. */
+  /** Removes and returns the oldest item, or undefined if the queue is empty. */
   shift(): T | undefined {
     if (this.#length === 0) return undefined
     const item = this.#ring[this.#head]
     this.#ring[this.#head] = undefined
     this.#head = (this.#head + 1) & (this.#ring.length - 1)
-    // A burst must not leave its memory behind for good.
+    // Release the memory after a burst.
     if (--this.#length === 0 && this.#ring.length > 64) {
       this.#ring = []
       this.#head = 0

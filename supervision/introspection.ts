@@ -12,6 +12,7 @@ export interface TreeNode {
   readonly children: readonly TreeNode[]
 }
 
+/** Totals across all threads. `actors` is the current number; the others are cumulative. */
 export interface SystemCounters {
   readonly deadLetters: number
   readonly restarts: number

@@ -2,74 +2,75 @@ import type { System as NactSystem } from "nact/lib/actor.js"
 import { find as findNact } from "nact/lib/system-map.js"
 import { start as startNact } from "nact/lib/system.js"
 import type { ChildSpec, Exit, Log, ThreadSpec } from "./actor.ts"
-import { Cell, type Spec } from "./cell.ts"
-import type { Asked } from "./context.ts"
-import { type DeadLetterReason, nothingCounted, sum, type ThreadCounters } from "./counters.ts"
-import { Family } from "./family.ts"
+import { ActorCell, type ResolvedChildSpec } from "./cell.ts"
+import type { AskResult } from "./context.ts"
+import { type DeadLetterReason, zeroCounters, addCounters, type ThreadCounters } from "./counters.ts"
+import { ChildSupervisor } from "./family.ts"
 import type { SystemCounters } from "./introspection.ts"
-import { NactDoor } from "./nact-adapter.ts"
+import { NactAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { RunQueue } from "./run-queue.ts"
 import { defaultLiveness, threadSpec } from "./thread-host.ts"
 import type { Cancel, Environment } from "./environment.ts"
 
+/** A message that could not be delivered. */
 export interface DeadLetter {
   readonly to: ActorRef<never>
   readonly message: unknown
   readonly reason: DeadLetterReason
 }
 
-/** The way into another thread. */
-export interface Link {
+/** The channel to another thread. */
+export interface ThreadLink {
   send(to: ActorRef<never>, message: unknown, urgent: boolean): void
   watch(target: ActorRef<never>, onExit: (exit: Exit) => void, early: boolean): Cancel
   kill(path: string, reason: string): Promise<boolean>
 }
 
-export interface KernelOptions {
+export interface ActorRuntimeOptions {
   readonly thread: string
   readonly environment: Environment
   readonly log: Log
   readonly deadLetter?: ((letter: DeadLetter) => void) | undefined
   readonly crashed?: ((path: string, error: string) => void) | undefined
-  /** Path under which this thread's top-level actors live: empty in the main thread. */
+  /** The path prefix of this thread's top-level actors. Empty in the main thread. */
   readonly base: string
-  /** Incarnations are numbered from here, so that no two threads, nor two lives of one, use a number twice. */
+  /** The first incarnation number. Each worker gets its own range. */
   readonly uidBase: number
 }
 
 export const defaultShutdownMs = 5_000
-const askMark = "#ask"
+const replySuffix = "#ask"
 let systems = 0
 
-/** All actors of one thread: who lives where, who gets what, and what became of the rest. */
-export class Kernel {
+/** The actor runtime of one thread. It registers actors, routes messages and counts dead letters. */
+export class ActorRuntime {
   readonly thread: string
   readonly environment: Environment
   readonly log: Log
   readonly queue: RunQueue
   readonly tree: NactSystem
-  readonly nact: NactDoor
-  /** Supervises the top-level actors. When it gives up, all is over. */
-  readonly guardian: Cell
+  readonly nact: NactAdapter
+  /** Supervises the top-level actors. The system ends if it crashes. */
+  readonly guardian: ActorCell
   readonly deadLetters = new Map<DeadLetterReason, number>()
   messages = 0
   restarts = 0
-  /** Threads below this one, by the path of their actor. */
-  readonly threads = new Map<string, Link>()
-  /** Above this thread, and the path below which nobody lives there: not set in the main thread. */
-  uplink: { readonly link: Link; readonly realm: string } | undefined
-  /** What the threads below last told of themselves, by the uid of their actor. */
+  /** Child threads, by the path of their actor. */
+  readonly threads = new Map<string, ThreadLink>()
+  /** The link to the parent thread, and the root path of this thread. Undefined in the main thread. */
+  uplink: { readonly link: ThreadLink; readonly realm: string } | undefined
+  /** The last counters that each child thread reported, by the uid of its actor. */
   readonly counted = new Map<number, ThreadCounters>()
-  #retired: ThreadCounters = nothingCounted
-  readonly crashed: KernelOptions["crashed"]
+  #retired: ThreadCounters = zeroCounters
+  readonly crashed: ActorRuntimeOptions["crashed"]
   readonly #sink: ((letter: DeadLetter) => void) | undefined
-  readonly #cells = new Map<string, Cell>()
+  readonly #cells = new Map<string, ActorCell>()
   readonly #asks = new Map<number, (reply: unknown) => void>()
   #uid: number
   #actors = 0
 
-  constructor(options: KernelOptions) {
+  constructor(options: ActorRuntimeOptions) {
     this.thread = options.thread
     this.environment = options.environment
     this.log = options.log
@@ -77,22 +78,22 @@ export class Kernel {
     this.crashed = options.crashed
     this.#uid = options.uidBase
     this.queue = new RunQueue(options.environment)
-    // nact keeps its systems in a map by name and replaces one of the same name without a word.
+    // nact silently replaces a system of the same name, so names must be unique.
     const name = `${options.thread.replace(/[^a-z0-9-]/gi, "-")}-${++systems}`
     startNact({ name })
     const tree = findNact(name)
     if (tree === undefined) throw new Error(`nact lost the system ${name}`)
     this.tree = tree
-    this.nact = new NactDoor(this)
-    const guardian: Spec = {
+    this.nact = new NactAdapter(this)
+    const guardian: ResolvedChildSpec = {
       id: "root",
       actor: { kind: "system", start: () => undefined, receive: (state) => state },
       config: undefined,
       restart: "temporary",
       shutdownMs: defaultShutdownMs,
-      create: (kernel) => new Cell(kernel, undefined, guardian, options.base),
+      create: (kernel) => new ActorCell(kernel, undefined, guardian, options.base),
     }
-    this.guardian = new Cell(this, undefined, guardian, options.base)
+    this.guardian = new ActorCell(this, undefined, guardian, options.base)
     this.guardian.begin()
   }
 
@@ -104,8 +105,8 @@ export class Kernel {
     return ++this.#uid
   }
 
-  /** The actor of this thread that the reference means. */
-  at({ path, uid }: ActorRef<never>): Cell | undefined {
+  /** Resolves a reference to an actor in this thread. Returns undefined if there is none. */
+  at({ path, uid }: ActorRef<never>): ActorCell | undefined {
     const cell = this.#cells.get(path)
     return uid === 0 || uid === cell?.uid ? cell : undefined
   }
@@ -115,7 +116,7 @@ export class Kernel {
     return phase !== undefined && phase !== "stopping" && phase !== "dead"
   }
 
-  spawn<C, S, M>(parent: Cell, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
+  spawn<C, S, M>(parent: ActorCell, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
     const cell = this.#family(parent).add({
       id: child.id,
       actor: child.actor,
@@ -124,12 +125,13 @@ export class Kernel {
       shutdownMs: child.shutdownMs ?? defaultShutdownMs,
       ...(child.mailbox === undefined ? {} : { mailbox: child.mailbox }),
       ...(child.started === undefined ? {} : { started: child.started }),
-      create: (kernel, parent, spec) => kernel.adopt(new Cell(kernel, parent, spec, `${parent.location}/${spec.id}`)),
+      create: (kernel, parent, spec) =>
+        kernel.adopt(new ActorCell(kernel, parent, spec, `${parent.location}/${spec.id}`)),
     })
     return { thread: this.thread, path: cell.location, uid: 0 }
   }
 
-  spawnThread<M>(parent: Cell, thread: ThreadSpec<M, unknown>): ActorRef<M> {
+  spawnThread<M>(parent: ActorCell, thread: ThreadSpec<M, unknown>): ActorRef<M> {
     const { entry } = thread
     const { id, restart, shutdownMs, started } = thread
     if (entry.kind === "module") {
@@ -157,20 +159,20 @@ export class Kernel {
     })
   }
 
-  adopt(cell: Cell): Cell {
+  adopt(cell: ActorCell): ActorCell {
     this.#cells.set(cell.location, cell)
     this.#actors++
     return cell
   }
 
-  left(cell: Cell): void {
+  left(cell: ActorCell): void {
     if (this.#cells.get(cell.location) === cell) this.#cells.delete(cell.location)
     if (cell !== this.guardian) this.#actors--
   }
 
   deliver(to: ActorRef<never>, message: unknown, urgent: boolean): void {
     const cell = this.#cells.get(to.path)
-    if (cell === undefined) return this.#elsewhere(to, message, urgent)
+    if (cell === undefined) return this.#deliverReplyOrForward(to, message, urgent)
     if (to.uid !== 0 && to.uid !== cell.uid) return this.deadLetter(to, message, "stale")
     cell.accept(message, urgent)
   }
@@ -180,7 +182,10 @@ export class Kernel {
     this.#sink?.({ to, message, reason })
   }
 
-  /** `onExit` once, at once when nobody lives there. With `early`, a crash is told before the actor has cleaned up. */
+  /**
+   * Calls `onExit` once, immediately if the target does not exist. With `early`, a crash is reported before the
+   * cleanup.
+   */
   watch(target: ActorRef<never>, onExit: (exit: Exit) => void, early = false): Cancel {
     const cell = this.#cells.get(target.path)
     if (cell !== undefined && (target.uid === 0 || target.uid === cell.uid)) {
@@ -194,19 +199,19 @@ export class Kernel {
     return () => {}
   }
 
-  /** A watch, a timer and a reference of its own for the answer. `pending` holds the way to abandon it. */
+  /** Sends a request and awaits the reply, the target's exit or the timeout. Adds a cancel function to `pending`. */
   ask<M, R>(
     from: string,
     to: ActorRef<M>,
     make: (replyTo: ActorRef<R>) => M,
     timeoutMs: number,
     pending: Set<Cancel>,
-  ): Promise<Asked<R>> {
+  ): Promise<AskResult<R>> {
     return new Promise((resolve) => {
       const uid = this.nextUid()
-      const message = make({ thread: this.thread, path: from + askMark, uid })
+      const message = make({ thread: this.thread, path: from + replySuffix, uid })
       let forget: Cancel[] = []
-      const settle = (outcome: Asked<R>) => {
+      const settle = (outcome: AskResult<R>) => {
         if (!this.#asks.delete(uid)) return
         for (const cancel of forget) cancel()
         pending.delete(abandon)
@@ -234,7 +239,7 @@ export class Kernel {
     return true
   }
 
-  /** This thread's and, as last heard, those of the threads below it, the dead ones included. */
+  /** Returns the counters of this thread plus those last reported by current and former child threads. */
   totals(): ThreadCounters {
     const threads = [...this.counted.values(), this.#retired]
     const own: SystemCounters = {
@@ -244,20 +249,20 @@ export class Kernel {
       messages: this.messages,
     }
     return [...threads, { counters: own, deadLetters: Object.fromEntries(this.deadLetters) }].reduce(
-      sum,
-      nothingCounted,
+      addCounters,
+      zeroCounters,
     )
   }
 
-  /** A thread is gone: its counts stay, its actors do not. */
+  /** Keeps the cumulative counters of an exited thread and drops its actor count. */
   retire(uid: number): void {
     const last = this.counted.get(uid)
     if (last === undefined) return
     this.counted.delete(uid)
-    this.#retired = sum(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
+    this.#retired = addCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
   }
 
-  /** When the guardian has stopped or given up, and nothing is left. */
+  /** Calls `ended` when the guardian and all other actors have exited. */
   onEnd(ended: (exit: Exit) => void): void {
     const { exit } = this.guardian
     if (this.guardian.phase === "dead" && exit !== undefined) return ended(exit)
@@ -267,23 +272,23 @@ export class Kernel {
     })
   }
 
-  #family(parent: Cell): Family {
-    return (parent.family ??= new Family(parent))
+  #family(parent: ActorCell): ChildSupervisor {
+    return (parent.family ??= new ChildSupervisor(parent))
   }
 
-  #elsewhere(to: ActorRef<never>, message: unknown, urgent: boolean): void {
-    const isReply = to.path.endsWith(askMark)
+  #deliverReplyOrForward(to: ActorRef<never>, message: unknown, urgent: boolean): void {
+    const isReply = to.path.endsWith(replySuffix)
     if (isReply) {
       const reply = this.#asks.get(to.uid)
       if (reply !== undefined) return reply(message)
     }
-    const link = this.#linkTo(isReply ? to.path.slice(0, -askMark.length) : to.path)
+    const link = this.#linkTo(isReply ? to.path.slice(0, -replySuffix.length) : to.path)
     if (link !== undefined) link.send(to, message, urgent)
     else this.deadLetter(to, message, isReply ? "late-reply" : "no-such-actor")
   }
 
-  /** The thread to ask about a path that is not in this one. */
-  #linkTo(path: string): Link | undefined {
+  /** Returns the link toward a path in another thread, or undefined if there is none. */
+  #linkTo(path: string): ThreadLink | undefined {
     if (this.threads.size > 0) {
       for (let at = path; at !== ""; at = at.slice(0, Math.max(0, at.lastIndexOf("/")))) {
         const link = this.threads.get(at)

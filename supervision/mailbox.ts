@@ -1,36 +1,35 @@
 import type { MailboxLimits } from "./actor.ts"
 import { Fifo } from "./fifo.ts"
 
-export const defaultLimits: MailboxLimits = { capacity: 10_000, overflow: "drop-newest" }
+export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow: "drop-newest" }
 
 /**
- * A message the kernel itself puts into a mailbox: a timer, an exit, a child that is ready. What it says is decided when
- * it is taken out, so that a timer cancelled meanwhile says nothing. There are never more than timers, watches and
- * children, so these do not count against the capacity.
+ * A message from the runtime: a timer, an exit or a started child. It is built when it is dequeued, so a cancelled
+ * timer delivers nothing. These messages are bounded by their sources and do not count against the capacity.
  */
-export interface Letter {
-  /** Undefined: no longer wanted. */
+export interface SystemMessage {
+  /** Builds the message. Returns undefined if it was cancelled. */
   open(): { readonly message: unknown } | undefined
 }
 
 class Sealed {
-  readonly letter: Letter
-  constructor(letter: Letter) {
+  readonly letter: SystemMessage
+  constructor(letter: SystemMessage) {
     this.letter = letter
   }
 }
 
-/** Two lanes, the urgent one first; each holds at most `capacity` messages. */
+/** An actor's message queue, with an urgent and an ordinary lane. Each holds at most `capacity` messages. */
 export class Mailbox {
   readonly capacity: number
   refused = 0
   readonly #dropOldest: boolean
   readonly #ordinary = new Fifo<unknown>()
   #urgent: Fifo<unknown> | undefined
-  /** Of the ordinary lane. */
-  #letters = 0
+  /** The number of system messages in the ordinary lane. */
+  #systemMessages = 0
 
-  constructor(limits: MailboxLimits = defaultLimits) {
+  constructor(limits: MailboxLimits = defaultMailboxLimits) {
     this.capacity = limits.capacity
     this.#dropOldest = limits.overflow === "drop-oldest"
   }
@@ -39,10 +38,10 @@ export class Mailbox {
     return this.#ordinary.length + (this.#urgent?.length ?? 0)
   }
 
-  /** What had to give way, if anything: the message itself or the oldest of its lane. */
+  /** Enqueues a message. If the lane is full, returns the message that was dropped. */
   push(message: unknown, urgent: boolean): { readonly dropped: unknown } | undefined {
     const lane = urgent ? (this.#urgent ??= new Fifo()) : this.#ordinary
-    const letters = urgent ? 0 : this.#letters
+    const letters = urgent ? 0 : this.#systemMessages
     if (lane.length - letters < this.capacity) {
       lane.push(message)
       return undefined
@@ -50,27 +49,27 @@ export class Mailbox {
     this.refused++
     if (!this.#dropOldest) return { dropped: message }
     lane.push(message)
-    return this.#oldest(lane)
+    return this.#dropOldestMessage(lane)
   }
 
-  post(letter: Letter): void {
-    this.#letters++
+  post(letter: SystemMessage): void {
+    this.#systemMessages++
     this.#ordinary.push(new Sealed(letter))
   }
 
-  /** The next message; a letter that is no longer wanted comes out as `nothing`. */
+  /** Dequeues the next message. Returns `cancelledMessage` for a cancelled system message. */
   take(): unknown {
     const lane = this.#urgent !== undefined && this.#urgent.length > 0 ? this.#urgent : this.#ordinary
     const item = lane.shift()
     if (!(item instanceof Sealed)) return item
-    this.#letters--
+    this.#systemMessages--
     const opened = item.letter.open()
-    return opened === undefined ? nothing : opened.message
+    return opened === undefined ? cancelledMessage : opened.message
   }
 
-  /** Ordinary messages that nobody will read now. */
+  /** Empties the mailbox and passes all but system messages to `unread`. */
   drain(unread: (message: unknown) => void): void {
-    this.#letters = 0
+    this.#systemMessages = 0
     for (const lane of [this.#urgent, this.#ordinary]) {
       for (let left = lane?.length ?? 0; left > 0; left--) {
         const item = lane?.shift()
@@ -79,8 +78,8 @@ export class Mailbox {
     }
   }
 
-  /** Letters keep their place: they must not be lost to a flood of messages. */
-  #oldest(lane: Fifo<unknown>): { readonly dropped: unknown } | undefined {
+  /** Drops the oldest message. System messages are requeued, so that a flood cannot displace them. */
+  #dropOldestMessage(lane: Fifo<unknown>): { readonly dropped: unknown } | undefined {
     for (let count = lane.length; count > 0; count--) {
       const item = lane.shift()
       if (!(item instanceof Sealed)) return { dropped: item }
@@ -90,4 +89,4 @@ export class Mailbox {
   }
 }
 
-export const nothing = Symbol("nothing")
+export const cancelledMessage = Symbol("nothing")

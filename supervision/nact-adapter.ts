@@ -1,39 +1,36 @@
 import type { Ref } from "nact"
 import type { Actor as NactActor, Target } from "nact/lib/actor.js"
 import type { Actor, Context } from "./actor.ts"
-import type { Cell } from "./cell.ts"
-import type { Kernel } from "./kernel.ts"
+import type { ActorCell } from "./cell.ts"
+import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 
 declare module "nact" {
-  /** A reference of ours that also names the system in which nact's functions look for its actor. */
+  /** An `ActorRef` with the system name that nact needs to resolve it. */
   interface Ref<T> extends ActorRef<T> {
     readonly system: { readonly name: string }
   }
 }
 
-/** What arrives at an actor made by nact's `spawn` when it had no message for as long as its `shutdownAfter` says. */
+/** The message that stops a nact actor after it has been idle for `shutdownAfter`. */
 const idle = Symbol("idle")
 
-/**
- * Lets nact's own functions work on our actors: `dispatch`, `query`, `stop` and `spawn` find their target through the system
- * that a reference names, and there they find our actors.
- */
-export class NactDoor {
-  readonly #kernel: Kernel
+/** Makes nact's `dispatch`, `query`, `stop` and `spawn` work on our actors. */
+export class NactAdapter {
+  readonly #kernel: ActorRuntime
 
-  constructor(kernel: Kernel) {
+  constructor(kernel: ActorRuntime) {
     this.#kernel = kernel
     const { tree } = kernel
     const findOwn = tree.find.bind(tree)
-    tree.find = (ref) => (isActorRef(ref) ? (kernel.at(ref) ?? this.#elsewhere(ref)) : findOwn(ref))
+    tree.find = (ref) => (isActorRef(ref) ? (kernel.at(ref) ?? this.#proxyFor(ref)) : findOwn(ref))
   }
 
   ref<M>(to: ActorRef<M>): Ref<M> {
     return { ...to, system: { name: this.#kernel.tree.name } }
   }
 
-  /** nact's `query`: a message, or a function that makes one from the reference to reply to. */
+  /** Implements nact's `query`. `message` may be a function of the reply reference. */
   async query(to: ActorRef<unknown>, message: unknown, timeoutMs: number): Promise<unknown> {
     const make = (replyTo: ActorRef<unknown>) => (typeof message === "function" ? message(this.ref(replyTo)) : message)
     const { guardian } = this.#kernel
@@ -44,11 +41,8 @@ export class NactDoor {
     )
   }
 
-  /**
-   * nact's `spawn` has made an actor below one of ours. Only its function and its properties are used: in its place lives an
-   * actor of ours, so that it is supervised, limited and shown in the tree like any other. `stop` ends it for good.
-   */
-  adopt(parent: Cell, made: NactActor): void {
+  /** Replaces an actor that nact's `spawn` created by a supervised actor with the same function and properties. */
+  adopt(parent: ActorCell, made: NactActor): void {
     made.initializeState = () => {}
     made.setTimeout = () => {}
     const ref = this.#kernel.spawn(parent, {
@@ -99,7 +93,7 @@ export class NactDoor {
     }
   }
 
-  /** Our actors put plain references into messages, mostly to reply to. nact's `dispatch` needs them with a system. */
+  /** Adds the system name to the references in a message, as nact's `dispatch` requires. */
   #withRefs(message: unknown): unknown {
     if (typeof message !== "object" || message === null || !Object.values(message).some(isActorRef)) return message
     return Object.fromEntries(
@@ -107,8 +101,8 @@ export class NactDoor {
     )
   }
 
-  /** For an actor in another thread, for a question that waits for its answer, and for one that is gone. */
-  #elsewhere(to: ActorRef<unknown>): Target {
+  /** Returns a target for a reference without a local actor: another thread, a pending `ask`, or an exited actor. */
+  #proxyFor(to: ActorRef<unknown>): Target {
     return {
       dispatch: (message) => this.#kernel.deliver(to, message, false),
       query: (message, timeoutMs) => this.query(to, message, timeoutMs),

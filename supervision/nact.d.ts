@@ -1,4 +1,4 @@
-// The parts of nact 7.6.2 that this room builds on. It ships no types for these modules; the version is pinned.
+// Types for the internal modules of nact 7.6.2 that we use. nact ships none, so its version is pinned.
 
 declare module "nact/lib/actor.js" {
   interface Parent {
@@ -7,7 +7,7 @@ declare module "nact/lib/actor.js" {
     childSpawned(child: Actor): void
     childStopped(child: Actor): void
   }
-  /** What nact's `dispatch`, `query`, `stop` and `spawn` call. */
+  /** The methods that nact's `dispatch`, `query`, `stop` and `spawn` call. */
   interface Target {
     dispatch(message: unknown): void
     query(message: unknown, timeoutMs: number): Promise<unknown>
@@ -16,7 +16,7 @@ declare module "nact/lib/actor.js" {
   }
   interface System extends Parent {
     readonly name: string
-    /** By a reference. `dispatch` and the others use it. */
+    /** Resolves a reference. */
     find(reference: unknown): Target | undefined
     stop(): void
   }
@@ -26,7 +26,7 @@ declare module "nact/lib/actor.js" {
     readonly path: object
     readonly system: System
     readonly children: Map<string, Actor>
-    /** What `spawn` returns. */
+    /** The return value of `spawn`. */
     reference: object
     stopped: boolean
     childSpawned(child: Actor): void
@@ -39,7 +39,7 @@ declare module "nact/lib/actor.js" {
     processNext(): void
     handleFault(message: unknown, sender: unknown, error: unknown): void
     stop(): void
-    // As given to `spawn`.
+    // The arguments of `spawn`.
     readonly f: (state: unknown, message: unknown, context: object) => unknown
     readonly initialState: unknown
     readonly initialStateFunc: ((context: object) => unknown) | undefined

@@ -1,4 +1,4 @@
-import type { Cell } from "./cell.ts"
+import type { ActorCell } from "./cell.ts"
 import type { Cancel } from "./environment.ts"
 
 interface Timer {
@@ -6,19 +6,19 @@ interface Timer {
   readonly periodMs: number | undefined
   dueMs: number
   cancel: Cancel
-  /** In the mailbox, not yet read. */
+  /** True while the timer's message is in the mailbox. */
   queued: boolean
 }
 
 /**
- * Timers as messages to oneself. A message in the mailbox whose timer was set again or cancelled meanwhile is thrown
- * away when its turn comes, so no actor needs to check for stale ones.
+ * Timers that send a message to their own actor. A queued message is discarded if its timer was reset or cancelled, so
+ * actors never see stale timers.
  */
 export class NamedTimers {
-  readonly #cell: Cell
+  readonly #cell: ActorCell
   readonly #timers = new Map<string, Timer>()
 
-  constructor(cell: Cell) {
+  constructor(cell: ActorCell) {
     this.#cell = cell
   }
 
@@ -26,7 +26,10 @@ export class NamedTimers {
     this.#start(name, delayMs, undefined, message)
   }
 
-  /** Without drift. A tick that finds the one before still unread is left out. */
+  /**
+   * Starts a periodic timer without drift. A tick is skipped while the previous one is still queued.
+   * @throws {RangeError} if the period is not positive.
+   */
   every(name: string, periodMs: number, message: unknown): void {
     if (!(periodMs > 0)) throw new RangeError(`timer ${name}: a period must be above 0 ms, not ${periodMs}`)
     this.#start(name, periodMs, periodMs, message)

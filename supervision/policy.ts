@@ -1,53 +1,53 @@
 import type { Exit, Restart, SupervisionPolicy } from "./actor.ts"
 import type { Random } from "./environment.ts"
 
-/**
- * What holds unless an actor says otherwise. The first restart comes at once for a human; a child that keeps failing is
- * tried for the better part of a minute, then its parent is in doubt too.
- */
+/** The default supervision policy. After ten restarts within a minute, the next failure escalates to the parent. */
 export const defaultPolicy: SupervisionPolicy = {
   strategy: "one_for_one",
   intensity: { restarts: 10, withinMs: 60_000 },
   backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
 }
 
-/** What a supervisor knows of a child. */
-export interface Supervised {
+/** The state of a child that restart decisions depend on. */
+export interface SupervisedChild {
   readonly restart: Restart
-  /** Restarts in a row, each before the child had been quiet for long enough. */
+  /** Consecutive restarts without a stable period between them. */
   readonly failures: number
-  /** Monotonic. Undefined: its `start` has not succeeded yet. */
+  /** The monotonic time at which `start` succeeded. Undefined until then. */
   readonly readySinceMs: number | undefined
 }
 
 export interface Supervisor {
   readonly policy: SupervisionPolicy
-  /** In order of start. The runtime's own table, read here and never written: a copy per crash would cost too much. */
-  readonly children: ReadonlyMap<string, Supervised>
-  /** Monotonic times of the restarts that still count. */
+  /** The children in start order. The runtime shares this map, because a copy for each crash would be too slow. */
+  readonly children: ReadonlyMap<string, SupervisedChild>
+  /** The monotonic times of the restarts within the intensity window. */
   readonly recentMs: readonly number[]
 }
 
-export type Effect =
-  /** One after the other, each awaited. */
+export type SupervisorEffect =
+  /** Stops the children one after another. */
   | { readonly kind: "stop"; readonly ids: readonly string[] }
   | { readonly kind: "forget"; readonly ids: readonly string[] }
-  /** After what was to be stopped has stopped, and the delay: in this order, each waiting for the one before. */
+  /** Starts the children in order, after all stops and the delay. */
   | { readonly kind: "start"; readonly ids: readonly string[]; readonly afterMs: number; readonly failures: number }
   /** The supervisor itself crashes; its own supervisor decides. */
   | { readonly kind: "give-up"; readonly error: string }
 
-/** Pure: reads no clock, starts nothing. `failures` of the start effect belongs to `id`: the caller remembers it. */
+/**
+ * Decides how a supervisor reacts to the exit of child `id`. Pure. The caller stores the `failures` of the start effect
+ * for that child.
+ */
 export function onExit(
   supervisor: Supervisor,
   id: string,
   exit: Pick<Exit, "reason" | "error">,
   nowMs: number,
   random: Pick<Random, "u32">,
-): [Supervisor, Effect[]] {
+): [Supervisor, SupervisorEffect[]] {
   const child = supervisor.children.get(id)
   if (child === undefined) return [supervisor, []]
-  if (!restarts(child.restart, exit)) return [supervisor, [{ kind: "forget", ids: [id] }]]
+  if (!shouldRestart(child.restart, exit)) return [supervisor, [{ kind: "forget", ids: [id] }]]
 
   const { policy } = supervisor
   const { intensity } = policy
@@ -57,13 +57,13 @@ export function onExit(
     return [{ ...supervisor, recentMs: still }, [{ kind: "give-up", error }]]
   }
   const counted = Number.isFinite(intensity.restarts) ? [...still, nowMs] : []
-  const failures = wasQuiet(child, policy, nowMs) ? 0 : child.failures
+  const failures = wasStable(child, policy, nowMs) ? 0 : child.failures
 
   const affected = affectedBy(supervisor, id)
   const siblings = affected.filter((other) => other !== id)
   const leaving = siblings.filter((other) => supervisor.children.get(other)?.restart === "temporary")
   const starting = leaving.length === 0 ? affected : affected.filter((other) => !leaving.includes(other))
-  const effects: Effect[] = []
+  const effects: SupervisorEffect[] = []
   if (siblings.length > 0) effects.push({ kind: "stop", ids: siblings.toReversed() })
   if (leaving.length > 0) effects.push({ kind: "forget", ids: leaving })
   effects.push({
@@ -75,7 +75,7 @@ export function onExit(
   return [{ ...supervisor, recentMs: counted }, effects]
 }
 
-function restarts(restart: Restart, exit: Pick<Exit, "reason">): boolean {
+function shouldRestart(restart: Restart, exit: Pick<Exit, "reason">): boolean {
   switch (restart) {
     case "permanent":
       return true
@@ -99,8 +99,8 @@ function affectedBy(supervisor: Supervisor, id: string): readonly string[] {
   }
 }
 
-/** It ran for so long that its last restart no longer counts, nor does the longest delay. */
-function wasQuiet(child: Supervised, policy: SupervisionPolicy, nowMs: number): boolean {
+/** Returns true if the child ran long enough for its backoff to be reset. */
+function wasStable(child: SupervisedChild, policy: SupervisionPolicy, nowMs: number): boolean {
   const quietMs = Math.max(policy.intensity.withinMs, policy.backoff.maxMs)
   return child.readySinceMs !== undefined && nowMs - child.readySinceMs >= quietMs
 }

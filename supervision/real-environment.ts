@@ -3,16 +3,16 @@ import { connectTcp, listenTcp } from "./real-tcp.ts"
 import { openUdp } from "./real-udp.ts"
 import type { Cancel, DatagramPort, Network, NetworkError, PacketPort, Random, Environment } from "./environment.ts"
 
-/** Parts of the environment that a thread brings itself, such as packet sockets and the timers that go with them. */
+/** Overrides for parts of the environment, such as the packet sockets and timers of a packet thread. */
 export type EnvironmentParts = Partial<Omit<Environment, "network">> & { readonly network?: Partial<Network> }
 
-/** This machine: its clock, its random numbers, its network by Node. */
+/** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
 export function realEnvironment(parts: EnvironmentParts = {}): Environment {
   return {
     clock: parts.clock ?? { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     timers: parts.timers ?? { after },
     immediate: parts.immediate ?? soon,
-    random: parts.random ?? cryptographic(),
+    random: parts.random ?? createSecureRandom(),
     network: { openUdp, listenTcp, connectTcp, ...parts.network },
     packets: parts.packets ?? noPackets,
     datagrams: parts.datagrams ?? noDatagrams,
@@ -23,13 +23,13 @@ export function realEnvironment(parts: EnvironmentParts = {}): Environment {
   }
 }
 
-/** The longest delay that Node's timers take; a longer one would fire at once. */
-const longestMs = 2 ** 31 - 1
+/** The maximum delay of Node's timers. A longer one would fire immediately. */
+const maxTimerMs = 2 ** 31 - 1
 
 function after(delayMs: number, run: () => void): Cancel {
   let handle: NodeJS.Timeout
   const arm = (leftMs: number) => {
-    const stepMs = Math.min(leftMs, longestMs)
+    const stepMs = Math.min(leftMs, maxTimerMs)
     handle = setTimeout(() => (leftMs > stepMs ? arm(leftMs - stepMs) : run()), stepMs)
   }
   arm(delayMs)
@@ -41,8 +41,8 @@ function soon(run: () => void): Cancel {
   return () => clearImmediate(handle)
 }
 
-/** Drawn from the system in blocks: one call each would cost as much as the actor that asks. */
-function cryptographic(): Random {
+/** Returns secure random numbers. They are fetched in blocks, because each call to the system is slow. */
+function createSecureRandom(): Random {
   const block = new Uint32Array(256)
   let left = 0
   return {
@@ -57,14 +57,14 @@ function cryptographic(): Random {
   }
 }
 
-const lacking = (what: string): { readonly ok: false; readonly error: NetworkError } => ({
+const unsupported = (what: string): { readonly ok: false; readonly error: NetworkError } => ({
   ok: false,
-  error: { code: "ENOSYS", message: `this thread was given no ${what}` },
+  error: { code: "ENOSYS", message: `this thread has no ${what}` },
 })
-const unavailable = lacking("packet sockets")
+const unavailable = unsupported("packet sockets")
 const noPackets: PacketPort = {
   interfaces: () => unavailable,
   watchInterfaces: () => unavailable,
   open: () => unavailable,
 }
-const noDatagrams: DatagramPort = { open: () => lacking("datagram sockets") }
+const noDatagrams: DatagramPort = { open: () => unsupported("datagram sockets") }

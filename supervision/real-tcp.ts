@@ -1,6 +1,6 @@
 import net from "node:net"
 import { networkInterfaces } from "node:os"
-import { endpoint, failure, invalid } from "./real-udp.ts"
+import { toEndpoint, toNetworkError, validateEndpoint } from "./real-udp.ts"
 import type {
   Endpoint,
   ListenHandlers,
@@ -8,48 +8,48 @@ import type {
   NetworkError,
   TcpConnection,
   TcpHandlers,
-  TcpListenAt,
+  TcpListenOptions,
   TcpListener,
   TcpTarget,
 } from "./environment.ts"
 
-/** A socket that has every option its target asks for, the source address too, and has sent nothing yet. */
+/** An unconnected socket with all options and the source address applied. */
 export interface PreparedTcp {
   readonly socket: net.Socket
-  /** Where to connect to; absent: the address of the target. */
+  /** The address to connect to. Default: the target's address. */
   readonly host?: string
-  /** After silence: what the system knows about it, in words. */
+  /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain?: () => string | undefined
 }
 export type PrepareTcp = (
   to: TcpTarget,
 ) => { readonly ok: true; readonly value: PreparedTcp } | { readonly ok: false; readonly error: NetworkError }
 
-/** `connectTcp` over sockets of one who knows more options than Node. */
+/** Creates a `connectTcp` that uses sockets from `prepare`, which can set options that Node lacks. */
 export const connectTcpOver =
   (prepare: PrepareTcp): Network["connectTcp"] =>
   (to, on) => {
-    const wrong = invalid(to.unnumbered === true ? { address: "::", port: to.port } : to)
-    const prepared = wrong === undefined ? prepare(to) : ({ ok: false, error: wrong } as const)
+    const validationError = validateEndpoint(to.unnumbered === true ? { address: "::", port: to.port } : to)
+    const prepared = validationError === undefined ? prepare(to) : ({ ok: false, error: validationError } as const)
     if (!prepared.ok) return attempt({ socket: new net.Socket() }, to, on, () => fail(prepared.error))
     const { socket, host = to.address } = prepared.value
-    // Who was found on the link, for one who only named it; the zone is not part of an address.
+    // For an unnumbered target, `host` is the discovered router. Strip its zone.
     const remote = { address: host.split("%")[0] ?? host, port: to.port }
     return attempt(prepared.value, to, on, () => socket.connect({ host, port: to.port }), remote)
   }
 
-/** By Node alone: a source address, and no other option. What it cannot do it refuses, rather than go without. */
+/** Connects with Node's own sockets. Any option except the source address fails with ENOTSUP. */
 export const connectTcp: Network["connectTcp"] = (to, on) => {
   const socket = new net.Socket({ allowHalfOpen: true })
   const source = to.sourceAddress === undefined ? {} : { localAddress: to.sourceAddress }
   return attempt({ socket }, to, on, () => {
-    const wrong = invalid(to) ?? beyondNode(to)
-    if (wrong !== undefined) fail(wrong)
+    const validationError = validateEndpoint(to) ?? rejectUnsupportedOptions(to)
+    if (validationError !== undefined) fail(validationError)
     socket.connect({ host: to.address, port: to.port, autoSelectFamily: false, ...source })
   })
 }
 
-function beyondNode({
+function rejectUnsupportedOptions({
   md5Password,
   authentication,
   device,
@@ -62,7 +62,7 @@ function beyondNode({
   return { code: "ENOTSUP", message: "options of TCP sockets cannot be set here" }
 }
 
-const beyondNodeListening = ({ onlyIpv6, device, ttl }: TcpListenAt): NetworkError | undefined =>
+const rejectUnsupportedListenOptions = ({ onlyIpv6, device, ttl }: TcpListenOptions): NetworkError | undefined =>
   onlyIpv6 === undefined && device === undefined && ttl === undefined
     ? undefined
     : { code: "ENOTSUP", message: "options of TCP sockets cannot be set here" }
@@ -81,14 +81,14 @@ function attempt(
   socket.setNoDelay(true)
   const connection = connectionOf(socket, remote)
   const timeout = setTimeout(() => {
-    const why = explain?.()
+    const cause = explain?.()
     const silence = `no answer from ${to.address} port ${to.port} within ${to.timeoutMs} ms`
-    const error = new Error(why === undefined ? silence : `${silence}: ${why}`)
+    const error = new Error(cause === undefined ? silence : `${silence}: ${cause}`)
     socket.destroy(Object.assign(error, { code: "ETIMEDOUT" }))
   }, to.timeoutMs)
   socket.once("connect", () => clearTimeout(timeout))
   socket.once("close", () => clearTimeout(timeout))
-  follow(socket, on)
+  forwardEvents(socket, on)
   socket.once("connect", () => on.opened())
   try {
     connect()
@@ -98,7 +98,7 @@ function attempt(
   return connection
 }
 
-/** A server that listens already, with the options that Node has not. */
+/** A listening server with socket options that Node lacks. */
 export interface PreparedListener {
   readonly server: net.Server
   readonly port: number
@@ -106,22 +106,22 @@ export interface PreparedListener {
   readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<PreparedListener["setKey"]>
 }
 type PrepareListener = (
-  at: TcpListenAt,
+  at: TcpListenOptions,
 ) => Promise<
   { readonly ok: true; readonly value: PreparedListener } | { readonly ok: false; readonly error: NetworkError }
 >
 
-/** `listenTcp` over servers of one who knows more options than Node. */
+/** Creates a `listenTcp` that uses servers from `prepare`, which can set options that Node lacks. */
 export const listenTcpOver =
   (prepare: PrepareListener): Network["listenTcp"] =>
   async (at, on) => {
-    const wrong = invalid(at)
-    if (wrong !== undefined) return { ok: false, error: wrong }
+    const validationError = validateEndpoint(at)
+    if (validationError !== undefined) return { ok: false, error: validationError }
     const prepared = await prepare(at)
     if (!prepared.ok) return prepared
     const { server, port, setKey, setMinimumTtl } = prepared.value
-    server.on("connection", (socket) => accepted(socket, on, (least) => setMinimumTtl(socket, least)))
-    server.on("error", (error) => on.error(failure(error)))
+    server.on("connection", (socket) => accepted(socket, on, (minimumTtl) => setMinimumTtl(socket, minimumTtl)))
+    server.on("error", (error) => on.error(toNetworkError(error)))
     return {
       ok: true,
       value: { local: { address: at.address, port }, setKey, close: () => void server.close() },
@@ -133,18 +133,18 @@ function accepted(
   on: ListenHandlers,
   setMinimumTtl?: NonNullable<TcpConnection["setMinimumTtl"]>,
 ): void {
-  const remote = endpoint(socket.remoteAddress?.split("%")[0], socket.remotePort)
-  // Gone before we looked.
+  const remote = toEndpoint(socket.remoteAddress?.split("%")[0], socket.remotePort)
+  // The peer has already disconnected.
   if (remote === undefined) return void socket.destroy()
   const connection = connectionOf(socket, remote)
-  // So that it is known when the socket has closed.
+  // Cache the local address while the socket is open.
   void connection.local
   const handlers = on.connection(setMinimumTtl === undefined ? connection : withMinimumTtl(connection, setMinimumTtl))
-  follow(socket, handlers)
+  forwardEvents(socket, handlers)
   handlers.opened()
 }
 
-/** Its own members are looked up each time they are asked for. */
+/** Extends the connection through its prototype, so that its getters stay live. */
 const withMinimumTtl = (
   connection: TcpConnection,
   setMinimumTtl: NonNullable<TcpConnection["setMinimumTtl"]>,
@@ -152,13 +152,13 @@ const withMinimumTtl = (
 
 export const listenTcp: Network["listenTcp"] = (at, on) =>
   new Promise((resolve) => {
-    const wrong = invalid(at) ?? beyondNodeListening(at)
-    if (wrong !== undefined) return resolve({ ok: false, error: wrong })
+    const validationError = validateEndpoint(at) ?? rejectUnsupportedListenOptions(at)
+    if (validationError !== undefined) return resolve({ ok: false, error: validationError })
     const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (socket) => accepted(socket, on))
     let open = false
     server.on("error", (error) => {
-      if (open) on.error(failure(error))
-      else resolve({ ok: false, error: failure(error) })
+      if (open) on.error(toNetworkError(error))
+      else resolve({ ok: false, error: toNetworkError(error) })
     })
     const listening = () => {
       open = true
@@ -172,7 +172,7 @@ export const listenTcp: Network["listenTcp"] = (at, on) =>
     try {
       server.listen({ port: at.port, host: at.address }, listening)
     } catch (error) {
-      resolve({ ok: false, error: failure(error) })
+      resolve({ ok: false, error: toNetworkError(error) })
     }
   })
 
@@ -180,16 +180,16 @@ function connectionOf(socket: net.Socket, remote: Endpoint): TcpConnection {
   let local: Endpoint | undefined
   let zone: string | undefined
   return {
-    // Node forgets it when the socket closes; the report of a closed session still wants it.
+    // Cached, because Node clears it on close and the status of a closed session includes it.
     get local() {
       if (local !== undefined) return local
-      // A link-local one comes with its zone, which is not part of an address.
+      // Strip the zone from a link-local address.
       const [address, device] = socket.localAddress?.split("%") ?? []
       zone = device
-      return (local = endpoint(address, socket.localPort))
+      return (local = toEndpoint(address, socket.localPort))
     },
     get interfaceAddresses() {
-      return local === undefined ? [] : neighboursOf(local.address, zone)
+      return local === undefined ? [] : findInterfaceAddresses(local.address, zone)
     },
     remote,
     send: (bytes) => !socket.writableEnded && !socket.destroyed && socket.write(bytes),
@@ -201,10 +201,10 @@ function connectionOf(socket: net.Socket, remote: Endpoint): TcpConnection {
 }
 
 /**
- * The addresses of the interface that has this one, itself included. VLANs on one card have the same link-local address:
- * there its zone tells which of them is meant.
+ * Returns all addresses of the interface that has `address`. `zone` selects among VLANs with the same link-local
+ * address.
  */
-export function neighboursOf(
+export function findInterfaceAddresses(
   address: string,
   zone?: string,
   interfaces: Readonly<NodeJS.Dict<readonly { readonly address: string }[]>> = networkInterfaces(),
@@ -215,8 +215,8 @@ export function neighboursOf(
   return (found.find(({ name }) => name === zone) ?? found[0])?.addresses ?? []
 }
 
-/** `close` comes once from a socket, whatever happened before it. */
-function follow(socket: net.Socket, on: TcpHandlers): void {
+/** Forwards socket events to the handlers. Node emits `close` exactly once. */
+function forwardEvents(socket: net.Socket, on: TcpHandlers): void {
   let error: NetworkError | undefined
   socket.on("data", (bytes) => on.data(bytes))
   socket.on("drain", () => on.drained?.())
@@ -225,7 +225,7 @@ function follow(socket: net.Socket, on: TcpHandlers): void {
     else on.ended()
   })
   socket.on("error", (reason) => {
-    error = failure(reason)
+    error = toNetworkError(reason)
   })
   socket.once("close", () => on.closed(error))
 }

@@ -2,11 +2,11 @@ import dgram from "node:dgram"
 import { isIPv4, isIPv6 } from "node:net"
 import type { Endpoint, Network, NetworkError, UdpPort } from "./environment.ts"
 
-/** One socket. Bound to `::` it takes IPv4 too; such peers appear under their IPv4 address. */
+/** Opens a UDP socket. On `::` it also receives IPv4 and reports those peers with their IPv4 address. */
 export const openUdp: Network["openUdp"] = (at, on) =>
   new Promise((resolve) => {
-    const wrong = invalid(at)
-    if (wrong !== undefined) return resolve({ ok: false, error: wrong })
+    const validationError = validateEndpoint(at)
+    if (validationError !== undefined) return resolve({ ok: false, error: validationError })
     const version = isIPv6(at.address) ? 6 : 4
     const socket = dgram.createSocket({ type: version === 6 ? "udp6" : "udp4", lookup: literal })
     let open = false
@@ -18,12 +18,12 @@ export const openUdp: Network["openUdp"] = (at, on) =>
     }
     socket.on("error", (error: NodeJS.ErrnoException) => {
       if (closed) return
-      if (open) return on.error(failure(error))
+      if (open) return on.error(toNetworkError(error))
       close()
-      resolve({ ok: false, error: failure(error) })
+      resolve({ ok: false, error: toNetworkError(error) })
     })
     socket.on("message", (bytes, from) => {
-      if (!closed) on.datagram(bytes, { address: unmapped(from.address), port: from.port })
+      if (!closed) on.datagram(bytes, { address: unmapIpv4(from.address), port: from.port })
     })
     const listening = () => {
       open = true
@@ -32,16 +32,16 @@ export const openUdp: Network["openUdp"] = (at, on) =>
         local: { address: local.address, port: local.port },
         send(bytes, to) {
           if (closed) return
-          const wrong = invalid(to)
-          if (wrong !== undefined) return queueMicrotask(() => on.error(wrong))
+          const validationError = validateEndpoint(to)
+          if (validationError !== undefined) return queueMicrotask(() => on.error(validationError))
           const address = version === 6 && isIPv4(to.address) ? `::ffff:${to.address}` : to.address
           try {
-            // The socket may keep the bytes for a while; the caller may use its buffer again at once.
+            // Copy the bytes, because the send is asynchronous and the caller may reuse its buffer.
             socket.send(Buffer.from(bytes), to.port, address, (error) => {
-              if (error !== null && !closed) on.error(failure(error))
+              if (error !== null && !closed) on.error(toNetworkError(error))
             })
           } catch (error) {
-            queueMicrotask(() => on.error(failure(error)))
+            queueMicrotask(() => on.error(toNetworkError(error)))
           }
         },
         close,
@@ -52,11 +52,11 @@ export const openUdp: Network["openUdp"] = (at, on) =>
       socket.bind({ port: at.port, address: at.address }, listening)
     } catch (error) {
       close()
-      resolve({ ok: false, error: failure(error) })
+      resolve({ ok: false, error: toNetworkError(error) })
     }
   })
 
-/** Only addresses, never names: nothing to wait for, so datagrams keep their order. */
+/** A synchronous `lookup` that accepts only IP addresses, so that datagrams stay in order. */
 function literal(
   address: string,
   _options: unknown,
@@ -67,23 +67,23 @@ function literal(
   found(Object.assign(new Error(`${address} is not an IP address`), { code: "EINVAL" }), "", 0)
 }
 
-/** Node takes some ports modulo 65536 and looks names up; here both are mistakes. */
-export function invalid({ address, port }: Endpoint): NetworkError | undefined {
+/** Returns an error for an invalid address or port. Node would resolve names and wrap some ports. */
+export function validateEndpoint({ address, port }: Endpoint): NetworkError | undefined {
   if (!isIPv4(address) && !isIPv6(address)) return { code: "EINVAL", message: `${address} is not an IP address` }
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return undefined
   return { code: "EINVAL", message: `${port} is not a port` }
 }
 
-export function unmapped(address: string): string {
+export function unmapIpv4(address: string): string {
   return address.startsWith("::ffff:") && isIPv4(address.slice(7)) ? address.slice(7) : address
 }
 
-export function failure(error: unknown): NetworkError {
+export function toNetworkError(error: unknown): NetworkError {
   if (!(error instanceof Error)) return { code: "EIO", message: String(error) }
   const { code } = error as NodeJS.ErrnoException
   return { code: code ?? "EIO", message: error.message }
 }
 
-export function endpoint(address: string | undefined, port: number | undefined): Endpoint | undefined {
-  return address === undefined || port === undefined ? undefined : { address: unmapped(address), port }
+export function toEndpoint(address: string | undefined, port: number | undefined): Endpoint | undefined {
+  return address === undefined || port === undefined ? undefined : { address: unmapIpv4(address), port }
 }

@@ -9,7 +9,7 @@ export interface ActorRef<in M> {
   readonly thread: string
   /** Full path in the tree, across threads: `/speaker/layer2/eth0`. */
   readonly path: string
-  /** The incarnation. 0 means whoever lives at the path now: such a reference survives restarts. */
+  /** The incarnation. 0 refers to the current actor at the path, so that the reference survives restarts. */
   readonly uid: number
   readonly [accepts]?: (message: M) => void
 }

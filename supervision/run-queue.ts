@@ -5,20 +5,17 @@ export interface Runnable {
   run(): void
 }
 
-/** Longest time the actors of a thread keep the event loop: timers and sockets are at most this late, plus a few messages. */
+/** The time for which actors may run before they yield to timers and sockets. */
 const sliceMs = 2
-/** Messages between two looks at the clock, while they are quick. */
+/** The number of messages between two clock reads while handlers are fast. */
 const checkEvery = 4
 const slowMs = 0.1
 
-/**
- * One queue for all actors of a thread. It is drained in slices, so that a flood of messages does not make timers and
- * sockets wait, and one turn of the event loop serves many messages.
- */
+/** Schedules all actors of a thread in time slices, so that a flood of messages does not delay timers and sockets. */
 export class RunQueue {
   readonly #environment: Environment
   readonly #ready = new Fifo<Runnable>()
-  /** Starts, exits, stops: ahead of the actors' messages, or a stop under load would wait its turn at every actor. */
+  /** Starts, exits and stops. They run before messages, so that a shutdown is fast under load. */
   readonly #lifecycle = new Fifo<Runnable>()
   #afterSlice: (() => void)[] = []
   #armed = false
@@ -51,15 +48,15 @@ export class RunQueue {
     this.#arm()
   }
 
-  /** Once, when the present slice is over: the moment to send a batch. */
+  /** Calls `run` once at the end of the current time slice, for example to send a batch. */
   afterSlice(run: () => void): void {
     this.#afterSlice.push(run)
     this.#arm()
   }
 
   /**
-   * Whether there is time for one more message. To ask the clock costs more than most messages do, so it is asked every
-   * few of them, and each time as soon as they turn out to be slow.
+   * Returns true if the slice has time for another message. Reading the clock costs more than most messages, so it is
+   * read only every few messages unless they are slow.
    */
   mayContinue(): boolean {
     if (this.#environment.interleave === true || this.#sliceOver) return false

@@ -1,9 +1,9 @@
 import type { Ref } from "nact"
 import type { ChildSpec, Exit, Log } from "./actor.ts"
-import type { Asked } from "./context.ts"
+import type { AskResult } from "./context.ts"
 import type { SystemCounters, TreeNode } from "./introspection.ts"
 import type { DeadLetterReason } from "./counters.ts"
-import { type DeadLetter, Kernel } from "./kernel.ts"
+import { type DeadLetter, ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Cancel, Environment } from "./environment.ts"
 
@@ -11,40 +11,45 @@ export type { DeadLetterReason } from "./counters.ts"
 export type { DeadLetter } from "./kernel.ts"
 
 export interface SystemOptions {
-  /** For people: it appears in logs, not in paths. */
+  /** A descriptive name. It is not part of actor paths. */
   readonly name: string
   readonly environment: Environment
   readonly log: Log
-  /** Told each message that could not be delivered; must not throw. */
+  /** Called for each undeliverable message. Must not throw. */
   readonly deadLetter?: (letter: DeadLetter) => void
-  /** Told each crash of an actor of this thread, or of a thread below it; must not throw. */
+  /** Called when an actor of this thread or a child thread crashes. Must not throw. */
   readonly crashed?: (path: string, error: string) => void
-  /** Name of the thread in references and snapshots; `main` unless given. */
+  /** The thread's name in references and snapshots. Default: `main`. */
   readonly thread?: string
 }
 
+/** A running actor system, as seen by code outside of actors. */
 export interface System {
-  /** A top-level actor: its path is `/<id>`. Throws when the id is taken. */
+  /**
+   * Starts a top-level actor at `/<id>`.
+   * @throws if the ID is in use.
+   */
   spawn<C, S, M>(child: ChildSpec<C, S, M>): ActorRef<M>
   send<M>(to: ActorRef<M>, message: M): void
-  ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<Asked<R>>
-  /** The whole tree, across threads. A thread that does not answer appears as `unreachable`. */
+  ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
+  /** Returns the actor tree of all threads. An unresponsive thread appears as `unreachable`. */
   snapshot(): Promise<TreeNode>
-  /** The same reference for nact's own functions: `dispatch`, `query`, `stop`, and `spawn` for a child below that actor. */
+  /** Converts a reference for nact's `dispatch`, `query`, `stop` and `spawn`. */
   nactRef<M>(to: ActorRef<M>): Ref<M>
-  /** As if that actor had crashed with this reason. False when nobody lives there. */
+  /** Crashes the actor at `path`. Resolves to false if there is none. */
   kill(path: string, reason?: string): Promise<boolean>
   counters(): SystemCounters
   deadLetters(): Readonly<Partial<Record<DeadLetterReason, number>>>
-  /** Children first, in reverse order; resolves when nothing is left: no actor, no timer, no thread. */
+  /** Stops all actors in reverse start order. Resolves when no actor, timer or thread is left. */
   stop(): Promise<void>
-  /** `normal` after `stop`; `crash` when a top-level actor needed too many restarts: the process should end. */
+  /** Resolves with `normal` after `stop`, or with `crash` if a top-level actor exceeded its restart limit. */
   readonly exited: Promise<Exit>
 }
 
+/** Starts an empty actor system in the current thread. */
 export function startSystem(options: SystemOptions): System {
   const { environment, log, deadLetter, crashed, thread = "main" } = options
-  const kernel = new Kernel({ thread, environment, log, deadLetter, crashed, base: "", uidBase: 0 })
+  const kernel = new ActorRuntime({ thread, environment, log, deadLetter, crashed, base: "", uidBase: 0 })
   const asks = new Set<Cancel>()
   const exited = new Promise<Exit>((resolve) => kernel.onEnd(resolve))
   void exited.then(() => {
@@ -67,7 +72,7 @@ export function startSystem(options: SystemOptions): System {
   }
 }
 
-/** The address of whoever lives at that path, now and after restarts. */
+/** Returns a reference to the actor at `path` that survives restarts. */
 export function refTo<M>(path: string): ActorRef<M> {
   return { thread: "main", path, uid: 0 }
 }

@@ -1,14 +1,15 @@
 import { Worker } from "node:worker_threads"
 import type { Exit, Restart, ThreadSpec } from "./actor.ts"
-import { Cell, isPromise, type Spec } from "./cell.ts"
-import { describe } from "./describe.ts"
+import { ActorCell, isPromise, type ResolvedChildSpec } from "./cell.ts"
+import { describeThrown } from "./describe.ts"
 import type { TreeNode } from "./introspection.ts"
-import type { Kernel } from "./kernel.ts"
+import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import { type Control, ThreadPort, type Wire } from "./thread-port.ts"
+import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
 import type { Cancel } from "./environment.ts"
 
-export interface ThreadBirth {
+/** The `workerData` of a thread. */
+export interface ThreadStartData {
   readonly thread: string
   readonly path: string
   readonly uid: number
@@ -20,19 +21,19 @@ export interface ThreadBirth {
 export interface ModuleThread {
   readonly id: string
   readonly url: string
-  /** Or a promise of it. */
+  /** The actor's configuration, or a promise of it. */
   readonly config: unknown
   readonly restart: Restart
   readonly shutdownMs: number
   readonly liveness: NonNullable<ThreadSpec<never>["liveness"]>
-  readonly started: Spec["started"]
+  readonly started: ResolvedChildSpec["started"]
 }
 
 /** A thread that does not answer for four to six seconds is replaced. */
 export const defaultLiveness = { everyMs: 2_000, silentMs: 6_000 }
-/** From the worker's creation until its module has called `serveThread`. */
+/** The timeout for a new worker to call `serveThread`. */
 const loadMs = 30_000
-/** After `terminate`: a thread inside a system call takes a moment to notice. */
+/** The timeout for `terminate`. A worker in a system call does not exit immediately. */
 const terminateMs = 5_000
 const snapshotMs = 1_000
 /** A worker that hangs in a system call cannot be terminated, and keeps some 12 MiB. With this many, the next one waits. */
@@ -40,8 +41,8 @@ const maxHungWorkers = 2
 /** By module URL, the exits of workers that were given up. */
 const hungWorkers = new Map<string, Set<Promise<void>>>()
 
-/** The spec of an actor whose incarnations are workers. */
-export function threadSpec(thread: ModuleThread): Spec {
+/** Creates the child spec of an actor that runs in a worker thread. */
+export function threadSpec(thread: ModuleThread): ResolvedChildSpec {
   const { id, config, restart, shutdownMs, started } = thread
   return {
     id,
@@ -59,11 +60,11 @@ export function threadSpec(thread: ModuleThread): Spec {
   }
 }
 
-/** Stands in this thread for an actor that runs in a worker: what comes here goes there. */
-class ThreadCell extends Cell {
+/** A proxy in the parent thread that forwards messages to the worker. */
+class ThreadCell extends ActorCell {
   readonly #host: ThreadHost
 
-  constructor(kernel: Kernel, parent: Cell, spec: Spec, host: ThreadHost) {
+  constructor(kernel: ActorRuntime, parent: ActorCell, spec: ResolvedChildSpec, host: ThreadHost) {
     super(kernel, parent, spec, `${parent.location}/${spec.id}`)
     this.#host = host
   }
@@ -104,26 +105,26 @@ class ThreadCell extends Cell {
 /** One worker, from its creation to its exit. */
 class ThreadHost {
   link: ThreadPort | undefined
-  readonly #kernel: Kernel
+  readonly #kernel: ActorRuntime
   readonly #thread: ModuleThread
   #worker: Worker | undefined
-  /** While the configuration is waited for, and there is no worker yet. */
-  #giveUp: ((reason: Error) => void) | undefined
+  /** Cancels a start that has not created its worker yet. */
+  #cancelStart: ((reason: Error) => void) | undefined
   #cell: ThreadCell | undefined
   #ready: ((outcome: Exit | undefined) => void) | undefined
-  #gone: (() => void) | undefined
+  #onStopped: (() => void) | undefined
   #exit: Exit | undefined
-  /** Its module has called `serveThread`. */
+  /** True once the worker has called `serveThread`. */
   #loaded = false
-  /** Why it was or will be terminated, or what it died of. */
+  /** The reason for the worker's termination or crash. */
   #reason: string | undefined
   #ended: Exit | undefined
   #silentMs = 0
   #silentLimitMs = loadMs
-  #beat: Cancel | undefined
-  #lastResort: Cancel | undefined
+  #cancelTimer: Cancel | undefined
+  #cancelTerminateTimeout: Cancel | undefined
 
-  constructor(kernel: Kernel, thread: ModuleThread) {
+  constructor(kernel: ActorRuntime, thread: ModuleThread) {
     this.#kernel = kernel
     this.#thread = thread
   }
@@ -131,85 +132,87 @@ class ThreadHost {
   async start(cell: ThreadCell): Promise<void> {
     this.#cell = cell
     const { id, url, shutdownMs } = this.#thread
-    const config = isPromise(this.#thread.config) ? await this.#arrived(this.#thread.config) : this.#thread.config
+    const config = isPromise(this.#thread.config)
+      ? await this.#awaitUnlessCancelled(this.#thread.config)
+      : this.#thread.config
     const hung = hungWorkers.get(url)
     if (hung !== undefined && hung.size >= maxHungWorkers) {
       this.#kernel.log.error("the thread is not restarted until one of its hung workers exits", {
         thread: id,
         hung: hung.size,
       })
-      await this.#arrived(Promise.race(hung))
+      await this.#awaitUnlessCancelled(Promise.race(hung))
     }
-    // Of all numbers that fit, so that no two threads and no two lives of one count from the same.
+    // A random range makes it unlikely that two workers use the same uids.
     const uidBase = (1 + (this.#kernel.environment.random.u32() >>> 12)) * 2 ** 32
-    const birth: ThreadBirth = { thread: id, path: cell.location, uid: cell.uid, uidBase, shutdownMs, config }
+    const startData: ThreadStartData = { thread: id, path: cell.location, uid: cell.uid, uidBase, shutdownMs, config }
     // `io/` opens descriptors without `fs` and tracks them itself. Node would warn when `fs` closes one.
-    const worker = new Worker(new URL(url), { name: id, workerData: birth, trackUnmanagedFds: false })
+    const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
     const link = new ThreadPort({
       kernel: this.#kernel,
       post: (batch) => worker.postMessage(batch, []),
-      control: (message) => this.#hear(message),
+      control: (message) => this.#onControl(message),
       snapshot: () => Promise.reject(new Error("a thread does not ask for the tree above it")),
     })
     this.link = link
     this.#kernel.threads.set(cell.location, link)
     cell.mailbox.drain((message) => link.send(cell.ref(), message, false))
-    worker.on("message", (batch: readonly Wire[]) => {
+    worker.on("message", (batch: readonly ThreadEnvelope[]) => {
       this.#silentMs = 0
       link.received(batch)
     })
-    worker.on("messageerror", (error) => this.terminate(`message from the thread: ${describe(error)}`))
+    worker.on("messageerror", (error) => this.terminate(`message from the thread: ${describeThrown(error)}`))
     worker.on("error", (error) => {
-      this.#reason ??= describe(error)
+      this.#reason ??= describeThrown(error)
     })
     worker.on("exit", (code) => this.#finish(`thread exited with code ${code}`))
-    this.#listen()
+    this.#ping()
     const failed = await new Promise<Exit | undefined>((resolve) => {
       this.#ready = resolve
     })
     if (failed !== undefined) throw new Error(failed.error ?? "thread ended while starting")
   }
 
-  async #arrived(config: PromiseLike<unknown>): Promise<unknown> {
-    const givenUp = new Promise<never>((_, reject) => {
-      this.#giveUp = reject
+  async #awaitUnlessCancelled(config: PromiseLike<unknown>): Promise<unknown> {
+    const cancelled = new Promise<never>((_, reject) => {
+      this.#cancelStart = reject
     })
     try {
-      return await Promise.race([config, givenUp])
+      return await Promise.race([config, cancelled])
     } finally {
-      this.#giveUp = undefined
+      this.#cancelStart = undefined
     }
   }
 
-  /** Orderly within `shutdownMs`, then by force. */
+  /** Stops the worker gracefully, and terminates it after `shutdownMs`. */
   async stop(): Promise<void> {
     if (this.#exit !== undefined) return
     await new Promise<void>((resolve) => {
-      this.#gone = resolve
-      this.#beat?.()
+      this.#onStopped = resolve
+      this.#cancelTimer?.()
       this.link?.flush()
       this.link?.control({ kind: "stop" })
-      this.#beat = this.#kernel.environment.timers.after(this.#thread.shutdownMs, () =>
+      this.#cancelTimer = this.#kernel.environment.timers.after(this.#thread.shutdownMs, () =>
         this.terminate("did not stop in time"),
       )
     })
   }
 
   /**
-   * False when there is no worker to terminate, and none to come. One that still loads its modules ends when it has: native
-   * code that is interrupted while it begins aborts the whole process.
+   * Terminates the worker. Returns false if there is none. Termination is deferred while modules are loading, because
+   * interrupting the initialization of native code aborts the process.
    */
   terminate(reason: string): boolean {
-    if (this.#giveUp !== undefined) {
-      this.#giveUp(new Error(reason))
+    if (this.#cancelStart !== undefined) {
+      this.#cancelStart(new Error(reason))
       return true
     }
     const worker = this.#worker
     if (worker === undefined || this.#exit !== undefined) return false
     this.#reason ??= reason
-    this.#lastResort ??= this.#kernel.environment.timers.after(terminateMs, () => {
-      // It may hang for ever, and must not keep the process.
+    this.#cancelTerminateTimeout ??= this.#kernel.environment.timers.after(terminateMs, () => {
+      // A hung worker must not keep the process alive.
       worker.unref()
       const hung = hungWorkers.get(this.#thread.url) ?? new Set()
       const exited = new Promise<void>((resolve) => worker.once("exit", () => resolve()))
@@ -225,7 +228,7 @@ class ThreadHost {
     const { link } = this
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {
-      // Where this thread was itself held up, the answer has come and is read before the next immediate.
+      // If this thread was blocked, the reply may already be queued. It is read before the next immediate.
       const { environment } = this.#kernel
       const cancel = environment.timers.after(snapshotMs, () => void environment.immediate(() => resolve(undefined)))
       void link.snapshot().then((tree) => {
@@ -235,7 +238,7 @@ class ThreadHost {
     })
   }
 
-  #hear(message: Control): void {
+  #onControl(message: ThreadControl): void {
     switch (message.kind) {
       case "hello":
         this.#loaded = true
@@ -258,7 +261,7 @@ class ThreadHost {
     }
   }
 
-  #count({ counted }: Extract<Control, { counted: unknown }>): void {
+  #count({ counted }: Extract<ThreadControl, { counted: unknown }>): void {
     if (this.#cell === undefined) return
     // The thread's root is the same actor as our cell, which is counted here.
     const actors = Math.max(0, counted.counters.actors - 1)
@@ -266,18 +269,18 @@ class ThreadHost {
   }
 
   /**
-   * Silence is counted in ticks of ours: when this thread was itself held up for seconds, the answers are still waiting
-   * to be read, and the worker is not to blame. All threads are asked at the same moments, so that this one wakes up once.
+   * Pings the worker. The timeout counts timer ticks, so that a pause of this thread is not blamed on the worker. Pings
+   * to all workers are aligned to save wake-ups.
    */
-  #listen(): void {
+  #ping(): void {
     const { everyMs } = this.#thread.liveness
     const { clock, timers } = this.#kernel.environment
     const nowMs = clock.monotonicMs()
     const nextMs = Math.round(nowMs / everyMs + 1) * everyMs
     this.link?.control({ kind: "ping" })
-    this.#beat = timers.after(nextMs - nowMs, () => {
+    this.#cancelTimer = timers.after(nextMs - nowMs, () => {
       this.#silentMs += everyMs
-      if (this.#silentMs < this.#silentLimitMs) return this.#listen()
+      if (this.#silentMs < this.#silentLimitMs) return this.#ping()
       this.terminate(`silent for ${this.#silentMs} ms`)
     })
   }
@@ -285,8 +288,8 @@ class ThreadHost {
   #finish(fallback: string): void {
     const cell = this.#cell
     if (this.#exit !== undefined || cell === undefined) return
-    this.#beat?.()
-    this.#lastResort?.()
+    this.#cancelTimer?.()
+    this.#cancelTerminateTimeout?.()
     const error = this.#ended === undefined ? (this.#reason ?? fallback) : this.#ended.error
     const exit: Exit = {
       path: cell.location,
@@ -297,7 +300,7 @@ class ThreadHost {
     this.#exit = exit
     if (this.#kernel.threads.get(cell.location) === this.link) this.#kernel.threads.delete(cell.location)
     this.#kernel.retire(cell.uid)
-    if (this.#gone !== undefined) this.#gone()
+    if (this.#onStopped !== undefined) this.#onStopped()
     else if (cell.phase === "starting") this.#ready?.(exit)
     else cell.end(exit.reason === "normal" ? "normal" : "crash", exit.error)
     this.#ready?.(exit)

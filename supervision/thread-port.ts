@@ -1,19 +1,19 @@
 import type { Exit } from "./actor.ts"
 import type { ThreadCounters } from "./counters.ts"
 import type { TreeNode } from "./introspection.ts"
-import type { Kernel, Link } from "./kernel.ts"
+import type { ActorRuntime, ThreadLink } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Cancel } from "./environment.ts"
 
-/** Messages under way in one direction: sent, not yet taken into a mailbox on the other side. */
+/** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192
-/** The last of them are for urgent ones. */
+/** The part of the window that is reserved for urgent messages. */
 const reserve = 256
 
 type Request = { readonly kind: "snapshot" } | { readonly kind: "kill"; readonly path: string; readonly reason: string }
 
-/** What goes over a port, in batches. Only messages need credit; the rest is bounded by what it answers. */
-export type Wire =
+/** One item of a batch between threads. Only actor messages are subject to flow control. */
+export type ThreadEnvelope =
   | {
       readonly kind: "message"
       readonly to: ActorRef<never>
@@ -26,9 +26,9 @@ export type Wire =
   | { readonly kind: "exit"; readonly id: number; readonly exit: Exit }
   | { readonly kind: "request"; readonly id: number; readonly request: Request }
   | { readonly kind: "reply"; readonly id: number; readonly value: unknown }
-  | Control
-/** Between the thread's host and the thread as a whole. */
-export type Control =
+  | ThreadControl
+/** Lifecycle messages between a worker and its parent thread. */
+export type ThreadControl =
   | { readonly kind: "hello" }
   | { readonly kind: "ready" }
   | { readonly kind: "ping" }
@@ -36,29 +36,26 @@ export type Control =
   | { readonly kind: "stop" }
   | { readonly kind: "ended"; readonly exit: Exit; readonly counted: ThreadCounters }
 
-export interface PortOptions {
-  readonly kernel: Kernel
-  post(batch: readonly Wire[]): void
-  control(message: Control): void
+export interface ThreadPortOptions {
+  readonly kernel: ActorRuntime
+  post(batch: readonly ThreadEnvelope[]): void
+  control(message: ThreadControl): void
   snapshot(): Promise<TreeNode>
 }
 
-/**
- * One end of the port between a thread and the one above it; both ends are alike. What is sent in one scheduler slice
- * crosses as one batch.
- */
-export class ThreadPort implements Link {
-  readonly #options: PortOptions
+/** One end of the channel between a worker and its parent thread. The messages of one time slice are sent as one batch. */
+export class ThreadPort implements ThreadLink {
+  readonly #options: ThreadPortOptions
   readonly #watches = new Map<number, (exit: Exit) => void>()
   readonly #watchedByPeer = new Map<number, Cancel>()
   readonly #requests = new Map<number, (value: unknown) => void>()
-  #out: Wire[] = []
+  #out: ThreadEnvelope[] = []
   #credit = window
   #owed = 0
   #id = 0
   #closed: Exit | undefined
 
-  constructor(options: PortOptions) {
+  constructor(options: ThreadPortOptions) {
     this.#options = options
   }
 
@@ -87,24 +84,24 @@ export class ThreadPort implements Link {
     return (await this.#request({ kind: "kill", path, reason })) === true
   }
 
-  /** Undefined when the thread ends before it answers. */
+  /** Requests the other thread's actor tree. Resolves to undefined if the thread exits first. */
   async snapshot(): Promise<TreeNode | undefined> {
     return (await this.#request({ kind: "snapshot" })) as TreeNode | undefined
   }
 
-  received(batch: readonly Wire[]): void {
+  received(batch: readonly ThreadEnvelope[]): void {
     for (const wire of batch) this.#receive(wire)
     if (this.#owed < window / 4) return
     this.#enqueue({ kind: "credit", count: this.#owed })
     this.#owed = 0
   }
 
-  /** Not in the batch: an answer to a ping must not wait for the actors' slice to end. */
-  control(message: Control): void {
+  /** Sends a control message immediately, so that a pong does not wait for the end of the time slice. */
+  control(message: ThreadControl): void {
     if (this.#closed === undefined) this.#options.post([message])
   }
 
-  /** All that waits in this port fails with the thread's own end. */
+  /** Closes the channel after the thread has exited, and fails all pending messages, watches and requests. */
   close(exit: Exit): void {
     if (this.#closed !== undefined) return
     this.#closed = exit
@@ -127,12 +124,12 @@ export class ThreadPort implements Link {
     try {
       this.#options.post(batch)
     } catch {
-      // One message cannot be cloned; the others are not to suffer.
+      // A message cannot be cloned. Send them separately, so that only that one is lost.
       for (const wire of batch) this.#postAlone(wire)
     }
   }
 
-  #postAlone(wire: Wire): void {
+  #postAlone(wire: ThreadEnvelope): void {
     try {
       this.#options.post([wire])
     } catch (error) {
@@ -146,7 +143,7 @@ export class ThreadPort implements Link {
     }
   }
 
-  #receive(wire: Wire): void {
+  #receive(wire: ThreadEnvelope): void {
     const { kernel } = this.#options
     switch (wire.kind) {
       case "message":
@@ -211,7 +208,7 @@ export class ThreadPort implements Link {
     })
   }
 
-  #enqueue(wire: Wire): void {
+  #enqueue(wire: ThreadEnvelope): void {
     if (this.#closed !== undefined) return
     if (this.#out.length === 0) this.#options.kernel.queue.afterSlice(() => this.flush())
     this.#out.push(wire)

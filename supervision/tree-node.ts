@@ -1,14 +1,18 @@
-import type { Cell, Spec } from "./cell.ts"
+import type { ActorCell, ResolvedChildSpec } from "./cell.ts"
 import type { TreeNode } from "./introspection.ts"
-import { defaultLimits } from "./mailbox.ts"
+import { defaultMailboxLimits } from "./mailbox.ts"
 
-/** What a snapshot shows of an actor and all below it. */
-export async function treeNode(cell: Cell, restarts: number, lastError: string | undefined): Promise<TreeNode> {
+/** Returns a snapshot of an actor and its descendants. */
+export async function snapshotActor(
+  cell: ActorCell,
+  restarts: number,
+  lastError: string | undefined,
+): Promise<TreeNode> {
   const children: Promise<TreeNode>[] = []
   for (const child of cell.family?.members() ?? []) {
     const { spec, restarts, lastError } = child
     if (child.cell !== undefined) children.push(child.cell.subtree(restarts, lastError))
-    else children.push(Promise.resolve(awaited(cell, spec, restarts, lastError)))
+    else children.push(Promise.resolve(restartingNode(cell, spec, restarts, lastError)))
   }
   const { mailbox } = cell
   return {
@@ -34,14 +38,19 @@ const statusOf = {
 } as const
 
 /** A child between its exit and its restart. */
-function awaited(parent: Cell, spec: Spec, restarts: number, lastError: string | undefined): TreeNode {
+function restartingNode(
+  parent: ActorCell,
+  spec: ResolvedChildSpec,
+  restarts: number,
+  lastError: string | undefined,
+): TreeNode {
   return {
     path: `${parent.location}/${spec.id}`,
     kind: spec.actor.kind,
     thread: parent.kernel.thread,
     uid: 0,
     status: "restarting",
-    mailbox: { length: 0, capacity: (spec.mailbox ?? defaultLimits).capacity, refused: 0 },
+    mailbox: { length: 0, capacity: (spec.mailbox ?? defaultMailboxLimits).capacity, refused: 0 },
     handled: 0,
     restarts,
     ...(lastError === undefined ? {} : { lastError }),

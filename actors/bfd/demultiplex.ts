@@ -1,5 +1,5 @@
 import type { DecodeError, Packet } from "../../protocols/bfd/packet.ts"
-import type { Arrival } from "../../supervision/environment.ts"
+import type { DatagramMetadata } from "../../supervision/environment.ts"
 
 /** What is needed to find the session that a packet belongs to. */
 export interface Target<Owner> {
@@ -25,7 +25,7 @@ export const directoryOf = <Owner>(targets: readonly Target<Owner>[]): Directory
   byPeer: Map.groupBy(targets, ({ peer }) => peer),
 })
 
-export interface Envelope extends Omit<Arrival, "interfaceIndex"> {
+export interface Envelope extends Omit<DatagramMetadata, "interfaceIndex"> {
   readonly from: string
   /** Name of the interface. Undefined: it is not known. */
   readonly interface: string | undefined

@@ -4,7 +4,13 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family } from "../../protocols/ip.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Arrival, DatagramBinding, DatagramSocket, Endpoint, Environment } from "../../supervision/environment.ts"
+import type {
+  DatagramMetadata,
+  DatagramBinding,
+  DatagramSocket,
+  Endpoint,
+  Environment,
+} from "../../supervision/environment.ts"
 import { checkEcho, type Directory, directoryOf, type DropReason, findOwner, type Target } from "./demultiplex.ts"
 
 /** What a session's actor hears of the wire. */
@@ -110,7 +116,7 @@ export class Receiver {
     this.#faults.set(key, message)
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint, arrival: Arrival, which: Listening): void {
+  #receive(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata, which: Listening): void {
     const { multihop, vrf } = which
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }

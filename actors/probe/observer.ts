@@ -1,6 +1,6 @@
 import type { ProbeValues, ProbeResult, Observations } from "../../diagnosis/observations.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { describe } from "../../supervision/describe.ts"
+import { describeThrown } from "../../supervision/describe.ts"
 import { compilePattern, type NamePattern } from "../layer2/selection.ts"
 import { failAll, probeError, linksOf, type ProbeContext } from "./context.ts"
 import type { ObserverRequest, ObserverProbeName } from "./messages.ts"
@@ -72,6 +72,6 @@ async function runProbe(name: ObserverProbeName, context: ProbeContext): Promise
   try {
     return await probeNames[name](context)
   } catch (error) {
-    return probeError("failed", describe(error))
+    return probeError("failed", describeThrown(error))
   }
 }

@@ -1,6 +1,6 @@
 import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
 import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
-import { describe } from "../../supervision/describe.ts"
+import { describeThrown } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
@@ -59,7 +59,7 @@ export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
     // Requests run concurrently.
     handleRequest({ config, observer }, message, context).catch((error: unknown) => {
       // An unhandled rejection would end the speaker.
-      context.log.error("failed to probe a Service", { op: "probe", error: describe(error) })
+      context.log.error("failed to probe a Service", { op: "probe", error: describeThrown(error) })
     })
     return { config, observer }
   },

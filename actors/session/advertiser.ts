@@ -49,7 +49,7 @@ export const advertiserActor: Actor<AdvertiserConfig, AdvertiserState, Advertise
 function advertise(state: AdvertiserState, context: Context<AdvertiseMessage>): AdvertiserState {
   const { device } = state
   const { network, random } = context.environment
-  const told = network.tellLink?.(device, encodeRouterAdvertisement())
+  const told = network.sendToAllNodes?.(device, encodeRouterAdvertisement())
   if (told === undefined) return state
   const again = (delayMs: number): void => context.timers.set("again", delayMs, { kind: "advertise" })
   if (!told.ok) {
@@ -79,7 +79,7 @@ export function tendAdvertisers<M>(
   peers: readonly DesiredPeer[],
   context: Context<M>,
 ): Advertisers {
-  if (context.environment.network.tellLink === undefined) return advertisers
+  if (context.environment.network.sendToAllNodes === undefined) return advertisers
   const devices = new Set(peers.flatMap(({ session }) => (isUnnumbered(session) ? [session.address] : [])))
   const next = new Map<string, ActorRef<AdvertiseMessage>>()
   for (const [device, ref] of advertisers) {

@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { familyOf, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { TcpKey, TcpListenAt, TcpListener } from "../../supervision/environment.ts"
+import type { TcpKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
 import { type Incoming, receiveConnection } from "./incoming.ts"
 import type { ListenerReport } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
@@ -18,7 +18,7 @@ import type { PeerMessage } from "./peer-state.ts"
 /** One listening socket for all peers of one family, port and VRF that may connect to this node. */
 export interface ListenerConfig {
   readonly id: string
-  readonly at: Pick<TcpListenAt, "address" | "port" | "device">
+  readonly at: Pick<TcpListenOptions, "address" | "port" | "device">
   readonly parent: ActorRef<ListenerNews>
 }
 

@@ -1,6 +1,6 @@
 import { checkRules } from "../../api-server/schema/cel.ts"
 import { prune } from "../../api-server/schema/prune.ts"
-import { validate } from "../../api-server/schema/validate.ts"
+import { validateAgainstSchema } from "../../api-server/schema/validate.ts"
 import type { Schema } from "../../api-server/definition.ts"
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { definitions } from "../../kubernetes/resources/definitions.ts"
@@ -41,7 +41,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
   const schema = version.schema.openAPIV3Schema as Schema
   const unknown: string[] = []
   prune(schema, body, "", unknown)
-  const invalid = validate(schema, body, "")
+  const invalid = validateAgainstSchema(schema, body, "")
   const broken = invalid.length > 0 ? invalid : checkRules(schema, body, undefined, "")
   const deprecation = version.deprecationWarning
   return {

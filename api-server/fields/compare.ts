@@ -3,20 +3,26 @@ import { equal, get, isObject } from "../object.ts"
 import { fieldSchema, itemStep, shapeOf, valueStep } from "../schema/shape.ts"
 import { FieldSet } from "./set.ts"
 
-export interface Comparison {
+export interface FieldChanges {
   readonly added: FieldSet
   readonly removed: FieldSet
   readonly modified: FieldSet
 }
 
-/** Which fields came, went or changed from `old` to `now`. A container that came is a member itself. */
-export function compare(schema: Schema | undefined, old: unknown, now: unknown): Comparison {
+/** Returns the fields that were added, removed or modified. An added map or list is itself included. */
+export function compareFields(schema: Schema | undefined, old: unknown, now: unknown): FieldChanges {
   const result = { added: new FieldSet(), removed: new FieldSet(), modified: new FieldSet() }
   walk(schema, old, now, [], result)
   return result
 }
 
-function walk(schema: Schema | undefined, old: unknown, now: unknown, path: readonly string[], out: Comparison): void {
+function walk(
+  schema: Schema | undefined,
+  old: unknown,
+  now: unknown,
+  path: readonly string[],
+  out: FieldChanges,
+): void {
   if (old === undefined || old === null) {
     if (now !== undefined && now !== null) insertAll(schema, now, path, out.added)
     return
@@ -38,7 +44,7 @@ function walk(schema: Schema | undefined, old: unknown, now: unknown, path: read
   }
 }
 
-/** The value, its containers and leaves. */
+/** Adds the paths of a value and of all its descendants. */
 function insertAll(schema: Schema | undefined, value: unknown, path: readonly string[], into: FieldSet): void {
   if (path.length > 0) into.insert(path)
   for (const [step, part] of partsOf(schema, value)) {
@@ -46,10 +52,7 @@ function insertAll(schema: Schema | undefined, value: unknown, path: readonly st
   }
 }
 
-/**
- * The fields an applied configuration names: leaves, map entries and list items; not the containers, which nobody owns
- * for having set something inside.
- */
+/** Returns the fields that an applied configuration owns: leaves, map entries and list items, but not their containers. */
 export function appliedSet(schema: Schema | undefined, value: unknown): FieldSet {
   const result = new FieldSet()
   const visit = (schema: Schema | undefined, value: unknown, path: readonly string[]): void => {
@@ -64,14 +67,14 @@ export function appliedSet(schema: Schema | undefined, value: unknown): FieldSet
   return result
 }
 
-export interface Part {
+export interface ChildField {
   readonly value: unknown
   readonly schema: Schema | undefined
 }
 
-/** The separately owned parts of a value by path step; none for a scalar or what is owned as one. */
-export function partsOf(schema: Schema | undefined, value: unknown): Map<string, Part> {
-  const parts = new Map<string, Part>()
+/** Returns the separately owned children of a value, by path step. Scalars and atomic values have none. */
+export function partsOf(schema: Schema | undefined, value: unknown): Map<string, ChildField> {
+  const parts = new Map<string, ChildField>()
   const shape = shapeOf(schema, value)
   if (shape === "map" && isObject(value)) {
     for (const key of Object.keys(value))

@@ -2,11 +2,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Schema } from "../definition.ts"
 import { equal, isObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
 import { ApiError } from "../status.ts"
-import { appliedSet, compare } from "./compare.ts"
+import { appliedSet, compareFields } from "./compare.ts"
 import { mergeApplied, removeFields } from "./merge.ts"
 import { FieldSet } from "./set.ts"
 
-// Who owns which field: `metadata.managedFields`, kept on every write, and server-side apply, which obeys it.
+// Field ownership (`metadata.managedFields`) and server-side apply.
 
 interface Manager {
   readonly name: string
@@ -19,7 +19,7 @@ interface Manager {
 
 type Managers = Map<string, Manager>
 
-export interface Write {
+export interface FieldWrite {
   readonly manager: string
   readonly apiVersion: string
   readonly subresource: string
@@ -30,7 +30,7 @@ export interface Write {
   readonly ignored: readonly string[]
 }
 
-// Nobody owns what identifies the object or what the server writes.
+// Identity fields and fields that the server writes have no manager.
 const unowned = [
   ["f:apiVersion"],
   ["f:kind"],
@@ -48,13 +48,16 @@ const unowned = [
   ["f:metadata", "f:deletionGracePeriodSeconds"],
 ]
 
-/** Create, replace or patch: the manager owns what it changed, others lose it. Returns the new entries. */
-export function ownUpdated(old: KubeObject, now: KubeObject, write: Write): ManagedFieldsEntry[] {
-  const given = now.metadata.managedFields
-  if (given?.length === 1 && given[0] !== undefined && Object.keys(given[0]).length === 0) return []
-  let managers = decode(given)
+/**
+ * Returns the `managedFields` after a create, replace or patch. The writer takes ownership of the fields that it
+ * changed.
+ */
+export function updateManagedFields(old: KubeObject, now: KubeObject, write: FieldWrite): ManagedFieldsEntry[] {
+  const submitted = now.metadata.managedFields
+  if (submitted?.length === 1 && submitted[0] !== undefined && Object.keys(submitted[0]).length === 0) return []
+  let managers = decode(submitted)
   if (managers.size === 0) managers = decode(old.metadata.managedFields)
-  const changes = compare(write.schema, stripped(old), stripped(now))
+  const changes = compareFields(write.schema, stripped(old), stripped(now))
   const taken = ownable(changes.added.union(changes.modified), write)
   const removed = ownable(changes.removed, write)
   for (const manager of managers.values()) manager.fields = manager.fields.difference(taken).difference(removed)
@@ -74,7 +77,7 @@ export function ownUpdated(old: KubeObject, now: KubeObject, write: Write): Mana
 }
 
 /** Server-side apply. Throws 409 with one cause per field that another manager owns with another value. */
-export function apply(live: KubeObject, applied: KubeObject, write: Write, force: boolean): KubeObject {
+export function serverSideApply(live: KubeObject, applied: KubeObject, write: FieldWrite, force: boolean): KubeObject {
   const managers = decode(live.metadata.managedFields)
   const key = keyOf(write.manager, "Apply", write)
   const before = managers.get(key)
@@ -94,7 +97,7 @@ export function apply(live: KubeObject, applied: KubeObject, write: Write, force
     const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldSet())
     merged = removeFields(write.schema, merged, before.fields.difference(owned), owned)
   }
-  const changes = compare(write.schema, base, merged)
+  const changes = compareFields(write.schema, base, merged)
   const changed = changes.added.union(changes.modified)
   const clashes = new Map<Manager, FieldSet>()
   for (const [other, manager] of managers) {
@@ -136,7 +139,7 @@ function shownManager(manager: Manager): string {
   return `"${manager.name}"${part}${manager.operation === "Update" ? ` using ${manager.apiVersion}` : ""}`
 }
 
-/** `.spec.ports[port=80,protocol="TCP"].name` */
+/** Formats a field path, as in `.spec.ports[port=80,protocol="TCP"].name`. */
 function shownPath(path: readonly string[]): string {
   return path
     .map((step) => {
@@ -149,12 +152,12 @@ function shownPath(path: readonly string[]): string {
     .join("")
 }
 
-/** The object without the fields that the server writes about the object itself. */
+/** Returns the object without `managedFields`. */
 function stripped(object: KubeObject): KubeObject {
   return { ...object, metadata: omit(object.metadata, "managedFields") }
 }
 
-function ownable(fields: FieldSet, write: Write): FieldSet {
+function ownable(fields: FieldSet, write: FieldWrite): FieldSet {
   const metadata = new FieldSet()
   metadata.insert(["f:metadata"])
   let result = fields.difference(metadata)
@@ -163,7 +166,7 @@ function ownable(fields: FieldSet, write: Write): FieldSet {
   return result
 }
 
-/** Who applies in another version of the resource is still the same manager. */
+/** Returns the identity of a manager. For Apply, it does not depend on the API version. */
 function keyOf(name: string, operation: string, write: { apiVersion: string; subresource: string }): string {
   return JSON.stringify([operation, name, operation === "Apply" ? "" : write.apiVersion, write.subresource])
 }

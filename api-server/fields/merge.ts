@@ -26,10 +26,7 @@ export function mergeApplied(schema: Schema | undefined, live: unknown, applied:
   return [...kept, ...[...mine.values()].map(copy)]
 }
 
-/**
- * Takes out what `gone` names, unless something in `kept` is at or below it: fields that a manager applied earlier, does
- * not apply now, and nobody else owns.
- */
+/** Removes the fields in `gone`, which a manager no longer applies, unless they contain a field in `kept`. */
 export function removeFields(
   schema: Schema | undefined,
   value: unknown,

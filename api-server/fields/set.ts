@@ -66,7 +66,7 @@ export class FieldSet {
     return result
   }
 
-  /** Without the node at `path` and all below it. */
+  /** Returns a copy without the subtree at `path`. */
   without(path: readonly string[]): FieldSet {
     const [step, ...rest] = path
     const result = this.#clone()
@@ -79,7 +79,7 @@ export class FieldSet {
     return result
   }
 
-  /** Only what is at or below one of the first steps. */
+  /** Returns only the subtree at the top-level `step`. */
   under(step: string): FieldSet {
     const result = new FieldSet()
     const child = this.children.get(step)

@@ -2,16 +2,19 @@ import { type Family, familyOf, type Ip, ipFromNumber, ipToNumber, parseIp } fro
 import { bitsOf, parsePrefix, prefixContains, type Prefix } from "../../protocols/prefix.ts"
 import { at, type KubeObject, listAt, textAt } from "../object.ts"
 
-/** What Services must not share: cluster addresses and node ports. Follows the store, so that it cannot leak. */
+/** Allocates cluster IPs and node ports. It derives their use from store events, so they cannot leak. */
 export class ServiceAllocator {
   readonly #networks: readonly Prefix[]
   readonly #ports: readonly [number, number]
   readonly #addresses = new Map<string, number>()
   readonly #nodePorts = new Map<string, number>()
-  /** Where the search starts next; moves on, so that a freed value is not taken again at once. */
+  /** The start of the next search. It advances, so that a released value is not reused immediately. */
   #next = 0x2f1d
 
-  /** The first network is the primary family. Throws on a network that is none: the caller configures them. */
+  /**
+   * The first network determines the primary IP family.
+   * @throws if a network is not a valid CIDR.
+   */
   constructor(networks: readonly string[], ports: readonly [number, number]) {
     this.#networks = networks.map((text) => {
       const prefix = parsePrefix(text)
@@ -25,7 +28,7 @@ export class ServiceAllocator {
     return this.#networks.map((network) => (network.family === "ipv4" ? "IPv4" : "IPv6"))
   }
 
-  /** The first host address of the primary network: by custom the API server's own. */
+  /** Returns the first host address of the primary network, for the `kubernetes` Service. */
   firstAddress(): string {
     const [network] = this.#networks
     return network === undefined ? "" : ipFromNumber(ipToNumber(network.address) + 1n, network.family)
@@ -68,7 +71,7 @@ export class ServiceAllocator {
     const first = ipToNumber(network.address)
     const bits = bitsOf(wanted) - network.length
     const size = Number(1n << BigInt(Math.min(bits, 20)))
-    // Not the network's own address, nor .1, which is the API server's by custom.
+    // Skip the network address and the address of the `kubernetes` Service.
     const start = this.#advance()
     for (let i = 0; i < size; i++) {
       const offset = 2 + ((start + i) % Math.max(1, size - 3))

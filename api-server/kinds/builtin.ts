@@ -4,7 +4,7 @@ import type { JsonObject } from "../object.ts"
 import type { ServiceAllocator } from "./allocator.ts"
 import * as columns from "./columns.ts"
 import { eventRules, eventsGroupRules } from "./events.ts"
-import type { Column, Kind, Rules } from "./kind.ts"
+import type { TableColumn, ServedKind, KindRules } from "./kind.ts"
 import * as rules from "./rules.ts"
 import * as workloads from "./workload-columns.ts"
 import * as schemas from "./schemas.ts"
@@ -20,8 +20,8 @@ interface Details {
   readonly verbs?: readonly string[]
   readonly schema?: Schema
   readonly empty?: JsonObject
-  readonly columns?: readonly Column[]
-  readonly rules?: Rules
+  readonly columns?: readonly TableColumn[]
+  readonly rules?: KindRules
   readonly storageKey?: string
 }
 
@@ -29,7 +29,7 @@ function words(text: string | undefined): string[] {
   return text === undefined || text === "" ? [] : text.split(" ")
 }
 
-type Row = (kind: string, resource: string, details?: Details) => Kind
+type Row = (kind: string, resource: string, details?: Details) => ServedKind
 
 function rowsOf(group: string, version: string, namespaced: boolean): Row {
   return (kind, resource, details = {}) =>
@@ -59,8 +59,8 @@ const status: Details = { subresources: "status", rules: rules.workloadRules, em
 const create: Details = { verbs: ["create"] }
 const extensions: Details = { categories: "api-extensions" }
 
-/** Every built-in resource that is served, in the order of discovery. Those without rules are kept as they come. */
-export function builtinKinds(allocator: ServiceAllocator): Kind[] {
+/** Returns all built-in resources in discovery order. Kinds without rules are stored unchanged. */
+export function builtinKinds(allocator: ServiceAllocator): ServedKind[] {
   return [
     ...core(allocator),
     rowsOf("apiregistration.k8s.io", "v1", false)("APIService", "apiservices", { ...status, ...extensions }),
@@ -79,7 +79,7 @@ export function builtinKinds(allocator: ServiceAllocator): Kind[] {
   ]
 }
 
-function core(allocator: ServiceAllocator): Kind[] {
+function core(allocator: ServiceAllocator): ServedKind[] {
   const row = rowsOf("", "v1", true)
   const cluster = rowsOf("", "v1", false)
   return [
@@ -157,7 +157,7 @@ function core(allocator: ServiceAllocator): Kind[] {
   ]
 }
 
-function workloadKinds(): Kind[] {
+function workloadKinds(): ServedKind[] {
   const apps = rowsOf("apps", "v1", true)
   const all: Details = { ...status, categories: "all" }
   const scaled: Details = { ...all, subresources: "scale status" }
@@ -181,7 +181,7 @@ function workloadKinds(): Kind[] {
   ]
 }
 
-function reviews(): Kind[] {
+function reviews(): ServedKind[] {
   const authentication = rowsOf("authentication.k8s.io", "v1", false)
   const authorization = rowsOf("authorization.k8s.io", "v1", false)
   return [
@@ -194,7 +194,7 @@ function reviews(): Kind[] {
   ]
 }
 
-function network(): Kind[] {
+function network(): ServedKind[] {
   const row = rowsOf("networking.k8s.io", "v1", true)
   const cluster = rowsOf("networking.k8s.io", "v1", false)
   return [
@@ -217,7 +217,7 @@ function network(): Kind[] {
   ]
 }
 
-function policy(): Kind[] {
+function policy(): ServedKind[] {
   const rbac = rowsOf("rbac.authorization.k8s.io", "v1", true)
   const rbacCluster = rowsOf("rbac.authorization.k8s.io", "v1", false)
   const named: Details = { rules: { names: "path" } }
@@ -249,7 +249,7 @@ function policy(): Kind[] {
   ]
 }
 
-function storageAndScheduling(): Kind[] {
+function storageAndScheduling(): ServedKind[] {
   const storage = rowsOf("storage.k8s.io", "v1", false)
   const flow = rowsOf("flowcontrol.apiserver.k8s.io", "v1", false)
   const resource = rowsOf("resource.k8s.io", "v1", true)

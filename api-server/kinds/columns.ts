@@ -1,11 +1,11 @@
 import { ageOf } from "../duration.ts"
 import { display, at, isObject, type KubeObject, listAt, textAt } from "../object.ts"
-import type { Column } from "./kind.ts"
+import type { TableColumn } from "./kind.ts"
 
 // The columns of `kubectl get`, per kind, as a real server fills them.
 
-export type Cell = Column["cell"]
-export const column = (name: string, cell: Cell, type = "string", priority = 0): Column => ({
+export type Cell = TableColumn["cell"]
+export const column = (name: string, cell: Cell, type = "string", priority = 0): TableColumn => ({
   name,
   type,
   format: "",
@@ -13,7 +13,7 @@ export const column = (name: string, cell: Cell, type = "string", priority = 0):
   description: `${name} of the object.`,
   cell,
 })
-export const wide = (name: string, cell: Cell, type = "string"): Column => column(name, cell, type, 1)
+export const wide = (name: string, cell: Cell, type = "string"): TableColumn => column(name, cell, type, 1)
 export const orNone = (text: string): string => (text === "" ? "<none>" : text)
 const orUnknown = (text: string): string => (text === "" ? "<unknown>" : text)
 const field =
@@ -21,7 +21,7 @@ const field =
   (object) =>
     textAt(object, ...path)
 
-export const nameColumn: Column = {
+export const nameColumn: TableColumn = {
   name: "Name",
   type: "string",
   format: "name",
@@ -31,7 +31,7 @@ export const nameColumn: Column = {
 }
 export const ageColumn = column("Age", (object, nowMs) => ageOf(object.metadata.creationTimestamp, nowMs))
 
-export const plain: readonly Column[] = [nameColumn, ageColumn]
+export const plain: readonly TableColumn[] = [nameColumn, ageColumn]
 
 export function labelText(labels: unknown): string {
   if (!isObject(labels)) return "<none>"
@@ -66,7 +66,7 @@ function servicePorts(object: KubeObject): string {
   return orNone(ports.join(","))
 }
 
-export const service: readonly Column[] = [
+export const service: readonly TableColumn[] = [
   nameColumn,
   column("Type", field("spec", "type")),
   column("Cluster-IP", (object) => orNone(textAt(object, "spec", "clusterIP"))),
@@ -105,7 +105,7 @@ const nodeInfo =
   (object) =>
     orUnknown(textAt(object, "status", "nodeInfo", name))
 
-export const node: readonly Column[] = [
+export const node: readonly TableColumn[] = [
   nameColumn,
   column("Status", nodeStatus),
   column("Roles", nodeRoles),
@@ -123,7 +123,7 @@ function shortened(items: readonly string[]): string {
   return items.length > 3 ? `${items.slice(0, 3).join(",")} + ${items.length - 3} more...` : items.join(",")
 }
 
-export const endpointSlice: readonly Column[] = [
+export const endpointSlice: readonly TableColumn[] = [
   nameColumn,
   column("AddressType", field("addressType")),
   column("Ports", (object) => {
@@ -136,7 +136,7 @@ export const endpointSlice: readonly Column[] = [
   ageColumn,
 ]
 
-export const endpoints: readonly Column[] = [
+export const endpoints: readonly TableColumn[] = [
   nameColumn,
   column("Endpoints", (object) => {
     const all = listAt(object, "subsets").flatMap((subset) =>
@@ -160,7 +160,7 @@ function podStatus(object: KubeObject): string {
   return textAt(object, "status", "reason") || textAt(object, "status", "phase")
 }
 
-export const pod: readonly Column[] = [
+export const pod: readonly TableColumn[] = [
   nameColumn,
   column("Ready", podReady),
   column("Status", podStatus),
@@ -179,30 +179,30 @@ export const pod: readonly Column[] = [
   wide("Readiness Gates", () => "<none>"),
 ]
 
-export const namespace: readonly Column[] = [nameColumn, column("Status", field("status", "phase")), ageColumn]
+export const namespace: readonly TableColumn[] = [nameColumn, column("Status", field("status", "phase")), ageColumn]
 
 const count =
   (...fields: readonly string[]): Cell =>
   (object) =>
     fields.reduce((sum, name) => sum + (isObject(object[name]) ? Object.keys(object[name]).length : 0), 0)
-export const configMap: readonly Column[] = [
+export const configMap: readonly TableColumn[] = [
   nameColumn,
   column("Data", (o, n) => display(count("data", "binaryData")(o, n))),
   ageColumn,
 ]
-export const secret: readonly Column[] = [
+export const secret: readonly TableColumn[] = [
   nameColumn,
   column("Type", field("type")),
   column("Data", (o, n) => display(count("data")(o, n))),
   ageColumn,
 ]
-export const serviceAccount: readonly Column[] = [
+export const serviceAccount: readonly TableColumn[] = [
   nameColumn,
   column("Secrets", (object) => display(listAt(object, "secrets").length)),
   ageColumn,
 ]
-export const lease: readonly Column[] = [nameColumn, column("Holder", field("spec", "holderIdentity")), ageColumn]
-export const definition: readonly Column[] = [
+export const lease: readonly TableColumn[] = [nameColumn, column("Holder", field("spec", "holderIdentity")), ageColumn]
+export const definition: readonly TableColumn[] = [
   nameColumn,
   column("Created At", (object) => object.metadata.creationTimestamp ?? ""),
 ]
@@ -212,7 +212,7 @@ function lastSeen(object: KubeObject, nowMs: number): string {
   return ageOf(series || textAt(object, "lastTimestamp") || textAt(object, "eventTime") || undefined, nowMs)
 }
 
-export const event: readonly Column[] = [
+export const event: readonly TableColumn[] = [
   column("Last Seen", lastSeen),
   column("Type", field("type")),
   column("Reason", field("reason")),

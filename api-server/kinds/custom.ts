@@ -1,8 +1,8 @@
 import type { DefinitionVersion, ResourceDefinition, Schema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { metadataSchema } from "../schema/shape.ts"
-import type { Kind } from "./kind.ts"
-import { keepOtherHalf } from "./rules.ts"
+import type { ServedKind } from "./kind.ts"
+import { preserveSpecOrStatus } from "./rules.ts"
 
 /** Turns an object of one version of a resource into another version; `apiVersion` is set by the caller. */
 export type Conversion = (object: KubeObject, toVersion: string) => KubeObject
@@ -11,7 +11,7 @@ const verbs = ["delete", "deletecollection", "get", "list", "patch", "create", "
 const text: Schema = { type: "string" }
 
 /** One Kind per served version. Objects are kept in the storage version. */
-export function customKinds(definition: ResourceDefinition, convert: Conversion | undefined): Kind[] {
+export function customKinds(definition: ResourceDefinition, convert: Conversion | undefined): ServedKind[] {
   const { group, versions } = definition.spec
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
   return versions
@@ -25,7 +25,7 @@ function customKind(
   storageApiVersion: string,
   storage: string,
   convert: Conversion | undefined,
-): Kind {
+): ServedKind {
   const { group, names, scope } = definition.spec
   const apiVersion = `${group}/${version.name}`
   const hasStatus = version.subresources?.status !== undefined
@@ -73,7 +73,7 @@ function customKind(
 /** The status endpoint of a custom resource changes nothing but the status, not even labels. */
 function keepOtherHalves(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
   if (subresource !== "status" || old === undefined) {
-    keepOtherHalf(object, old, subresource)
+    preserveSpecOrStatus(object, old, subresource)
     return
   }
   const { managedFields, resourceVersion } = object.metadata

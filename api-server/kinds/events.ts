@@ -1,6 +1,6 @@
-import { type Cause, type KubeObject, textAt } from "../object.ts"
+import { type StatusCause, type KubeObject, textAt } from "../object.ts"
 import { invalidValue } from "../status.ts"
-import type { Rules } from "./kind.ts"
+import type { KindRules } from "./kind.ts"
 
 // Events are stored in their v1 form; `events.k8s.io/v1` is another spelling of the same object.
 
@@ -20,7 +20,7 @@ function renamed(object: KubeObject, apiVersion: string, pairs: readonly (readon
   return { ...(Object.fromEntries(fields) as KubeObject), apiVersion }
 }
 
-function validate(event: KubeObject): Cause[] {
+function validate(event: KubeObject): StatusCause[] {
   const about = textAt(event, "involvedObject", "namespace")
   const own = event.metadata.namespace ?? ""
   if (about === own || (about === "" && own === "default")) return []
@@ -29,7 +29,7 @@ function validate(event: KubeObject): Cause[] {
 
 const reference = (field: string) => (event: KubeObject) => textAt(event, "involvedObject", field)
 
-export const eventRules: Rules = {
+export const eventRules: KindRules = {
   prepare: (event) => {
     event["involvedObject"] ??= {}
     event["source"] ??= {}
@@ -53,7 +53,7 @@ export const eventRules: Rules = {
   },
 }
 
-export const eventsGroupRules: Rules = {
+export const eventsGroupRules: KindRules = {
   ...eventRules,
   selectable: {
     ...eventRules.selectable,

@@ -1,8 +1,8 @@
 import type { PrinterColumn, Schema } from "../definition.ts"
-import type { Cause, JsonObject, KubeObject } from "../object.ts"
+import type { StatusCause, JsonObject, KubeObject } from "../object.ts"
 
 /** One served resource in one version. Versions of a resource share `storageKey` and so their objects. */
-export interface Kind {
+export interface ServedKind {
   readonly group: string
   readonly version: string
   readonly kind: string
@@ -13,33 +13,33 @@ export interface Kind {
   readonly shortNames: readonly string[]
   readonly categories: readonly string[]
   readonly verbs: readonly string[]
-  /** All that discovery lists; only `status`, `finalize` and `token` are served. */
+  /** The subresources in discovery. Only `servedSubresources` are implemented. */
   readonly subresources: readonly string[]
   readonly storageKey: string
   readonly custom: boolean
-  /** Of the whole object; undefined for kinds kept as they come. */
+  /** The schema of the whole object. Absent for kinds that are stored unchanged. */
   readonly schema?: Schema
-  /** What an empty object of the kind looks like on the wire, below `metadata`. */
+  /** The fields that an empty object of this kind has besides `metadata`. */
   readonly empty: JsonObject
-  readonly columns: readonly Column[]
-  /** Only custom resources: instead of `columns`. */
+  readonly columns: readonly TableColumn[]
+  /** Replaces `columns` for custom resources. */
   readonly printerColumns?: readonly PrinterColumn[]
   readonly deprecationWarning?: string
-  readonly rules: Rules
+  readonly rules: KindRules
 }
 
-/** What a kind does beyond storing. Each is optional; the common rules are in `rest.ts`. */
-export interface Rules {
+/** Kind-specific behavior, like a REST strategy in kube-apiserver. Common rules are in `resources.ts`. */
+export interface KindRules {
   /** Static defaults, before field ownership is computed. Changes the object. */
   readonly defaults?: (object: KubeObject) => void
-  /** After ownership, before validation: what the server decides itself (`old` on update). Changes the object. */
+  /** Sets server-controlled fields in place, before validation. `old` is set for updates. */
   readonly prepare?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => void
-  readonly validate?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => readonly Cause[]
-  /** After validation: chooses what must be unique (addresses, ports). Changes the object. */
-  readonly allocate?: (object: KubeObject, old: KubeObject | undefined) => readonly Cause[]
+  readonly validate?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => readonly StatusCause[]
+  /** Allocates addresses and ports in place, after validation. */
+  readonly allocate?: (object: KubeObject, old: KubeObject | undefined) => readonly StatusCause[]
   /** Whether `metadata.generation` is kept for this kind: on change of anything but metadata and status. */
   readonly generation?: boolean
-  /** Names allowed: a subdomain unless said otherwise. */
+  /** The format of object names. Default: `subdomain`. */
   readonly names?: "subdomain" | "label" | "rfc1035" | "path"
   /** PUT of an absent object creates it. */
   readonly createOnUpdate?: boolean
@@ -51,12 +51,12 @@ export interface Rules {
   readonly statusSubresource?: boolean
   /** Fields usable in fieldSelector beside metadata.name and metadata.namespace. */
   readonly selectable?: Readonly<Record<string, (object: KubeObject) => string>>
-  /** From and to the stored form, for kinds served in several versions. */
+  /** Convert from and to the storage version, for kinds with several versions. */
   readonly decode?: (object: KubeObject) => KubeObject
   readonly encode?: (object: KubeObject) => KubeObject
 }
 
-export interface Column {
+export interface TableColumn {
   readonly name: string
   readonly type: string
   readonly format: string
@@ -65,6 +65,6 @@ export interface Column {
   readonly cell: (object: KubeObject, nowMs: number) => unknown
 }
 
-export function apiVersionOf(kind: Pick<Kind, "group" | "version">): string {
+export function apiVersionOf(kind: Pick<ServedKind, "group" | "version">): string {
   return kind.group === "" ? kind.version : `${kind.group}/${kind.version}`
 }

@@ -1,12 +1,12 @@
-import { at, type Cause, copy, display, equal, isObject, type KubeObject, listAt, textAt } from "../object.ts"
+import { at, type StatusCause, copy, display, equal, isObject, type KubeObject, listAt, textAt } from "../object.ts"
 import { invalidValue, notSupported, required } from "../status.ts"
-import { definitionFaults } from "./definition-faults.ts"
-import type { Rules } from "./kind.ts"
+import { validateDefinition } from "./definition-validation.ts"
+import type { KindRules } from "./kind.ts"
 
-// The built-in kinds with a rule or two of their own. The Service and the Event have files to themselves.
+// Rules of the simpler built-in kinds. Services and Events have their own files.
 
-/** Main resource: the old status stays. Status endpoint: only the status is new. */
-export function keepOtherHalf(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
+/** Keeps the old status on writes to the main resource, and the old spec on writes to the status subresource. */
+export function preserveSpecOrStatus(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
   const half = subresource === "status" ? "spec" : "status"
   if (old === undefined) {
     if (half === "status") delete object.status
@@ -17,7 +17,7 @@ export function keepOtherHalf(object: KubeObject, old: KubeObject | undefined, s
   else object[half] = copy(before)
 }
 
-export const namespaceRules: Rules = {
+export const namespaceRules: KindRules = {
   names: "label",
   statusSubresource: true,
   deleteReturnsObject: true,
@@ -26,7 +26,7 @@ export const namespaceRules: Rules = {
     if (namespace.metadata.name !== undefined) labels["kubernetes.io/metadata.name"] = namespace.metadata.name
   },
   prepare: (namespace, old, subresource) => {
-    keepOtherHalf(namespace, old, subresource)
+    preserveSpecOrStatus(namespace, old, subresource)
     if (old === undefined) {
       namespace.spec = { ...namespace.spec, finalizers: ["kubernetes"] }
       namespace.status = { phase: "Active" }
@@ -54,17 +54,17 @@ const emptyNodeInfo = Object.fromEntries(
 )
 export const emptyNodeStatus = { daemonEndpoints: { kubeletEndpoint: { Port: 0 } }, nodeInfo: emptyNodeInfo }
 
-export const nodeRules: Rules = {
+export const nodeRules: KindRules = {
   statusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
     if (old !== undefined) {
-      keepOtherHalf(node, old, subresource)
+      preserveSpecOrStatus(node, old, subresource)
       node.status = { ...copy(emptyNodeStatus), ...node.status }
       return
     }
     node.status = { ...copy(emptyNodeStatus), ...node.status }
-    // Until a kubelet has reported: what the admission of a real server adds.
+    // kube-apiserver's admission adds this taint to new nodes.
     const taints = listAt(node, "spec", "taints")
     const notReady = { key: "node.kubernetes.io/not-ready", effect: "NoSchedule" }
     const present = taints.some(
@@ -83,11 +83,11 @@ function isReady(node: KubeObject): boolean {
   )
 }
 
-export const podRules: Rules = {
+export const podRules: KindRules = {
   statusSubresource: true,
   deleteReturnsObject: true,
   prepare: (pod, old, subresource) => {
-    keepOtherHalf(pod, old, subresource)
+    preserveSpecOrStatus(pod, old, subresource)
     if (old === undefined) pod.status = { phase: "Pending", qosClass: "BestEffort" }
   },
   validate: (pod) => (listAt(pod, "spec", "containers").length === 0 ? [required("spec.containers")] : []),
@@ -105,8 +105,8 @@ export const podRules: Rules = {
 
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/
 
-function checkKeys(object: KubeObject, old: KubeObject | undefined): Cause[] {
-  const out: Cause[] = []
+function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause[] {
+  const out: StatusCause[] = []
   for (const field of ["data", "binaryData"]) {
     const map = object[field]
     if (!isObject(map)) continue
@@ -129,9 +129,9 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): Cause[] {
   return out
 }
 
-export const configMapRules: Rules = { validate: checkKeys, createOnUpdate: false }
+export const configMapRules: KindRules = { validate: checkKeys, createOnUpdate: false }
 
-export const secretRules: Rules = {
+export const secretRules: KindRules = {
   defaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
@@ -147,7 +147,7 @@ export const secretRules: Rules = {
       out.push(invalidValue("type", secret["type"], "field is immutable"))
     }
     for (const [key, value] of Object.entries(isObject(secret["data"]) ? secret["data"] : {})) {
-      // The text is not repeated: it may be a secret that was only encoded wrongly.
+      // The error omits the value, which may be a secret.
       if (typeof value !== "string" || !base64.test(value))
         out.push({ message: "illegal base64 data", field: `data.${key}` })
     }
@@ -156,9 +156,9 @@ export const secretRules: Rules = {
   selectable: { type: (secret) => textAt(secret, "type") },
 }
 
-export const serviceAccountRules: Rules = { deleteReturnsObject: true }
+export const serviceAccountRules: KindRules = { deleteReturnsObject: true }
 
-export const endpointSliceRules: Rules = {
+export const endpointSliceRules: KindRules = {
   generation: true,
   defaults: (slice) => {
     for (const port of listAt(slice, "ports")) {
@@ -168,7 +168,7 @@ export const endpointSliceRules: Rules = {
     }
   },
   validate: (slice, old) => {
-    const out: Cause[] = []
+    const out: StatusCause[] = []
     const type = textAt(slice, "addressType")
     const allowed = ["FQDN", "IPv4", "IPv6"]
     if (type === "") out.push(required("addressType"))
@@ -185,11 +185,11 @@ export const endpointSliceRules: Rules = {
   },
 }
 
-export const leaseRules: Rules = {
+export const leaseRules: KindRules = {
   createOnUpdate: true,
   versionedUpdate: true,
   validate: (lease) => {
-    const out: Cause[] = []
+    const out: StatusCause[] = []
     const seconds = at(lease, "spec", "leaseDurationSeconds")
     const transitions = at(lease, "spec", "leaseTransitions")
     if (seconds !== undefined && Number(seconds) <= 0) {
@@ -202,7 +202,7 @@ export const leaseRules: Rules = {
   },
 }
 
-export const definitionRules: Rules = {
+export const definitionRules: KindRules = {
   generation: true,
   statusSubresource: true,
   deleteReturnsObject: false,
@@ -213,7 +213,7 @@ export const definitionRules: Rules = {
     if (isObject(service)) service["port"] ??= 443
   },
   prepare: (definition, old, subresource) => {
-    keepOtherHalf(definition, old, subresource)
+    preserveSpecOrStatus(definition, old, subresource)
     if (subresource === "status") return
     const spec = definition.spec ?? {}
     const condition = (type: string, reason: string, message: string) => ({
@@ -233,8 +233,8 @@ export const definitionRules: Rules = {
       storedVersions: stored.map((version) => textAt(version, "name")),
     }
   },
-  validate: definitionFaults,
+  validate: validateDefinition,
 }
 
-/** Kinds that are only kept: spec and status as they come, a generation for the spec. */
-export const workloadRules: Rules = { generation: true, statusSubresource: true, prepare: keepOtherHalf }
+/** Rules for kinds that are only stored, with a generation and a status subresource. */
+export const workloadRules: KindRules = { generation: true, statusSubresource: true, prepare: preserveSpecOrStatus }

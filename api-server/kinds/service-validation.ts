@@ -1,10 +1,10 @@
 import { parseIp } from "../../protocols/ip.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
-import { labelValueFault, qualifiedNameFault } from "../metadata.ts"
-import { nameFault } from "../names.ts"
+import { validateLabelValue, validateQualifiedName } from "../metadata.ts"
+import { validateObjectName } from "../names.ts"
 import {
   at,
-  type Cause,
+  type StatusCause,
   display,
   equal,
   isObject,
@@ -26,8 +26,8 @@ export function validateService(
   old: KubeObject | undefined,
   subresource: string,
   nodePorts: readonly [number, number],
-): Cause[] {
-  const out: Cause[] = []
+): StatusCause[] {
+  const out: StatusCause[] = []
   if (subresource === "status") {
     checkStatus(service, out)
     return out
@@ -49,12 +49,17 @@ export function validateService(
   return out
 }
 
-function oneOf(service: KubeObject, field: string, allowed: readonly string[], out: Cause[]): void {
+function oneOf(service: KubeObject, field: string, allowed: readonly string[], out: StatusCause[]): void {
   const value = at(service, "spec", field)
   if (value !== undefined && !allowed.includes(display(value))) out.push(notSupported(`spec.${field}`, value, allowed))
 }
 
-function checkPorts(ports: readonly JsonObject[], type: string, range: readonly [number, number], out: Cause[]): void {
+function checkPorts(
+  ports: readonly JsonObject[],
+  type: string,
+  range: readonly [number, number],
+  out: StatusCause[],
+): void {
   const names = new Set<string>()
   const seen = new Set<string>()
   for (const [i, port] of ports.entries()) {
@@ -62,8 +67,8 @@ function checkPorts(ports: readonly JsonObject[], type: string, range: readonly 
     const name = textAt(port, "name")
     const protocol = textAt(port, "protocol")
     if (name === "" && ports.length > 1) out.push(required(`${path}.name`))
-    const fault = name === "" ? undefined : nameFault("label", name, false)
-    if (fault !== undefined) out.push(invalidValue(`${path}.name`, name, fault))
+    const error = name === "" ? undefined : validateObjectName("label", name, false)
+    if (error !== undefined) out.push(invalidValue(`${path}.name`, name, error))
     else if (name !== "" && names.has(name)) out.push(duplicate(`${path}.name`, name))
     names.add(name)
     if (!isPort(port["port"])) out.push(invalidValue(`${path}.port`, port["port"] ?? 0, portText))
@@ -90,7 +95,7 @@ function checkPorts(ports: readonly JsonObject[], type: string, range: readonly 
   }
 }
 
-function checkPolicies(service: KubeObject, type: string, out: Cause[]): void {
+function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): void {
   const policy = at(service, "spec", "externalTrafficPolicy")
   const externalIps = listAt(service, "spec", "externalIPs").length > 0
   const external = type === "NodePort" || type === "LoadBalancer" || (type === "ClusterIP" && externalIps)
@@ -107,7 +112,7 @@ function checkPolicies(service: KubeObject, type: string, out: Cause[]): void {
   }
 }
 
-function checkAddresses(service: KubeObject, type: string, out: Cause[]): void {
+function checkAddresses(service: KubeObject, type: string, out: StatusCause[]): void {
   const primary = textAt(service, "spec", "clusterIP")
   const all = listAt(service, "spec", "clusterIPs").map(display)
   if (type === "ExternalName") {
@@ -137,7 +142,7 @@ function checkAddresses(service: KubeObject, type: string, out: Cause[]): void {
   }
 }
 
-function checkLoadBalancer(service: KubeObject, type: string, out: Cause[]): void {
+function checkLoadBalancer(service: KubeObject, type: string, out: StatusCause[]): void {
   for (const [i, range] of listAt(service, "spec", "loadBalancerSourceRanges").entries()) {
     if (type !== "LoadBalancer") {
       out.push(forbiddenField("spec.loadBalancerSourceRanges", "may only be used when `type` is 'LoadBalancer'"))
@@ -152,7 +157,7 @@ function checkLoadBalancer(service: KubeObject, type: string, out: Cause[]): voi
   if (wanted !== undefined && type !== "LoadBalancer") {
     out.push(forbiddenField("spec.loadBalancerClass", "may only be used when `type` is 'LoadBalancer'"))
   }
-  const wrong = wanted === undefined ? undefined : qualifiedNameFault(display(wanted))
+  const wrong = wanted === undefined ? undefined : validateQualifiedName(display(wanted))
   if (wrong !== undefined) out.push(invalidValue("spec.loadBalancerClass", wanted, wrong))
   if (at(service, "spec", "allocateLoadBalancerNodePorts") !== undefined && type !== "LoadBalancer") {
     const text = "may only be used when `type` is 'LoadBalancer'"
@@ -160,25 +165,25 @@ function checkLoadBalancer(service: KubeObject, type: string, out: Cause[]): voi
   }
 }
 
-function checkSelector(service: KubeObject, out: Cause[]): void {
+function checkSelector(service: KubeObject, out: StatusCause[]): void {
   const selector = at(service, "spec", "selector")
   for (const [key, value] of Object.entries(isObject(selector) ? selector : {})) {
-    const faults = [
-      [key, qualifiedNameFault(key)],
-      [value, labelValueFault(display(value))],
+    const errors = [
+      [key, validateQualifiedName(key)],
+      [value, validateLabelValue(display(value))],
     ] as const
-    for (const [what, fault] of faults) if (fault !== undefined) out.push(invalidValue("spec.selector", what, fault))
+    for (const [what, error] of errors) if (error !== undefined) out.push(invalidValue("spec.selector", what, error))
   }
 }
 
-function checkAffinity(service: KubeObject, out: Cause[]): void {
+function checkAffinity(service: KubeObject, out: StatusCause[]): void {
   const seconds = at(service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds")
   if (typeof seconds !== "number" || (seconds > 0 && seconds <= 86_400)) return
   const field = "spec.sessionAffinityConfig.clientIP.timeoutSeconds"
   out.push(invalidValue(field, seconds, "must be greater than 0 and less than 86400"))
 }
 
-function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: Cause[]): void {
+function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: StatusCause[]): void {
   const before = textAt(old, "spec", "type")
   const had = listAt(old, "spec", "clusterIPs")
   const now = listAt(service, "spec", "clusterIPs")
@@ -192,7 +197,7 @@ function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: Ca
   }
 }
 
-function checkStatus(service: KubeObject, out: Cause[]): void {
+function checkStatus(service: KubeObject, out: StatusCause[]): void {
   const ingress = listAt(service, "status", "loadBalancer", "ingress")
   const path = "status.loadBalancer.ingress"
   if (ingress.length > 0 && textAt(service, "spec", "type") !== "LoadBalancer") {
@@ -209,8 +214,8 @@ function checkStatus(service: KubeObject, out: Cause[]): void {
     if (ip === "" && mode !== undefined) {
       out.push(forbiddenField(`${path}[${i}].ipMode`, "may not be specified when `ip` is not set"))
     }
-    const fault = hostname === "" ? undefined : nameFault("subdomain", hostname, false)
-    if (fault !== undefined) out.push(invalidValue(`${path}[${i}].hostname`, hostname, fault))
+    const error = hostname === "" ? undefined : validateObjectName("subdomain", hostname, false)
+    if (error !== undefined) out.push(invalidValue(`${path}[${i}].hostname`, hostname, error))
     if (hostname !== "" && parseIp(hostname) !== undefined) {
       out.push(invalidValue(`${path}[${i}].hostname`, hostname, "must be a DNS name, not an IP address"))
     }

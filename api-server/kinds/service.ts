@@ -1,6 +1,6 @@
 import {
   at,
-  type Cause,
+  type StatusCause,
   copy,
   display,
   equal,
@@ -12,11 +12,10 @@ import {
 } from "../object.ts"
 import { ApiError, duplicate, invalidValue } from "../status.ts"
 import type { ServiceAllocator } from "./allocator.ts"
-import type { Rules } from "./kind.ts"
+import type { KindRules } from "./kind.ts"
 import { validateService } from "./service-validation.ts"
 
-// What a real API server does with a Service beyond storing it: defaults, fields that follow the type, and the addresses
-// and ports it hands out.
+// Defaults, type-dependent fields and allocation for Services, as in kube-apiserver.
 
 const hasClusterIp = (service: KubeObject): boolean => typeOf(service) !== "ExternalName"
 const mayHaveNodePorts = (service: KubeObject): boolean =>
@@ -39,7 +38,7 @@ const hasSelector = (service: KubeObject): boolean => {
   return isObject(selector) && Object.keys(selector).length > 0
 }
 
-export function serviceRules(allocator: ServiceAllocator): Rules {
+export function serviceRules(allocator: ServiceAllocator): KindRules {
   return {
     defaults,
     prepare,
@@ -105,7 +104,7 @@ function prepare(service: KubeObject, old: KubeObject | undefined, subresource: 
   dropForType(service, old)
 }
 
-/** A client that sends its own copy without the allocated values does not mean to give them up. */
+/** Keeps allocated addresses and ports that an update omits. */
 function keepAllocated(service: KubeObject, old: KubeObject): void {
   const spec = specOf(service)
   if (hasClusterIp(service) && hasClusterIp(old)) {
@@ -117,7 +116,7 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
       spec["clusterIP"] !== at(old, "spec", "clusterIP") &&
       equal(spec["clusterIPs"], at(old, "spec", "clusterIPs"))
     ) {
-      // Only the old field was written: the list follows it.
+      // Only `clusterIP` was changed, so `clusterIPs` follows it.
       spec["clusterIPs"] = [spec["clusterIP"]]
     } else if (spec["clusterIP"] === undefined) spec["clusterIP"] = listAt(service, "spec", "clusterIPs")[0]
     for (const field of ["ipFamilies", "ipFamilyPolicy"])
@@ -142,7 +141,7 @@ function copyFields(from: KubeObject, to: KubeObject, fields: readonly string[])
   }
 }
 
-/** Fields that belong to the old type and came along unchanged. Changed ones stay, for validation to refuse. */
+/** Drops unchanged fields of the previous Service type. Changed fields stay, so that validation rejects them. */
 function dropForType(service: KubeObject, old: KubeObject): void {
   const spec = specOf(service)
   const drop = (field: string) => {
@@ -166,7 +165,11 @@ function dropForType(service: KubeObject, old: KubeObject): void {
   }
 }
 
-function allocate(allocator: ServiceAllocator, service: KubeObject, old: KubeObject | undefined): readonly Cause[] {
+function allocate(
+  allocator: ServiceAllocator,
+  service: KubeObject,
+  old: KubeObject | undefined,
+): readonly StatusCause[] {
   const spec = specOf(service)
   if (!hasClusterIp(service)) return []
   const causes = [...families(allocator, service, old)]
@@ -181,7 +184,7 @@ function allocate(allocator: ServiceAllocator, service: KubeObject, old: KubeObj
   return causes
 }
 
-/** No fault of the object, says a real server. */
+/** Rejects a health check port outside the range with 500, as kube-apiserver does. */
 function checkHealthPort({ portRange: [first, last] }: ServiceAllocator, port: unknown): void {
   if (typeof port !== "number" || (port >= first && port <= last)) return
   const range = `The range of valid ports is ${first}-${last}`
@@ -189,14 +192,18 @@ function checkHealthPort({ portRange: [first, last] }: ServiceAllocator, port: u
   throw new ApiError(500, "InternalError", `Internal error occurred: ${message}`, { causes: [{ message }] })
 }
 
-function families(allocator: ServiceAllocator, service: KubeObject, old: KubeObject | undefined): readonly Cause[] {
+function families(
+  allocator: ServiceAllocator,
+  service: KubeObject,
+  old: KubeObject | undefined,
+): readonly StatusCause[] {
   const spec = specOf(service)
   const [primary = "IPv4", secondary] = allocator.families
   const wanted = listAt(service, "spec", "ipFamilies").map(display)
-  const given = listAt(service, "spec", "clusterIPs")
+  const clusterIps = listAt(service, "spec", "clusterIPs")
     .map(display)
     .filter((address) => address !== "None")
-  for (const [i, address] of (given.length > 0 ? given : [textAt(spec, "clusterIP")]).entries()) {
+  for (const [i, address] of (clusterIps.length > 0 ? clusterIps : [textAt(spec, "clusterIP")]).entries()) {
     if (address !== "" && address !== "None") wanted[i] ??= address.includes(":") ? "IPv6" : "IPv4"
   }
   for (const [i, family] of wanted.entries()) {
@@ -205,7 +212,7 @@ function families(allocator: ServiceAllocator, service: KubeObject, old: KubeObj
     }
   }
   if (isHeadless(service) && !hasSelector(service)) return headlessFamilies(spec, wanted, primary)
-  const policy = spec["ipFamilyPolicy"] ?? (given.length > 1 ? "RequireDualStack" : "SingleStack")
+  const policy = spec["ipFamilyPolicy"] ?? (clusterIps.length > 1 ? "RequireDualStack" : "SingleStack")
   if (policy === "RequireDualStack" && secondary === undefined) {
     return [invalidValue("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services")]
   }
@@ -221,7 +228,7 @@ function families(allocator: ServiceAllocator, service: KubeObject, old: KubeObj
       ]
     }
     wanted.length = 1
-    if (given.length > 1) spec["clusterIPs"] = given.slice(0, 1)
+    if (clusterIps.length > 1) spec["clusterIPs"] = clusterIps.slice(0, 1)
   }
   if (wanted.length === 0) wanted.push(primary)
   if (policy !== "SingleStack" && secondary !== undefined && wanted.length === 1) {
@@ -232,8 +239,8 @@ function families(allocator: ServiceAllocator, service: KubeObject, old: KubeObj
   return []
 }
 
-/** Whose endpoints somebody else writes: it may have both families whatever the cluster has. */
-function headlessFamilies(spec: JsonObject, wanted: string[], primary: string): readonly Cause[] {
+/** Sets the IP families of a headless Service without a selector, which can be dual-stack in any cluster. */
+function headlessFamilies(spec: JsonObject, wanted: string[], primary: string): readonly StatusCause[] {
   spec["ipFamilyPolicy"] ??= "RequireDualStack"
   if (wanted.length === 0) wanted.push(primary)
   if (spec["ipFamilyPolicy"] !== "SingleStack" && wanted.length === 1)
@@ -246,7 +253,7 @@ function clusterAddresses(
   allocator: ServiceAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
-): readonly Cause[] {
+): readonly StatusCause[] {
   const spec = specOf(service)
   const wanted = listAt(service, "spec", "clusterIPs").map(display)
   if (wanted.length === 0 && textAt(spec, "clusterIP") !== "") wanted.push(textAt(spec, "clusterIP"))
@@ -255,15 +262,16 @@ function clusterAddresses(
   const crossed = wrongFamilies(service, wanted)
   if (crossed.length > 0) return crossed
   for (const [i, family] of listAt(service, "spec", "ipFamilies").map(display).entries()) {
-    const asked = wanted[i]
-    if (asked !== undefined) {
-      const owned = had.includes(asked)
-      const fail = (why: string) => invalidValue("spec.clusterIPs", [asked], `failed to allocate IP ${asked}: ${why}`)
-      if (!owned && !allocator.covers(asked)) {
+    const requested = wanted[i]
+    if (requested !== undefined) {
+      const owned = had.includes(requested)
+      const fail = (reason: string) =>
+        invalidValue("spec.clusterIPs", [requested], `failed to allocate IP ${requested}: ${reason}`)
+      if (!owned && !allocator.covers(requested)) {
         return [fail("the provided network does not match the current range")]
       }
-      if (!owned && allocator.addressTaken(asked)) return [fail("provided IP is already allocated")]
-      result.push(asked)
+      if (!owned && allocator.addressTaken(requested)) return [fail("provided IP is already allocated")]
+      result.push(requested)
       continue
     }
     const free = allocator.address(family === "IPv6" ? "IPv6" : "IPv4")
@@ -276,14 +284,14 @@ function clusterAddresses(
   return []
 }
 
-function wrongFamilies(service: KubeObject, wanted: readonly string[]): readonly Cause[] {
+function wrongFamilies(service: KubeObject, wanted: readonly string[]): readonly StatusCause[] {
   return listAt(service, "spec", "ipFamilies")
     .map(display)
     .flatMap((family, i) => {
-      const asked = wanted[i]
-      if (asked === undefined || asked.includes(":") === (family === "IPv6")) return []
+      const requested = wanted[i]
+      if (requested === undefined || requested.includes(":") === (family === "IPv6")) return []
       const text = `expected an ${family} value as indicated by \`ipFamilies[${i}]\``
-      return [invalidValue(`spec.clusterIPs[${i}]`, asked, text)]
+      return [invalidValue(`spec.clusterIPs[${i}]`, requested, text)]
     })
 }
 
@@ -293,7 +301,11 @@ function usedPorts(service: KubeObject): string[] {
     .map((port) => `${textAt(port, "protocol")}/${display(port["nodePort"])}`)
 }
 
-function nodePorts(allocator: ServiceAllocator, service: KubeObject, old: KubeObject | undefined): readonly Cause[] {
+function nodePorts(
+  allocator: ServiceAllocator,
+  service: KubeObject,
+  old: KubeObject | undefined,
+): readonly StatusCause[] {
   const had = new Set(old === undefined ? [] : usedPorts(old))
   const mine = new Set<string>()
   for (const [i, port] of portsOf(service).entries()) {

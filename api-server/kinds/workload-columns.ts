@@ -1,9 +1,9 @@
 import { ageOf, humanDuration } from "../duration.ts"
 import { at, display, listAt, textAt } from "../object.ts"
 import { ageColumn, type Cell, column, labelText, nameColumn, orNone, wide } from "./columns.ts"
-import type { Column } from "./kind.ts"
+import type { TableColumn } from "./kind.ts"
 
-// Columns of the kinds that `kubectl get all` asks for. Nothing here runs them; people may still keep them.
+// Table columns of the workload kinds in `kubectl get all`.
 
 const number =
   (...path: readonly (string | number)[]): Cell =>
@@ -26,7 +26,7 @@ const selected = wide("Selector", selector)
 const ofReplicas: Cell = (object) =>
   `${Number(at(object, "status", "readyReplicas") ?? 0)}/${Number(at(object, "spec", "replicas") ?? 1)}`
 
-export const deployment: readonly Column[] = [
+export const deployment: readonly TableColumn[] = [
   nameColumn,
   column("Ready", ofReplicas),
   column("Up-to-date", (o) => display(at(o, "status", "updatedReplicas") ?? 0)),
@@ -35,7 +35,7 @@ export const deployment: readonly Column[] = [
   ...template,
   selected,
 ]
-export const daemonSet: readonly Column[] = [
+export const daemonSet: readonly TableColumn[] = [
   nameColumn,
   column("Desired", number("status", "desiredNumberScheduled"), "integer"),
   column("Current", number("status", "currentNumberScheduled"), "integer"),
@@ -47,7 +47,7 @@ export const daemonSet: readonly Column[] = [
   ...template,
   selected,
 ]
-export const replicaSet: readonly Column[] = [
+export const replicaSet: readonly TableColumn[] = [
   nameColumn,
   column("Desired", number("spec", "replicas"), "integer"),
   column("Current", number("status", "replicas"), "integer"),
@@ -56,8 +56,8 @@ export const replicaSet: readonly Column[] = [
   ...template,
   selected,
 ]
-export const statefulSet: readonly Column[] = [nameColumn, column("Ready", ofReplicas), ageColumn, ...template]
-export const autoscaler: readonly Column[] = [
+export const statefulSet: readonly TableColumn[] = [nameColumn, column("Ready", ofReplicas), ageColumn, ...template]
+export const autoscaler: readonly TableColumn[] = [
   nameColumn,
   column("Reference", (object) => {
     const target = at(object, "spec", "scaleTargetRef")
@@ -75,7 +75,7 @@ const jobTemplate =
     listAt(object, "spec", "jobTemplate", "spec", "template", "spec", "containers")
       .map((container) => textAt(container, what))
       .join(",")
-export const cronJob: readonly Column[] = [
+export const cronJob: readonly TableColumn[] = [
   nameColumn,
   column("Schedule", field("spec", "schedule")),
   column("Timezone", (object) => orNone(textAt(object, "spec", "timeZone"))),
@@ -89,7 +89,7 @@ export const cronJob: readonly Column[] = [
   wide("Images", jobTemplate("image")),
   wide("Selector", () => "<none>"),
 ]
-export const job: readonly Column[] = [
+export const job: readonly TableColumn[] = [
   nameColumn,
   column("Status", (object) => {
     const done = listAt(object, "status", "conditions").find((condition) => textAt(condition, "status") === "True")

@@ -3,7 +3,10 @@ import { ApiError, badRequest } from "../status.ts"
 
 const MAX_OPERATIONS = 10_000
 
-/** JSON patch (RFC 6902). 400 for what is no patch, 422 for an operation that cannot be done. */
+/**
+ * Applies a JSON patch (RFC 6902).
+ * @throws {ApiError} 400 if it is malformed, 413 if it is too long, or 422 if an operation fails.
+ */
 export function jsonPatch(target: unknown, patch: unknown): unknown {
   if (!Array.isArray(patch)) {
     throw badRequest("error decoding patch: json: cannot unmarshal object into Go value of type jsonpatch.Patch")
@@ -34,7 +37,7 @@ function perform(document: unknown, operation: JsonObject): unknown {
       return remove(document, path)
     case "replace":
       if (!has) throw refused()
-      // The library of the real server puts in what was not there.
+      // kube-apiserver treats the replacement of a missing value as an addition.
       if (read(document, path) === undefined) return add(document, path, copy(operation["value"]))
       return add(remove(document, path), path, copy(operation["value"]))
     case "move": {
@@ -61,7 +64,7 @@ function refused(): ApiError {
   return new ApiError(422, "Invalid", "the server rejected our request due to an error in our request", {})
 }
 
-/** RFC 6901. */
+/** Parses a JSON Pointer (RFC 6901). */
 function pointer(value: unknown): string[] {
   if (typeof value !== "string" || (value !== "" && !value.startsWith("/"))) throw refused()
   return value

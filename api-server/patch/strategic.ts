@@ -38,7 +38,7 @@ function listRule(schema: Schema | undefined, field: string, parent: Schema | un
     if (key !== undefined) return { key, merge: true }
     return { merge: schema["x-kubernetes-patch-strategy"] === "merge" }
   }
-  // A declared parent without this field: nothing is known, so the list is replaced.
+  // The parent's schema does not declare this list, so it is replaced.
   if (parent?.properties !== undefined && parent["x-kubernetes-preserve-unknown-fields"] !== true)
     return { merge: false }
   const key = Object.hasOwn(keysByField, field) ? keysByField[field] : field === "ports" ? "containerPort" : undefined

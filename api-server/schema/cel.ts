@@ -1,8 +1,8 @@
 import { isIP } from "node:net"
 import { Environment, type ParseResult } from "@marcbachmann/cel-js"
-import { remember } from "../cache.ts"
+import { addToCache } from "../cache.ts"
 import type { Schema, ValidationRule } from "../definition.ts"
-import { type Cause, get, isObject } from "../object.ts"
+import { type StatusCause, get, isObject } from "../object.ts"
 import { fieldSchema } from "./shape.ts"
 
 const MAX_CAUSES = 100
@@ -15,17 +15,17 @@ const environment = new Environment({ unlistedVariablesAreDyn: true, homogeneous
     return family !== 0 && rest.length === 0 && /^\d{1,3}$/.test(bits) && Number(bits) <= (family === 4 ? 32 : 128)
   })
 
-type Compiled = { readonly run: ParseResult; readonly transition: boolean } | { readonly fault: string }
+type Compiled = { readonly run: ParseResult; readonly transition: boolean } | { readonly error: string }
 const compiled = new Map<string, Compiled>()
 
 /** Runs the schema's `x-kubernetes-validations`, also below. Rules that name `oldSelf` run only against an old value. */
-export function checkRules(schema: Schema | undefined, value: unknown, old: unknown, path: string): Cause[] {
-  const causes: Cause[] = []
+export function checkRules(schema: Schema | undefined, value: unknown, old: unknown, path: string): StatusCause[] {
+  const causes: StatusCause[] = []
   visit(schema, value, old, path, causes)
   return causes
 }
 
-function visit(schema: Schema | undefined, value: unknown, old: unknown, path: string, out: Cause[]): void {
+function visit(schema: Schema | undefined, value: unknown, old: unknown, path: string, out: StatusCause[]): void {
   if (schema === undefined || value === undefined || value === null || out.length >= MAX_CAUSES) return
   for (const rule of schema["x-kubernetes-validations"] ?? []) checkRule(rule, schema, value, old, path, out)
   if (Array.isArray(value)) {
@@ -40,7 +40,7 @@ function visit(schema: Schema | undefined, value: unknown, old: unknown, path: s
   }
 }
 
-/** Items of a list without keys have no old form: a rule about change cannot tell which was which. */
+/** Finds the old version of a list item by its keys. Items of unkeyed lists cannot be correlated. */
 function counterpart(keys: readonly string[], item: unknown, old: unknown): unknown {
   if (keys.length === 0 || !Array.isArray(old) || !isObject(item)) return undefined
   return old.find((before) => isObject(before) && keys.every((key) => get(before, key) === get(item, key)))
@@ -52,7 +52,7 @@ function checkRule(
   value: unknown,
   old: unknown,
   path: string,
-  out: Cause[],
+  out: StatusCause[],
 ): void {
   const program = compile(rule.rule)
   const field = rule.fieldPath === undefined ? path : `${path}${rule.fieldPath}`
@@ -65,7 +65,7 @@ function checkRule(
       ...causeField,
     })
   }
-  if ("fault" in program) return fail(`rule compile error: ${program.fault}`)
+  if ("error" in program) return fail(`rule compile error: ${program.error}`)
   if (program.transition && old === undefined && rule.optionalOldSelf !== true) return
   const context = { self: toCel(value), ...(old === undefined ? {} : { oldSelf: toCel(old) }) }
   try {
@@ -82,7 +82,7 @@ function messageOf(rule: ValidationRule, context: Record<string, unknown>): stri
       const text: unknown = "run" in program ? program.run(context) : undefined
       if (typeof text === "string" && text.trim() !== "") return text
     } catch {
-      // The fixed message says enough.
+      // Fall back to the static message.
     }
   }
   return rule.message ?? `failed rule: ${rule.rule.trim()}`
@@ -94,9 +94,9 @@ function compile(text: string): Compiled {
     try {
       program = { run: environment.parse(text), transition: /\boldSelf\b/.test(text) }
     } catch (error) {
-      program = { fault: error instanceof Error ? (error.message.split("\n")[0] ?? "") : String(error) }
+      program = { error: error instanceof Error ? (error.message.split("\n")[0] ?? "") : String(error) }
     }
-    remember(compiled, text, program)
+    addToCache(compiled, text, program)
   }
   return program
 }
@@ -109,7 +109,7 @@ function toCel(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, toCel(item)]))
 }
 
-/** Whether any rule is in the schema, so that an unchecked one can be mentioned. */
+/** Returns true if the schema contains a CEL rule at any depth. */
 export function hasRules(schema: Schema | undefined): boolean {
   if (schema === undefined) return false
   if ((schema["x-kubernetes-validations"] ?? []).length > 0) return true

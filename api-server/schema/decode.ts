@@ -4,25 +4,25 @@ import { typeFits } from "./validate.ts"
 import { fieldSchema } from "./shape.ts"
 
 /**
- * The first field of a wrong JSON type, in the words of the Go decoder: built-in kinds are decoded before they are
- * validated, so a string for a number is a bad request there, not an invalid object.
+ * Returns Go's decoding error for the first field of a wrong type, or undefined. For built-in kinds, this is a 400 and
+ * not a 422.
  */
-export function typeFault(schema: Schema | undefined, value: unknown, path: string): string | undefined {
+export function findTypeError(schema: Schema | undefined, value: unknown, path: string): string | undefined {
   if (schema === undefined || value === null || value === undefined) return undefined
   if (!typeFits(schema, value)) {
     return `json: cannot unmarshal ${goName(value)} into Go struct field ${path} of type ${goType(schema)}`
   }
-  if (Array.isArray(value)) return firstFault(value.map((item) => [schema.items, item, path] as const))
+  if (Array.isArray(value)) return firstTypeError(value.map((item) => [schema.items, item, path] as const))
   if (!isObject(value)) return undefined
-  return firstFault(
+  return firstTypeError(
     Object.keys(value).map((key) => [fieldSchema(schema, key), get(value, key), `${path}.${key}`] as const),
   )
 }
 
-function firstFault(parts: readonly (readonly [Schema | undefined, unknown, string])[]): string | undefined {
+function firstTypeError(parts: readonly (readonly [Schema | undefined, unknown, string])[]): string | undefined {
   for (const [schema, value, path] of parts) {
-    const fault = typeFault(schema, value, path)
-    if (fault !== undefined) return fault
+    const error = findTypeError(schema, value, path)
+    if (error !== undefined) return error
   }
   return undefined
 }

@@ -46,10 +46,7 @@ export function fillDefaults(schema: Schema | undefined, value: unknown): void {
   }
 }
 
-/**
- * What a built-in kind loses on its way through the real server's types: nulls, and fields at their zero value. A field
- * marked nullable is a pointer there and keeps its zero.
- */
+/** Drops nulls and zero values, as Go's `omitempty` does. Nullable fields are pointers in Go and keep their zero values. */
 export function dropZeros(schema: Schema | undefined, value: unknown): unknown {
   if (Array.isArray(value)) return value.map((item: unknown) => dropZeros(schema?.items, item))
   if (!isObject(value)) return value

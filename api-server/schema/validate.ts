@@ -1,21 +1,21 @@
 import { isIP } from "node:net"
 import { exactJsonText } from "../../common/exact-json.ts"
-import { remember } from "../cache.ts"
+import { addToCache } from "../cache.ts"
 import type { Schema } from "../definition.ts"
-import { type Cause, equal, get, isObject } from "../object.ts"
+import { type StatusCause, equal, get, isObject } from "../object.ts"
 import { duplicate, invalidValue, notSupported, required } from "../status.ts"
 
 const MAX_CAUSES = 100
 const patterns = new Map<string, RegExp | undefined>()
 
 /** Checks a custom resource against its schema. The texts are those of a real API server. */
-export function validate(schema: Schema | undefined, value: unknown, path: string): Cause[] {
-  const causes: Cause[] = []
+export function validateAgainstSchema(schema: Schema | undefined, value: unknown, path: string): StatusCause[] {
+  const causes: StatusCause[] = []
   check(schema, value, path, causes)
   return causes
 }
 
-function check(schema: Schema | undefined, value: unknown, path: string, out: Cause[]): void {
+function check(schema: Schema | undefined, value: unknown, path: string, out: StatusCause[]): void {
   if (schema === undefined || value === undefined || out.length >= MAX_CAUSES) return
   if (value === null && schema.nullable === true) return
   if (!typeFits(schema, value)) {
@@ -42,7 +42,7 @@ export function typeName(value: unknown): string {
   if (value === null) return "null"
   if (Array.isArray(value)) return "array"
   if (typeof value === "number") return Number.isInteger(value) ? "integer" : "number"
-  // What no int64 holds, Go reads as a float.
+  // Go decodes numbers beyond int64 as floats.
   if (typeof value === "bigint") return BigInt.asIntN(64, value) === value ? "integer" : "number"
   return typeof value
 }
@@ -55,7 +55,7 @@ export function typeFits(schema: Schema, value: unknown): boolean {
   return schema.type === type || (schema.type === "number" && type === "integer")
 }
 
-function checkText(schema: Schema, value: string, path: string, out: Cause[]): void {
+function checkText(schema: Schema, value: string, path: string, out: StatusCause[]): void {
   const length = Array.from(value).length
   const { minLength, maxLength, pattern, format } = schema
   if (maxLength !== undefined && length > maxLength) {
@@ -84,13 +84,13 @@ const formats: Readonly<Record<string, (text: string) => boolean>> = {
   duration: (text) => /^[-+]?(?:0|(?:\d+(?:\.\d*)?(?:ns|us|µs|ms|s|m|h))+)$/.test(text),
 }
 
-/** RE2 patterns that JavaScript reads too; one that it cannot read is not checked. */
+/** Compiles a pattern. Returns undefined if JavaScript cannot parse it; the pattern is then not enforced. */
 function compiled(pattern: string): RegExp | undefined {
   if (!patterns.has(pattern)) {
     try {
-      remember(patterns, pattern, new RegExp(pattern, "u"))
+      addToCache(patterns, pattern, new RegExp(pattern, "u"))
     } catch {
-      remember(patterns, pattern, undefined)
+      addToCache(patterns, pattern, undefined)
     }
   }
   return patterns.get(pattern)
@@ -99,7 +99,7 @@ function compiled(pattern: string): RegExp | undefined {
 const isMultiple = (value: number | bigint, of: number): boolean =>
   typeof value === "bigint" && Number.isSafeInteger(of) ? value % BigInt(of) === 0n : Number(value) % of === 0
 
-function checkNumber(schema: Schema, value: number | bigint, path: string, out: Cause[]): void {
+function checkNumber(schema: Schema, value: number | bigint, path: string, out: StatusCause[]): void {
   const { minimum, maximum, exclusiveMinimum, exclusiveMaximum, multipleOf, format } = schema
   if (minimum !== undefined && (exclusiveMinimum === true ? value <= minimum : value < minimum)) {
     const bound = exclusiveMinimum === true ? "greater than" : "greater than or equal to"
@@ -117,7 +117,7 @@ function checkNumber(schema: Schema, value: number | bigint, path: string, out: 
   }
 }
 
-function checkList(schema: Schema, value: readonly unknown[], path: string, out: Cause[]): void {
+function checkList(schema: Schema, value: readonly unknown[], path: string, out: StatusCause[]): void {
   const { minItems, maxItems, uniqueItems } = schema
   if (minItems !== undefined && value.length < minItems) {
     out.push(invalidValue(path, value.length, `${path} in body should have at least ${minItems} items`))
@@ -145,7 +145,7 @@ function checkList(schema: Schema, value: readonly unknown[], path: string, out:
   }
 }
 
-function checkMap(schema: Schema, value: Readonly<Record<string, unknown>>, path: string, out: Cause[]): void {
+function checkMap(schema: Schema, value: Readonly<Record<string, unknown>>, path: string, out: StatusCause[]): void {
   const { minProperties, maxProperties, properties, additionalProperties } = schema
   const below = (key: string) => (path === "" ? key : `${path}.${key}`)
   const size = Object.keys(value).length
@@ -163,8 +163,8 @@ function checkMap(schema: Schema, value: Readonly<Record<string, unknown>>, path
   }
 }
 
-function checkCombinations(schema: Schema, value: unknown, path: string, out: Cause[]): void {
-  const fits = (part: Schema) => validate(part, value, path).length === 0
+function checkCombinations(schema: Schema, value: unknown, path: string, out: StatusCause[]): void {
+  const fits = (part: Schema) => validateAgainstSchema(part, value, path).length === 0
   for (const part of schema.allOf ?? []) check(part, value, path, out)
   if (schema.anyOf !== undefined && !schema.anyOf.some(fits)) {
     out.push(invalidValue(path, "", `"${path}" must validate at least one schema (anyOf)`))

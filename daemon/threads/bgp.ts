@@ -2,7 +2,7 @@ import { importProtocol } from "../../actors/session/kernel-plan.ts"
 import { type BgpConfig, bgpActor } from "../../actors/session/bgp.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { routingPort } from "../../io/routing.ts"
-import { tellLink } from "../../io/link-messages.ts"
+import { sendToAllNodes } from "../../io/link-messages.ts"
 import { tcpWithOptions } from "../../io/tcp-socket.ts"
 import { connectTcpOver, listenTcpOver } from "../../supervision/real-tcp.ts"
 import { realEnvironment } from "../../supervision/real-environment.ts"
@@ -15,7 +15,7 @@ const { prepare, prepareListener, ...abilities } = tcpWithOptions
 const network = {
   connectTcp: connectTcpOver(prepare),
   listenTcp: listenTcpOver(prepareListener),
-  tellLink,
+  sendToAllNodes,
   ...abilities,
 }
 

@@ -1,4 +1,4 @@
-import { Priority } from "../../io/priority.ts"
+import { ThreadPriority } from "../../io/priority.ts"
 import type { RawLoop } from "../../io/raw-loop.ts"
 import { type ThreadCommon, threadLog } from "./thread.ts"
 
@@ -14,7 +14,7 @@ export const stepDownsOf = (counter: SharedArrayBuffer): number => Atomics.load(
 /** Returns the environment's `realTime` switch. Without CAP_SYS_NICE the thread keeps its normal priority. */
 export function realTimeOf(config: RealTimeThread, { timers }: RawLoop): (wanted: boolean) => void {
   const log = threadLog(config)
-  const priority = new Priority(timers, ({ realTime, share }) => {
+  const priority = new ThreadPriority(timers, ({ realTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }
     if (realTime) return log.info("this thread has real-time priority again", fields)
     if (config.stepDowns !== undefined) Atomics.add(new Int32Array(config.stepDowns), 0, 1)

@@ -14,18 +14,21 @@ import { DataqueryBuilder, PromQueryFormat } from "@grafana/grafana-foundation-s
 import { PanelBuilder as StatBuilder } from "@grafana/grafana-foundation-sdk/stat"
 import { PanelBuilder as TableBuilder } from "@grafana/grafana-foundation-sdk/table"
 import { PanelBuilder as GraphBuilder } from "@grafana/grafana-foundation-sdk/timeseries"
-import { type PanelFacts, rows } from "./panels.ts"
+import { type PanelSpec, rows } from "./panels.ts"
 
 const source = { type: "prometheus", uid: "${datasource}" }
 const metric = /\b(?:troupe|metallb|process|nodejs|workqueue|controller_runtime|rest_client)_\w+/g
 
-/** Restricts each metric of a query to what is chosen above the dashboard: the cluster, and the Pod where it matters. */
-export function chosen(expr: string, { ofCluster = false }: Pick<PanelFacts, "ofCluster"> = {}): string {
+/** Adds the dashboard's cluster and instance variables as label matchers to each metric of a query. */
+export function applyDashboardVariables(
+  expr: string,
+  { ofCluster = false }: Pick<PanelSpec, "ofCluster"> = {},
+): string {
   const labels = ofCluster ? 'cluster=~"$cluster"' : 'cluster=~"$cluster", instance=~"$instance"'
   return expr.replaceAll(metric, (name) => `${name}{${labels}}`).replaceAll("}{", ", ")
 }
 
-/** The dashboard as Grafana imports it. */
+/** Builds the Grafana dashboard model. */
 export function dashboard(): Dashboard {
   const made = new DashboardBuilder("Troupe")
     .uid("troupe")
@@ -43,7 +46,7 @@ export function dashboard(): Dashboard {
   return made.build()
 }
 
-/** "All" also takes series that lack the label. */
+/** Builds a variable whose "All" value also matches series without the label. */
 const variable = (label: string, title: string) =>
   new QueryVariableBuilder(label)
     .label(title)
@@ -55,13 +58,13 @@ const variable = (label: string, title: string) =>
     .allValue(".*")
     .current({ selected: true, text: "All", value: "$__all" })
 
-function panelOf(facts: PanelFacts) {
+function panelOf(facts: PanelSpec) {
   const { title, about, unit = "short", emptyText = "Nothing reported" } = facts
   const panel = builderOf(facts).title(title).description(about).datasource(source).unit(unit).noValue(emptyText)
   for (const [i, { expr, legend }] of facts.queries.entries()) {
     const query = new DataqueryBuilder()
       .refId("AB"[i] ?? "")
-      .expr(chosen(expr, facts))
+      .expr(applyDashboardVariables(expr, facts))
       .legendFormat(legend)
     query.datasource(source)
     if (facts.shows === "table") query.format(PromQueryFormat.Table)
@@ -70,7 +73,7 @@ function panelOf(facts: PanelFacts) {
   return panel
 }
 
-function builderOf({ shows, redFrom, redBelow, valueNames, width = 8 }: PanelFacts) {
+function builderOf({ shows, redFrom, redBelow, valueNames, width = 8 }: PanelSpec) {
   if (shows === "graph") return new GraphBuilder().span(12).height(8).min(0)
   if (shows === "table") {
     const hidden = { excludeByName: { Time: true, Value: true } }

@@ -1,23 +1,23 @@
 import { apiGroup } from "../../common/api-group.ts"
 
-/** What the dashboard shows, row by row. `deploy/grafana/dashboard.ts` makes Grafana's JSON of it. */
+/** The dashboard's panels, row by row. `dashboard.ts` converts them to Grafana's JSON. */
 
-export interface Query {
+export interface PanelQuery {
   readonly expr: string
-  /** How a line is named; `{{label}}` is the value of that label. */
+  /** The series name. `{{label}}` is replaced by the label's value. */
   readonly legend: string
 }
 
-export interface PanelFacts {
+export interface PanelSpec {
   readonly title: string
-  /** Shown behind the panel's information mark: what a healthy cluster looks like, or what to do. */
+  /** The panel's description in Grafana. */
   readonly about: string
   /** `now`: one number for each series. `table`: one line for each series. `graph`: over time. */
   readonly shows: "now" | "table" | "graph"
-  readonly queries: readonly Query[]
+  readonly queries: readonly PanelQuery[]
   /** Grafana's name of the unit. */
   readonly unit?: string
-  /** Compares Pods with each other, so that choosing one Pod must not change it. */
+  /** True for a cluster-wide panel that ignores the instance variable. */
   readonly ofCluster?: boolean
   /** From this value on the number is red. */
   readonly redFrom?: number
@@ -31,14 +31,14 @@ export interface PanelFacts {
   readonly emptyText?: string
 }
 
-export interface Row {
+export interface DashboardRow {
   readonly title: string
-  readonly panels: readonly PanelFacts[]
+  readonly panels: readonly PanelSpec[]
 }
 
-const one = (expr: string, legend: string): readonly Query[] => [{ expr, legend }]
+const one = (expr: string, legend: string): readonly PanelQuery[] => [{ expr, legend }]
 
-export const rows: readonly Row[] = [
+export const rows: readonly DashboardRow[] = [
   {
     title: "Now",
     panels: [

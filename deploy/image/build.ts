@@ -4,9 +4,9 @@ import { buildImage, imageName, platforms } from "./image.ts"
 
 // npm run image
 const { platform, output } = new Command("npm run image --")
-  .description(`puts the image ${imageName()} together and writes it as an OCI archive`)
-  .option("--platform <list>", "for which machines", platforms.map(nameOf).join(","))
-  .option("--output <file>", "where the archive goes", "troupe-image.tar")
+  .description(`Build the image ${imageName()} as an OCI archive`)
+  .option("--platform <list>", "comma-separated target platforms", platforms.map(nameOf).join(","))
+  .option("--output <file>", "path of the archive", "troupe-image.tar")
   .showHelpAfterError()
   .parse()
   .opts<{ platform: string; output: string }>()
@@ -18,7 +18,7 @@ function nameOf({ os, architecture }: (typeof platforms)[number]): string {
 const wanted = platform.split(",").map((name) => {
   const found = platforms.find((known) => nameOf(known) === name.trim())
   if (found) return found
-  process.stderr.write(`--platform ${name}: there is ${platforms.map(nameOf).join(" and ")}\n`)
+  process.stderr.write(`Unknown platform "${name}". Available: ${platforms.map(nameOf).join(", ")}.\n`)
   process.exit(1)
 })
 

@@ -3,7 +3,7 @@ import fs from "node:fs"
 import { homedir } from "node:os"
 import path from "node:path"
 
-/** Where downloads and compressed layers stay from one build to the next. It may be deleted at any time. */
+/** Creates and returns a cache directory for downloads and compressed layers. It is safe to delete between builds. */
 export function cacheDirectory(...names: readonly string[]): string {
   const directory = path.join(
     process.env["XDG_CACHE_HOME"] || path.join(homedir(), ".cache"),
@@ -21,9 +21,9 @@ export const digestOf = (
   encoding: "hex" | "base64" = "hex",
 ): string => createHash(algorithm).update(bytes).digest(encoding)
 
-/** Written aside first: another build may be reading. */
-export function writeWhole(file: string, bytes: Uint8Array): void {
-  const aside = `${file}.${process.pid}`
-  fs.writeFileSync(aside, bytes)
-  fs.renameSync(aside, file)
+/** Writes a file through a temporary file and a rename, so that readers never see a part of it. */
+export function writeAtomically(file: string, bytes: Uint8Array): void {
+  const temporary = `${file}.${process.pid}`
+  fs.writeFileSync(temporary, bytes)
+  fs.renameSync(temporary, file)
 }

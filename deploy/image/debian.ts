@@ -3,14 +3,14 @@ import fs from "node:fs"
 import path from "node:path"
 import { cacheDirectory, digestOf } from "./cache.ts"
 import type { LayerFile } from "./layer.ts"
-import { pick } from "./npm-package.ts"
+import { extractFromTar } from "./npm-package.ts"
 import type { Platform } from "./oci.ts"
 
 type Architecture = Platform["architecture"]
 
 const triplets = { amd64: "x86_64-linux-gnu", arm64: "aarch64-linux-gnu" }
 const loaders = { amd64: "lib64/ld-linux-x86-64.so.2", arm64: "lib/ld-linux-aarch64.so.1" }
-/** What Node and koffi are linked with. */
+/** The shared libraries that Node and koffi need, by Debian package. */
 const libraries = {
   libc6: ["libc.so.6", "libm.so.6", "libdl.so.2", "libpthread.so.0"],
   "libstdc++6": ["libstdc++.so.6"],
@@ -20,8 +20,8 @@ const libraries = {
 const dayMs = 24 * 60 * 60 * 1000
 
 /**
- * The C and C++ libraries of the Debian release that this machine runs, for any architecture, with their copyright files
- * and the records by which a scanner of vulnerabilities knows the packages.
+ * Downloads the C and C++ libraries of this machine's Debian release for an architecture. Includes copyright files, and
+ * dpkg records for vulnerability scanners.
  */
 export async function debianFiles(architecture: Architecture): Promise<LayerFile[]> {
   const apt = aptFor(architecture)
@@ -32,16 +32,19 @@ export async function debianFiles(architecture: Architecture): Promise<LayerFile
     const deb = apt.download(name)
     const loader = `lib/${triplet}/${path.basename(loaders[architecture])}`
     const all = [...wanted.map((library) => `lib/${triplet}/${library}`), ...(name === "libc6" ? [loader] : [])]
-    for (const [file, content] of await pick(contentOf(deb), withoutUsr, all)) {
+    for (const [file, content] of await extractFromTar(contentOf(deb), withoutUsr, all)) {
       files.push({ path: file === loader ? loaders[architecture] : file, content, executable: true })
     }
     files.push({ path: `var/lib/dpkg/status.d/${name}`, content: execFileSync("dpkg-deb", ["--field", deb]) })
-    // The documents of some packages are a link to those of another one, which may have to be fetched for it.
+    // Some packages link to the documentation directory of another package.
     const documents = documentsOf(deb, name)
     if (!copyrights.has(documents)) {
       const from = documents === name ? deb : apt.download(documents)
       const file = `share/doc/${documents}/copyright`
-      copyrights.set(documents, (await pick(contentOf(from), withoutUsr, [file])).get(file) ?? Buffer.alloc(0))
+      copyrights.set(
+        documents,
+        (await extractFromTar(contentOf(from), withoutUsr, [file])).get(file) ?? Buffer.alloc(0),
+      )
     }
     const copyright = copyrights.get(documents) ?? Buffer.alloc(0)
     files.push({ path: `usr/share/doc/${name}/copyright`, content: copyright })
@@ -62,7 +65,7 @@ function documentsOf(deb: string, name: string): string {
   return link?.split(" -> ")[1] ?? name
 }
 
-/** apt with lists of its own, so that the machine's stay as they are; sources and keys are the machine's. */
+/** Runs apt with the machine's sources and keys, but with separate package lists. */
 function aptFor(architecture: Architecture): { readonly download: (name: string) => string } {
   const directory = cacheDirectory("debian", architecture)
   const lists = path.join(directory, "lists")
@@ -88,9 +91,8 @@ function aptFor(architecture: Architecture): { readonly download: (name: string)
   }
   return {
     download(name) {
-      // 'http://…/libc6_2.36-9_amd64.deb' libc6_2.36-9_amd64.deb 2757104 SHA256:…
-      // Nothing is printed where the file lies already, hence another directory. apt reads all lists for each question, a
-      // second of CPU time, so its answer is kept as long as the lists.
+      // The output is: 'URL' FILE SIZE SHA256:HASH. apt prints nothing if the file is in its working directory, so it
+      // runs in another one. Each query takes a second, so the result is cached until the lists change.
       const answer = path.join(directory, `${name}.uri`)
       if (!fs.existsSync(answer) || fs.statSync(answer).mtimeMs < fs.statSync(fresh).mtimeMs) {
         fs.writeFileSync(answer, apt(lists, "download", "--print-uris", name))
@@ -100,7 +102,7 @@ function aptFor(architecture: Architecture): { readonly download: (name: string)
       const file = path.join(directory, listed[1])
       const intact = () => fs.existsSync(file) && digestOf("sha256", fs.readFileSync(file)) === listed[2]
       if (!intact()) apt(directory, "download", name)
-      if (!intact()) throw new Error(`${file} has not the checksum that Debian lists`)
+      if (!intact()) throw new Error(`${file} does not match Debian's checksum`)
       return file
     },
   }

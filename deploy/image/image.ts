@@ -15,7 +15,7 @@ export const platforms: readonly Platform[] = [
   { os: "linux", architecture: "arm64" },
 ]
 
-export interface Built {
+export interface BuiltImage {
   /** The archive: an OCI image layout as tar, as `ctr images import` and `skopeo` read it. */
   readonly file: string
   /** `<repository>:<version>` */
@@ -23,18 +23,18 @@ export interface Built {
   readonly digest: string
 }
 
-/** The name of the image of this version. */
+/** Returns the image reference for the version in package.json. */
 export function imageName(repository = placeholderRepository): string {
   const { version } = JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as { version: string }
   return `${repository}:${version}`
 }
 
-/** Puts the image together for these platforms. The same sources give the same digest. */
+/** Builds the image and writes it to `file` as an OCI archive. The build is reproducible. */
 export async function buildImage(
   file: string,
   wanted: readonly Platform[] = platforms,
   name = imageName(),
-): Promise<Built> {
+): Promise<BuiltImage> {
   const program = [...(await bundle(project)), ...programs()]
   const images: PlatformImage[] = []
   for (const platform of wanted) {
@@ -52,8 +52,8 @@ export async function buildImage(
 }
 
 /**
- * What a Pod may allow the speaker beside its user: to open ports below 1024 (BGP that listens), to change routes (routes
- * from peers), packet sockets (ARP and NDP), and real-time priority.
+ * The capabilities that a Pod can grant the speaker: for passive BGP, route import, packet sockets and real-time
+ * priority.
  */
 const capabilities = { netBindService: 10, netAdmin: 12, netRaw: 13, sysNice: 23 }
 

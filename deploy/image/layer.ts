@@ -3,7 +3,7 @@ import path from "node:path"
 import { buffer } from "node:stream/consumers"
 import tar from "tar-stream"
 
-/** A file of an image. Directories above it are made by themselves. */
+/** A file or directory in an image layer. Parent directories are created automatically. */
 export type LayerFile =
   | {
       readonly path: string
@@ -14,8 +14,8 @@ export type LayerFile =
   | { readonly path: string; readonly directoryMode: number }
 
 /**
- * A tar archive whose bytes depend on the files alone: sorted by name, owned by root, dated 1970. So the same input gives
- * the same digest, and a registry or a node that has the layer does not move it again.
+ * Builds a reproducible tar archive: sorted by name, owned by root, dated 1970.
+ * @throws if two files have the same path.
  */
 export async function layerTar(files: readonly LayerFile[]): Promise<Buffer> {
   const entries = new Map<string, LayerFile>()
@@ -41,15 +41,15 @@ export async function layerTar(files: readonly LayerFile[]): Promise<Buffer> {
       pack.entry({ ...common, mode }, Buffer.from(file.content))
       continue
     }
-    // 20 characters that stand for the 20 bytes of the attribute until the archive is written.
-    const stand = createHash("sha256").update(name).digest("hex").slice(0, 20)
-    capabilities.set(stand, permitted(file.capabilities))
-    pack.entry({ ...common, mode, pax: { "SCHILY.xattr.security.capability": stand } }, Buffer.from(file.content))
+    // A 20-character placeholder for the attribute's 20 bytes. It is replaced below.
+    const placeholder = createHash("sha256").update(name).digest("hex").slice(0, 20)
+    capabilities.set(placeholder, encodeFileCapabilities(file.capabilities))
+    pack.entry({ ...common, mode, pax: { "SCHILY.xattr.security.capability": placeholder } }, Buffer.from(file.content))
   }
   pack.finalize()
   const archive = await buffer(pack)
   // The library writes these values as UTF-8, which would turn each byte above 0x7f into two.
-  for (const [stand, bytes] of capabilities) bytes.copy(archive, archive.indexOf(stand))
+  for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
 }
 
@@ -57,7 +57,7 @@ export async function layerTar(files: readonly LayerFile[]): Promise<Buffer> {
  * The extended attribute `security.capability`, version 2 (capabilities(7), linux/capability.h). Permitted, but not
  * effective: with the effective bit the program could not start in a container that does not allow all of them.
  */
-function permitted(capabilities: readonly number[]): Buffer {
+function encodeFileCapabilities(capabilities: readonly number[]): Buffer {
   const bytes = Buffer.alloc(20)
   bytes.writeUInt32LE(0x02000000, 0)
   bytes.writeUInt32LE(

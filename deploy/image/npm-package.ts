@@ -10,8 +10,8 @@ interface Lockfile {
 }
 
 /**
- * Files of an npm package, for any platform: `npm ci` installs only what this machine runs. The version and the checksum
- * are those of the lockfile.
+ * Downloads files of a locked npm package. Unlike `npm ci`, it works for packages of other platforms.
+ * @throws if the package is not in the lockfile or its checksum differs.
  */
 export async function npmFiles(project: string, name: string, wanted: readonly string[]): Promise<Map<string, Buffer>> {
   const lock = JSON.parse(fs.readFileSync(path.join(project, "package-lock.json"), "utf8")) as Lockfile
@@ -25,13 +25,16 @@ export async function npmFiles(project: string, name: string, wanted: readonly s
   if (!intact()) {
     const args = ["pack", `${name}@${version}`, "--silent", "--prefer-offline", "--pack-destination", directory]
     execFileSync("npm", args, { cwd: project, stdio: ["ignore", "ignore", "inherit"] })
-    if (!intact()) throw new Error(`${name} ${version}: what npm gave has not the checksum of package-lock.json`)
+    if (!intact()) throw new Error(`${name} ${version}: the download does not match the checksum in package-lock.json`)
   }
-  return pick(gunzipSync(fs.readFileSync(archive)), (file) => file.replace(/^package\//, ""), wanted)
+  return extractFromTar(gunzipSync(fs.readFileSync(archive)), (file) => file.replace(/^package\//, ""), wanted)
 }
 
-/** The wanted files of a tar archive; throws when one is missing. Links in it are followed. */
-export async function pick(
+/**
+ * Extracts the named files from a tar archive and follows symbolic links.
+ * @throws if a file is missing.
+ */
+export async function extractFromTar(
   archive: Uint8Array,
   nameOf: (file: string) => string,
   wanted: readonly string[],

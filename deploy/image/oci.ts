@@ -3,9 +3,9 @@ import path from "node:path"
 import { pipeline } from "node:stream/promises"
 import { gzipSync } from "node:zlib"
 import tar from "tar-stream"
-import { cacheDirectory, digestOf, writeWhole } from "./cache.ts"
+import { cacheDirectory, digestOf, writeAtomically } from "./cache.ts"
 
-/** What the image is for, in the words of the OCI image specification. */
+/** A target platform, as in the OCI image specification. */
 export interface Platform {
   readonly os: "linux"
   readonly architecture: "amd64" | "arm64"
@@ -13,7 +13,7 @@ export interface Platform {
 
 export interface PlatformImage {
   readonly platform: Platform
-  /** Uncompressed tar archives, lowest first, each with what it is. */
+  /** Uncompressed tar archives with a description, base layer first. */
   readonly layers: readonly { readonly what: string; readonly tar: Uint8Array }[]
   readonly entrypoint: readonly string[]
   readonly environment: readonly string[]
@@ -34,7 +34,7 @@ const media = {
   layer: "application/vnd.oci.image.layer.v1.tar+gzip",
 }
 
-/** An archive of an OCI image layout: one index over the images of all platforms. Gives the digest of the index. */
+/** Writes a multi-platform OCI image layout as a tar file. Returns the digest of its index. */
 export async function writeArchive(file: string, name: string, images: readonly PlatformImage[]): Promise<string> {
   const blobs = new Map<string, Uint8Array>()
   const blob = (mediaType: string, bytes: Uint8Array): Descriptor => {
@@ -72,17 +72,17 @@ export async function writeArchive(file: string, name: string, images: readonly 
   for (const [digest, bytes] of blobs) put(`blobs/${digest.replace(":", "/")}`, bytes)
   pack.finalize()
   fs.mkdirSync(path.dirname(path.resolve(file)), { recursive: true })
-  const aside = `${file}.${process.pid}`
-  await pipeline(pack, fs.createWriteStream(aside))
-  fs.renameSync(aside, file)
+  const temporary = `${file}.${process.pid}`
+  await pipeline(pack, fs.createWriteStream(temporary))
+  fs.renameSync(temporary, file)
   return index.digest
 }
 
-/** Compressing Node takes ten seconds, so what was compressed once is kept. */
+/** Compresses a layer. The result is cached, because compressing Node takes ten seconds. */
 function compressed(tar: Uint8Array): Uint8Array {
   const kept = path.join(cacheDirectory("layers"), `${digestOf("sha256", tar)}.zlib-${process.versions.zlib}.gz`)
   if (fs.existsSync(kept)) return fs.readFileSync(kept)
   const bytes = gzipSync(tar, { level: 9 })
-  writeWhole(kept, bytes)
+  writeAtomically(kept, bytes)
   return bytes
 }

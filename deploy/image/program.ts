@@ -12,25 +12,23 @@ import type { Platform } from "./oci.ts"
 /** Node's name of an architecture, which npm packages use. */
 export const nodeArchitecture = { amd64: "x64", arm64: "arm64" }
 
-/** Where the bundle lies in the image. */
-const home = "app"
-const mainFile = `/${home}/main.mjs`
+/** The directory of the bundle in the image. */
+const bundleDirectory = "app"
+const mainFile = `/${bundleDirectory}/main.mjs`
 /** The file of the bundle that holds our licence and those of the bundled libraries. */
 export const licencesFile = "usr/share/doc/troupe/copyright"
 
 /**
- * With this flag of V8 the young part of each heap is 1 MB at most: a speaker takes 6 MB less. `--optimize-for-size` would save
- * more, but not here: `io/unused-memory.ts` says why.
- *
- * A first line of a script takes one flag only, and variables with flags are ignored (see README.md, "Rights").
+ * Limits V8's semi-spaces to 1 MB, which saves 6 MB in a speaker. A shebang line takes only one flag, and NODE_OPTIONS
+ * is ignored (see README.md, "Rights").
  */
 const node = ["/bin/node", "--max-semi-space-size=1"] as const
-/** What runs where a Pod names no command. */
+/** The image's entry point, for Pods without a `command`. */
 export const entrypoint: readonly string[] = ["/start"]
 
 /**
- * What is started by its file: the command, the daemons, the module of each thread, and the process that issues certificates.
- * They share no files. To read fifty small ones took a tenth of the time that a speaker needs to start.
+ * The entry points. Each is bundled separately, because loading fifty small shared chunks took a tenth of a speaker's
+ * start time.
  */
 const entries = [
   "cli/main.ts",
@@ -46,19 +44,18 @@ const entries = [
   "kubernetes/certificates/issue-process.ts",
 ]
 
-/** Libraries in the older module format ask for these. */
+/** Defines the globals that CommonJS libraries expect. */
 const commonJs = `const require=process.getBuiltinModule("node:module").createRequire(import.meta.url),__filename=import.meta.filename,__dirname=import.meta.dirname;`
 
 /**
- * Takes Node's own modules without `import`, which reads every export of theirs. One of `node:http` loads the client
- * behind `fetch`, others load as much: 8 MB and a tenth of a second for what nobody uses. So each module here reads only
- * the exports that somebody imports.
+ * Loads Node's built-in modules without `import`, which evaluates all their lazy exports. For example, `node:http`
+ * would load the client behind `fetch`. This saves 8 MB and 0.1 s.
  */
 const nodeModules: Plugin = {
   name: "node-modules",
   setup(build) {
     const names = new RegExp(`^(node:)?(${builtinModules.join("|")})$`)
-    // What is imported while the program runs has to come as a module.
+    // A dynamic import needs a real module.
     build.onResolve({ filter: names }, ({ path, kind }) => {
       if (kind === "dynamic-import") return { path, external: true }
       return { path, namespace: kind === "require-call" ? "node-required" : "node-imported", sideEffects: false }
@@ -77,14 +74,11 @@ const nodeModules: Plugin = {
   },
 }
 
-/**
- * All of our code and its libraries as a few files. From the sources, Node would read some 800 files, strip types, and
- * keep 60 MB more. Names stay as they are, for stack traces.
- */
+/** Bundles Troupe and its libraries, which saves 60 MB over running the sources. Identifiers are kept for stack traces. */
 export async function bundle(project: string): Promise<LayerFile[]> {
   const options = {
     absWorkingDir: project,
-    outdir: home,
+    outdir: bundleDirectory,
     bundle: true,
     splitting: true,
     format: "esm",
@@ -107,7 +101,7 @@ export async function bundle(project: string): Promise<LayerFile[]> {
     write: false,
   } as const satisfies BuildOptions
   const built = await Promise.all(entries.map((entry) => build({ ...options, entryPoints: [entry] })))
-  // The name of a part tells its content: what two entries have in common can be the same file.
+  // Chunk names are content hashes, so identical chunks are stored once.
   const files = new Map(built.flatMap(({ outputFiles }) => outputFiles.map((file) => [file.path, file])))
   const scripts = [...files.values()].filter((file) => !file.path.endsWith(".map"))
   const callSites = scripts.flatMap((file) =>
@@ -116,8 +110,11 @@ export async function bundle(project: string): Promise<LayerFile[]> {
   const inputs = built.flatMap(({ metafile }) => Object.keys(metafile.inputs))
   return [
     ...scripts.map((file) => ({ path: path.relative(project, file.path), content: file.contents })),
-    { path: `${home}/${callSitesFile}`, content: Buffer.from(JSON.stringify(Object.fromEntries(callSites))) },
-    { path: `${home}/page.json`, content: Buffer.from(JSON.stringify(pageFilesFromSources())) },
+    {
+      path: `${bundleDirectory}/${callSitesFile}`,
+      content: Buffer.from(JSON.stringify(Object.fromEntries(callSites))),
+    },
+    { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(pageFilesFromSources())) },
     {
       path: licencesFile,
       content: licences(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
@@ -125,7 +122,7 @@ export async function bundle(project: string): Promise<LayerFile[]> {
   ]
 }
 
-/** Our licence and those of the libraries in the bundle, which ask to be passed on. */
+/** Collects our licence and those of the bundled libraries. */
 function licences(project: string, inputs: readonly string[]): Buffer {
   const packages = new Set<string>()
   for (const input of inputs) {
@@ -151,20 +148,21 @@ export async function koffi(project: string, { architecture }: Platform): Promis
   const arch = nodeArchitecture[architecture]
   const name = `@koromix/koffi-linux-${arch}`
   const files = await npmFiles(project, name, ["package.json", "index.js", `linux_${arch}/koffi.node`])
-  return [...files].map(([file, content]) => ({ path: `${home}/node_modules/${name}/${file}`, content }))
+  return [...files].map(([file, content]) => ({ path: `${bundleDirectory}/node_modules/${name}/${file}`, content }))
 }
 
-/** `/speaker` and `/controller` are what MetalLB's chart and operator start; `/troupe` is for people. */
+/** Returns the launcher scripts. MetalLB's chart and operator start `/speaker` and `/controller`. `/troupe` is the CLI. */
 export function programs(): LayerFile[] {
   const program = (name: string, script: string): LayerFile => ({
     path: name,
     executable: true,
     content: Buffer.from(`#!${node.join(" ")}\n${script}\n`),
   })
-  const daemon = (name: string) => `import("/${home}/${name}.mjs").then(({ start }) => start(process.argv.slice(2)))`
+  const daemon = (name: string) =>
+    `import("/${bundleDirectory}/${name}.mjs").then(({ start }) => start(process.argv.slice(2)))`
   const command = `import("${mainFile}")`
-  // MetalLB has an image for each daemon, so its operator starts the controller with flags and without a command. Which
-  // daemon a Pod is for, its variables say.
+  // MetalLB has one image for each daemon, so its operator passes flags but no command. The environment variables
+  // identify the daemon.
   const start = `const { METALLB_NODE_NAME, METALLB_DEPLOYMENT } = process.env
 if (!process.argv[2]?.startsWith("-")) ${command}
 else if (METALLB_NODE_NAME) ${daemon("speaker")}

@@ -1,6 +1,6 @@
 /**
  * The image repository in a checkout. The top-level domain `.invalid` never resolves (RFC 6761 §6.4), so a node that lacks the
- * image cannot pull a stranger's. `npm run release -- --repository` replaces it.
+ * image cannot pull an untrusted one. `npm run release -- --repository` replaces it.
  */
 export const placeholderRepository = "troupe.invalid/troupe"
 

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { Command } from "commander"
-import { digestOf, writeWhole } from "../image/cache.ts"
+import { digestOf, writeAtomically } from "../image/cache.ts"
 import { debianFiles } from "../image/debian.ts"
 import { buildImage, imageName, platforms } from "../image/image.ts"
 import { isQualifiedRepository, placeholderRepository } from "../image/repository.ts"
@@ -41,13 +41,13 @@ const files = {
   [`troupe-command-${version}.tgz`]: await commandArchive(project),
   [`troupe-${version}.cdx.json`]: billOfMaterials(project, debian),
 }
-for (const [name, content] of Object.entries(files)) writeWhole(path.join(output, name), Buffer.from(content))
+for (const [name, content] of Object.entries(files)) writeAtomically(path.join(output, name), Buffer.from(content))
 
 const checksums = [image, ...Object.keys(files)]
   .sort()
   .map((name) => `${digestOf("sha256", fs.readFileSync(path.join(output, name)))}  ${name}\n`)
   .join("")
-writeWhole(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
+writeAtomically(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
 process.stdout.write(checksums)
 if (repository === placeholderRepository) {
   console.error(`Nodes cannot pull ${imageName()}. Import ${image} on each node, or set --repository.`)

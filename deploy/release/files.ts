@@ -21,11 +21,11 @@ interface Package {
 export const packageOf = (project: string): Package =>
   JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as Package
 
-/** Its bytes depend on the files alone: zlib writes no time. */
+/** Builds a reproducible .tgz archive. */
 const archive = async (files: readonly LayerFile[]): Promise<Buffer> =>
   promisify(gzip)(await layerTar(files), { level: 9 })
 
-/** The chart as `helm package` lays it out: everything in a directory with its name. */
+/** Packages the chart as `helm package` does, with `repository` as its default image. */
 export function chartArchive(project: string, repository = placeholderRepository): Promise<Buffer> {
   const chart = path.join(project, "deploy/chart")
   const files = fs
@@ -40,7 +40,7 @@ export function chartArchive(project: string, repository = placeholderRepository
   )
 }
 
-/** All that `kubectl apply -k deploy` applies, as one file, in the same order. */
+/** Returns the manifests of `kubectl apply -k deploy` as one file, with `repository` as the image. */
 export function manifests(project: string, repository = placeholderRepository): string {
   const directory = path.join(project, "deploy")
   const kustomization = parse(fs.readFileSync(path.join(directory, "kustomization.yaml"), "utf8")) as {
@@ -61,8 +61,8 @@ export function manifests(project: string, repository = placeholderRepository): 
 }
 
 /**
- * The command `troupe` for `npm install --global FILE`: one bundle, since Node runs no TypeScript that is installed so.
- * koffi and Node itself come from the registry, for the machine at hand.
+ * Builds the package for `npm install --global FILE`. It is bundled, because Node does not run TypeScript under
+ * node_modules. npm installs koffi and Node for the user's platform.
  */
 export async function commandArchive(project: string): Promise<Buffer> {
   const { name, version, description, license, engines, bin, dependencies, optionalDependencies } = packageOf(project)

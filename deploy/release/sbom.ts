@@ -9,8 +9,8 @@ interface Bom {
 }
 
 /**
- * What is in the release, in the form of CycloneDX: the packages of npm, as the lockfile names them, and those of Debian in
- * the image. Without the time and the random number that npm puts in, so that the same release has the same list.
+ * Builds a CycloneDX SBOM of the npm and Debian packages. It has no timestamp or random serial number, so it is
+ * reproducible.
  */
 export function billOfMaterials(project: string, debian: readonly LayerFile[]): string {
   const npm = ["sbom", "--omit=dev", "--package-lock-only", "--sbom-format=cyclonedx"]
@@ -20,12 +20,12 @@ export function billOfMaterials(project: string, debian: readonly LayerFile[]): 
   const { timestamp: _, ...metadata } = made.metadata as { readonly timestamp?: string }
   const components = [...made.components, ...debian.flatMap(debianComponent)]
   const serial = createHash("sha256").update(JSON.stringify(components)).digest("hex")
-  // RFC 9562 §5.8: a UUID of one's own making.
+  // A version 8 UUID (RFC 9562 §5.8).
   const uuid = `${serial.slice(0, 8)}-${serial.slice(8, 12)}-8${serial.slice(13, 16)}-8${serial.slice(17, 20)}-${serial.slice(20, 32)}`
   return `${JSON.stringify({ ...made, serialNumber: `urn:uuid:${uuid}`, metadata, components }, null, 2)}\n`
 }
 
-/** The image has the record of each Debian package where scanners look for it. */
+/** Converts a dpkg record in the image to an SBOM component. Other files yield none. */
 function debianComponent(file: LayerFile): readonly object[] {
   if (!file.path.startsWith("var/lib/dpkg/status.d/") || !("content" in file)) return []
   const record = Buffer.from(file.content).toString("utf8")

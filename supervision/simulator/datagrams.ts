@@ -1,5 +1,5 @@
-import { type Fabric, type Host, refuse } from "./network.ts"
-import type { Life } from "./schedule.ts"
+import { type Fabric, type SimulatedHost, networkFailure } from "./network.ts"
+import type { SimulatedProcess } from "./schedule.ts"
 import type { SimulatedSegments } from "./segment.ts"
 import type {
   DatagramBinding,
@@ -11,13 +11,13 @@ import type {
 } from "../environment.ts"
 
 interface Socket {
-  readonly host: Host
-  readonly life: Life
+  readonly host: SimulatedHost
+  readonly life: SimulatedProcess
   readonly at: DatagramBinding
   readonly on: DatagramHandlers
 }
 
-/** UDP that knows TTL and interface. Hosts are one hop apart, so the TTL arrives as it was sent. */
+/** Simulates `DatagramPort`. Hosts are one hop apart, so the TTL does not change. */
 export class SimulatedDatagrams {
   readonly #fabric: Fabric
   readonly #segments: SimulatedSegments
@@ -28,21 +28,21 @@ export class SimulatedDatagrams {
     this.#segments = segments
   }
 
-  port(host: Host): DatagramPort {
+  port(host: SimulatedHost): DatagramPort {
     return {
       open: (at, on) => {
         const key = `${host.name} ${at.address} ${at.port} ${at.interface ?? ""}`
         if (this.#fabric.sourceOf(host, at.address) === undefined && !isAny(at.address))
-          return refuse("EADDRNOTAVAIL", `${at.address} is no address of ${host.name}`)
+          return networkFailure("EADDRNOTAVAIL", `${at.address} is no address of ${host.name}`)
         if (this.#sockets.get(key)?.life.dead === false)
-          return refuse("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
+          return networkFailure("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
         const socket: Socket = { host, life: host.life, at, on }
         this.#sockets.set(key, socket)
         const isOpen = () => this.#sockets.get(key) === socket && !socket.life.dead
         const value: DatagramSocket = {
           send: (bytes, to) => {
             const source = this.#fabric.sourceOf(host, at.address, to.address)
-            if (!isOpen() || source === undefined) return refuse("ENETUNREACH", `no way to ${to.address}`)
+            if (!isOpen() || source === undefined) return networkFailure("ENETUNREACH", `no way to ${to.address}`)
             this.#send(socket, bytes.slice(), { address: source, port: at.port }, to)
             return { ok: true, value: undefined }
           },
@@ -73,14 +73,14 @@ export class SimulatedDatagrams {
     })
   }
 
-  #card(host: Host, address: string): NetworkInterface | undefined {
+  #card(host: SimulatedHost, address: string): NetworkInterface | undefined {
     const cards = this.#segments.port(host).interfaces()
     return cards.ok
       ? cards.value.find(({ addresses }) => addresses.some((each) => each.address === address))
       : undefined
   }
 
-  #find(host: Host, to: Endpoint, card: string): Socket | undefined {
+  #find(host: SimulatedHost, to: Endpoint, card: string): Socket | undefined {
     const any = to.address.includes(":") ? "::" : "0.0.0.0"
     for (const address of [to.address, any]) {
       for (const name of [card, ""]) {

@@ -1,47 +1,48 @@
-import { type Conditions, Fabric, type NetworkControl } from "./network.ts"
+import { type NetworkConditions, Fabric, type NetworkControl } from "./network.ts"
 import { SimulatedDatagrams } from "./datagrams.ts"
-import { Schedule } from "./schedule.ts"
+import { SimulationScheduler } from "./schedule.ts"
 import { type SimulatedInterface, SimulatedSegments } from "./segment.ts"
 import { SimulatedTcp } from "./tcp.ts"
 import { SimulatedUdp } from "./udp.ts"
 import type { Environment } from "../environment.ts"
 
-export type { Conditions, NetworkControl, Plane } from "./network.ts"
+export type { NetworkConditions, NetworkControl, Plane } from "./network.ts"
 export type { SimulatedInterface } from "./segment.ts"
 
 export interface HostOptions {
-  /** `10.0.0.n` unless given. */
+  /** Default: `10.0.0.n` for the nth host. */
   readonly addresses?: readonly string[]
-  /** One `eth0` on the segment `lan` with all addresses unless given. */
+  /** Default: one `eth0` with all addresses, on the segment `lan`. */
   readonly interfaces?: readonly SimulatedInterface[]
 }
 
 export interface SimulatorOptions {
-  readonly network?: Partial<Conditions>
+  readonly network?: Partial<NetworkConditions>
   /** Wall clock at the start, milliseconds since 1970. */
   readonly startMs?: number
   /** The simulation throws after this many steps. Default: 20 million. */
   readonly maxSteps?: number
 }
 
+/** Simulated hosts and their network, in virtual time. */
 export interface Simulator {
   readonly seed: number
-  /** Starts a host, or starts it anew: what ran on it before is gone as after a loss of power. */
+  /** Boots a host and returns its environment. An existing host of that name is power-cycled. */
   environment(host: string, options?: HostOptions): Environment
   readonly network: NetworkControl
-  /** Until it holds, in virtual time. Rejects, naming the seed, when it does not in time. */
+  /** Advances virtual time until the condition holds. On timeout, rejects with an error that names the seed. */
   runUntil(condition: () => boolean | Promise<boolean>, within: { readonly withinMs: number }): Promise<void>
-  /** The value of a promise that simulated actors settle. */
+  /** Runs the simulation until the promise settles, and returns its value. */
   settle<T>(promise: Promise<T>, within: { readonly withinMs: number }): Promise<T>
   runFor(ms: number): Promise<void>
   nowMs(): number
-  /** Steps so far: which host ran when, and what reached it. The same seed gives the same. */
+  /** A log of the recent steps. The same seed produces the same trace. */
   readonly trace: readonly string[]
 }
 
-/** An environment in which time and chance come from one seed. Any number may run side by side. */
+/** Creates a deterministic simulator. Simulators are independent of each other. */
 export function simulate(seed: number, options: SimulatorOptions = {}): Simulator {
-  const schedule = new Schedule(seed, options.maxSteps)
+  const schedule = new SimulationScheduler(seed, options.maxSteps)
   const fabric = new Fabric(schedule, { delayMs: [0.2, 2], loss: 0, ...options.network })
   const udp = new SimulatedUdp(fabric)
   const tcp = new SimulatedTcp(fabric)
@@ -51,7 +52,7 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
 
   async function runUntil(condition: () => boolean | Promise<boolean>, { withinMs }: { readonly withinMs: number }) {
     const endMs = schedule.nowMs + withinMs
-    // What is settled already must not cost virtual time.
+    // Run pending promise callbacks before virtual time advances.
     await new Promise((resolve) => setImmediate(resolve))
     while (!(await condition())) {
       if (await schedule.step(endMs)) continue

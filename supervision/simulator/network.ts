@@ -1,73 +1,73 @@
 import { isIPv6 } from "node:net"
-import type { Life, Schedule } from "./schedule.ts"
+import type { SimulatedProcess, SimulationScheduler } from "./schedule.ts"
 import type { NetworkError } from "../environment.ts"
 
-export interface Conditions {
-  /** One way, drawn anew for each packet. */
+export interface NetworkConditions {
+  /** The range of the one-way delay, which is drawn for each packet. */
   readonly delayMs: readonly [number, number]
   /** Share of packets that are lost between hosts, 0 … 1. */
   readonly loss: number
 }
 
-export interface Host {
+export interface SimulatedHost {
   readonly name: string
   readonly addresses: readonly string[]
-  life: Life
+  life: SimulatedProcess
   nextPort: number
-  /** A machine without power reaches nobody; one whose program has died still has a kernel that answers. */
+  /** False after a power loss. It stays true if only the process has died. */
   powered: boolean
-  /** Whether the kernel goes on while the program stands still. */
+  /** False while the whole machine is paused, and true if only the process is. */
   kernelAwake: boolean
 }
 
-/** UDP and TCP, or raw frames on a segment: two networks where a node has one for itself and one for its addresses. */
+/** A class of traffic that can be partitioned separately: UDP and TCP, or raw Ethernet frames. */
 export type Plane = "sockets" | "frames"
 
-/** What a test may do to the machines and the wires between them. */
+/** Injects host and network failures. */
 export interface NetworkControl {
-  /** Nothing passes between the two, or between `a` and everyone; nothing of that plane, where one is named. */
+  /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
   partition(a: string, b?: string, plane?: Plane): void
-  /** Without arguments all partitions end. */
+  /** Ends the matching partitions, or all of them if no host is named. */
   heal(a?: string, b?: string): void
-  shape(conditions: Partial<Conditions>): void
-  /** That share of what goes one way is lost, besides what is lost everywhere. 0: no more. */
+  shape(conditions: Partial<NetworkConditions>): void
+  /** Sets additional packet loss in one direction, from 0 to 1. */
   lose(from: string, to: string, share: number): void
-  /** Loses power: its sockets are gone without a word to the peers. `environment` of the same name starts it anew. */
+  /** Powers a host off without notifying its peers. `Simulator.environment` boots it again. */
   kill(host: string): void
-  /** The program alone dies: the kernel refuses connections and answers ARP for the machine's own addresses. */
+  /** Kills only the process. The kernel refuses connections and still answers ARP for the host's addresses. */
   killProcess(host: string): void
   /**
-   * Stands still: timers and packets wait. `machine`: as a suspended virtual machine. `process`: as after SIGSTOP, so
-   * the kernel still takes connections and answers ARP for the machine's own addresses.
+   * Holds back timers and packets. `machine` acts like a suspended VM. `process` acts like SIGSTOP, so the kernel still
+   * accepts connections and answers ARP.
    */
   pause(host: string, what?: "machine" | "process"): void
   resume(host: string): void
-  /** Carrier of one of its interfaces. */
+  /** Sets the carrier state of an interface. */
   setLink(host: string, networkInterface: string, up: boolean): void
 }
 
-/** The hosts, and whether a packet gets from one to another. */
+/** The simulated hosts and the reachability between them. */
 export class Fabric {
-  readonly schedule: Schedule
-  readonly hosts = new Map<string, Host>()
-  conditions: Conditions
-  readonly #byAddress = new Map<string, Host>()
+  readonly schedule: SimulationScheduler
+  readonly hosts = new Map<string, SimulatedHost>()
+  conditions: NetworkConditions
+  readonly #byAddress = new Map<string, SimulatedHost>()
   readonly #cuts: Readonly<Record<Plane, Set<string>>> = { sockets: new Set(), frames: new Set() }
   readonly #losses = new Map<string, number>()
 
-  constructor(schedule: Schedule, conditions: Conditions) {
+  constructor(schedule: SimulationScheduler, conditions: NetworkConditions) {
     this.schedule = schedule
     this.conditions = conditions
   }
 
-  /** A new life for the host; the old one, if it still lived, ends. */
-  boot(name: string, addresses: readonly string[] | undefined): Host {
+  /** Boots or reboots a host. */
+  boot(name: string, addresses: readonly string[] | undefined): SimulatedHost {
     const before = this.hosts.get(name)
     if (before !== undefined) {
       before.life.dead = true
       before.powered = false
     }
-    const host: Host = {
+    const host: SimulatedHost = {
       name,
       addresses: addresses ?? before?.addresses ?? [`10.0.0.${this.hosts.size + 1}`],
       life: { host: name, dead: false, paused: false, held: [] },
@@ -85,18 +85,18 @@ export class Fabric {
     return host
   }
 
-  hostOf(address: string): Host | undefined {
+  hostOf(address: string): SimulatedHost | undefined {
     return this.#byAddress.get(address)
   }
 
-  named(name: string): Host {
+  named(name: string): SimulatedHost {
     const host = this.hosts.get(name)
     if (host === undefined) throw new Error(`simulation: no host ${name}`)
     return host
   }
 
-  /** The address that a socket bound to `bound` sends from; undefined when it is not this host's. */
-  sourceOf(host: Host, bound: string, to?: string): string | undefined {
+  /** Returns the source address of a socket that is bound to `bound`, or undefined if the host has no such address. */
+  sourceOf(host: SimulatedHost, bound: string, to?: string): string | undefined {
     if (bound !== "0.0.0.0" && bound !== "::") return host.addresses.includes(bound) ? bound : undefined
     const version = isIPv6(to ?? bound)
     return host.addresses.find((address) => isIPv6(address) === version)
@@ -119,7 +119,7 @@ export class Fabric {
     else this.#losses.delete(`${from}>${to}`)
   }
 
-  reaches(a: Host, b: Host, plane: Plane): boolean {
+  reaches(a: SimulatedHost, b: SimulatedHost, plane: Plane): boolean {
     if (a === b) return true
     if (this.#losses.get(`${a.name}>${b.name}`) === 1) return false
     const cuts = this.#cuts[plane]
@@ -127,17 +127,17 @@ export class Fabric {
     return ![pair(a.name, b.name), pair(a.name, "*"), pair(b.name, "*")].some((cut) => cuts.has(cut))
   }
 
-  /** Its kernel is at work. */
-  answers(host: Host): boolean {
+  /** Returns true if the host's kernel is running. */
+  answers(host: SimulatedHost): boolean {
     return host.powered && host.kernelAwake
   }
 
-  delayMs(a: Host, b: Host): number {
+  delayMs(a: SimulatedHost, b: SimulatedHost): number {
     const [low, high] = this.conditions.delayMs
     return a === b ? this.schedule.uniform(0, 0.05) : this.schedule.uniform(low, high)
   }
 
-  loses(a: Host, b: Host): boolean {
+  loses(a: SimulatedHost, b: SimulatedHost): boolean {
     if (a === b) return false
     if (this.schedule.chance(this.conditions.loss)) return true
     return this.#losses.size > 0 && this.schedule.chance(this.#losses.get(`${a.name}>${b.name}`) ?? 0)
@@ -150,6 +150,6 @@ function pair(a: string, b: string): string {
   return a < b ? `${a}|${b}` : `${b}|${a}`
 }
 
-export function refuse(code: string, message: string): { readonly ok: false; readonly error: NetworkError } {
+export function networkFailure(code: string, message: string): { readonly ok: false; readonly error: NetworkError } {
   return { ok: false, error: { code, message } }
 }

@@ -1,8 +1,8 @@
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
 import type { Cancel, Random } from "../environment.ts"
 
-/** One life of a host, from its start to its kill. What was scheduled for it ends with it and rests while it rests. */
-export interface Life {
+/** One run of a host's process. Its tasks are held while it is paused and dropped when it dies. */
+export interface SimulatedProcess {
   readonly host: string
   dead: boolean
   paused: boolean
@@ -10,29 +10,29 @@ export interface Life {
 }
 
 interface Task {
-  readonly life: Life | undefined
+  readonly life: SimulatedProcess | undefined
   readonly label: string
   readonly atMs: number
   run: (() => void) | undefined
 }
 
-/** A run that never comes to rest is a fault of what is simulated; without a limit it would look like a slow test. */
+/** Detects livelocks, which would otherwise appear as slow tests. */
 const stepLimit = 20_000_000
 const traceLimit = 200_000
-/** Steps in one round of Node's event loop. A round costs more than most steps, and promises settle after each `setImmediate`. */
+/** Steps are batched, because an event loop iteration costs more than most steps. Promises still settle after each step. */
 const stepsPerRound = 32
 
 /**
- * One queue for all hosts. Whoever can run now runs before time moves, in an order drawn from the seed; when nobody can,
- * the clock jumps to the next timer. Between two steps every promise that can settle has settled.
+ * The scheduler for all simulated hosts. Runnable tasks run in an order that the seed determines. When none is left,
+ * the clock jumps to the next timer. Promise callbacks run between steps.
  */
-export class Schedule {
+export class SimulationScheduler {
   readonly random: Random
   readonly trace: string[] = []
   nowMs = 0
   steps = 0
   readonly #runnable: Task[] = []
-  /** The next one last. */
+  /** Sorted so that the earliest timer is last. */
   readonly #timers: Task[] = []
 
   readonly #maxSteps: number
@@ -42,7 +42,7 @@ export class Schedule {
     this.random = seeded(seed)
   }
 
-  soon(life: Life | undefined, label: string, run: () => void): Cancel {
+  soon(life: SimulatedProcess | undefined, label: string, run: () => void): Cancel {
     const task: Task = { life, label, atMs: this.nowMs, run }
     this.#runnable.push(task)
     return () => {
@@ -50,7 +50,7 @@ export class Schedule {
     }
   }
 
-  after(life: Life | undefined, delayMs: number, label: string, run: () => void): Cancel {
+  after(life: SimulatedProcess | undefined, delayMs: number, label: string, run: () => void): Cancel {
     const task: Task = { life, label, atMs: this.nowMs + Math.max(0, delayMs), run }
     let [low, high] = [0, this.#timers.length]
     while (low < high) {
@@ -64,14 +64,14 @@ export class Schedule {
     }
   }
 
-  /** Now, or when the host wakes, or never when it is dead. */
-  enter(life: Life, run: () => void): void {
+  /** Runs the callback now, defers it if the process is paused, or drops it if the process is dead. */
+  enter(life: SimulatedProcess, run: () => void): void {
     if (life.dead) return
     if (life.paused) life.held.push(run)
     else run()
   }
 
-  resume(life: Life): void {
+  resume(life: SimulatedProcess): void {
     life.paused = false
     for (const run of life.held.splice(0)) this.soon(life, "resumed", run)
   }
@@ -89,14 +89,14 @@ export class Schedule {
     return share > 0 && this.random.u32() / 2 ** 32 < share
   }
 
-  /** False when nothing is left to do up to that moment, which is now reached. */
+  /** Runs one step. If none is due by `untilMs`, advances the clock to that time and returns false. */
   async step(untilMs: number): Promise<boolean> {
     const isBusy = this.#step(untilMs)
     if (isBusy) await new Promise((resolve) => setImmediate(resolve))
     return isBusy
   }
 
-  /** All steps up to that moment. */
+  /** Runs all steps up to `untilMs`. */
   stepAll(untilMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       let isBusy = true
@@ -132,7 +132,7 @@ export class Schedule {
     if (life === undefined) task.run?.()
     else
       this.enter(life, () => {
-        // A host that stood still may have cancelled it since.
+        // The task may have been cancelled while it was deferred.
         if (task.run === undefined) return
         this.note(life.host, label)
         task.run()
@@ -159,7 +159,7 @@ export class Schedule {
 
 function seeded(seed: number): Random {
   const generator = xoroshiro128plus(seed)
-  // Seeds that differ in few bits begin alike.
+  // Discard the first values, which are similar for similar seeds.
   for (let skip = 0; skip < 32; skip++) generator.next()
   const u32 = () => generator.next() >>> 0
   return { u32, bytes: (length) => Uint8Array.from({ length }, () => u32() & 0xff) }

@@ -1,30 +1,30 @@
 import { isIPv6 } from "node:net"
-import { type Fabric, type Host, refuse } from "./network.ts"
-import type { Life } from "./schedule.ts"
+import { type Fabric, type SimulatedHost, networkFailure } from "./network.ts"
+import type { SimulatedProcess } from "./schedule.ts"
 import type { Cancel, NetworkInterface, PacketFilter, PacketHandlers, PacketPort } from "../environment.ts"
 
 export interface SimulatedInterface {
   readonly name: string
-  /** Interfaces on the same segment hear each other. */
+  /** The name of the interface's broadcast domain. */
   readonly segment: string
   readonly addresses: readonly string[]
   /** For a VLAN: an earlier interface of the host, whose MAC it shares. */
   readonly parent?: string
 }
 
-interface Card extends SimulatedInterface {
-  readonly host: Host
+interface Nic extends SimulatedInterface {
+  readonly host: SimulatedHost
   readonly index: number
   readonly mac: Uint8Array
   readonly macText: string
-  /** What the kernel itself has joined, RFC 4291 §2.7.1: the solicited-node groups of its addresses. */
+  /** The solicited-node groups that the kernel has joined for its own addresses (RFC 4291 §2.7.1). */
   readonly ownGroups: ReadonlySet<string>
   up: boolean
 }
 
 interface Socket {
-  readonly card: Card
-  readonly life: Life
+  readonly card: Nic
+  readonly life: SimulatedProcess
   readonly filter: PacketFilter["frames"]
   readonly on: PacketHandlers
   readonly groups: Set<string>
@@ -33,7 +33,7 @@ interface Socket {
 /** Ethernet segments: a frame reaches every interface it is meant for, except the one it came from. */
 export class SimulatedSegments {
   readonly #fabric: Fabric
-  readonly #cards = new Map<string, Card[]>()
+  readonly #cards = new Map<string, Nic[]>()
   readonly #sockets = new Set<Socket>()
   readonly #watchers = new Map<string, Set<() => void>>()
   #macs = 0
@@ -42,8 +42,8 @@ export class SimulatedSegments {
     this.#fabric = fabric
   }
 
-  /** Interfaces keep their MAC when the host starts anew. */
-  plug(host: Host, interfaces: readonly SimulatedInterface[]): void {
+  /** Attaches a host's interfaces. They keep their MAC addresses across reboots. */
+  plug(host: SimulatedHost, interfaces: readonly SimulatedInterface[]): void {
     const macs = new Map(this.#cards.get(host.name)?.map(({ name, mac }) => [name, mac]))
     const cards = interfaces.map((each, at) => {
       const mac = macs.get(each.parent ?? each.name) ?? this.#nextMac()
@@ -62,21 +62,22 @@ export class SimulatedSegments {
       this.#fabric.schedule.soon(card.host.life, "interfaces changed", changed)
   }
 
-  port(host: Host): PacketPort {
+  port(host: SimulatedHost): PacketPort {
     const cards = () => this.#cards.get(host.name) ?? []
     return {
       interfaces: () => ({ ok: true, value: cards().map(describe) }),
       watchInterfaces: (changed) => ({ ok: true, value: this.#watch(host.name, changed) }),
       open: (at, on) => {
         const card = cards().find(({ index }) => index === at.interfaceIndex)
-        if (card === undefined) return refuse("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
+        if (card === undefined)
+          return networkFailure("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
         const socket: Socket = { card, life: host.life, filter: at.frames, on, groups: new Set() }
         this.#sockets.add(socket)
         return {
           ok: true,
           value: {
             send: (frame) => {
-              if (!card.up) return refuse("ENETDOWN", `${card.name} is down`)
+              if (!card.up) return networkFailure("ENETDOWN", `${card.name} is down`)
               if (this.#sockets.has(socket)) this.#send(card, frame.slice())
               return { ok: true, value: undefined }
             },
@@ -92,9 +93,9 @@ export class SimulatedSegments {
     }
   }
 
-  #send(from: Card, frame: Uint8Array): void {
+  #send(from: Nic, frame: Uint8Array): void {
     const { schedule } = this.#fabric
-    this.#askKernels(from, frame)
+    this.#deliverToKernels(from, frame)
     const envelope = read(frame)
     for (const socket of this.#sockets) {
       const { card, life } = socket
@@ -113,8 +114,8 @@ export class SimulatedSegments {
     }
   }
 
-  /** Each machine's kernel answers ARP for its own addresses, whatever its programs do. */
-  #askKernels(from: Card, frame: Uint8Array): void {
+  /** Answers ARP requests for the hosts' own addresses, as their kernels would. */
+  #deliverToKernels(from: Nic, frame: Uint8Array): void {
     if (arpOperation(frame) !== 1) return
     const target = frame.subarray(38, 42).join(".")
     const to = hex(frame.subarray(0, 6))
@@ -129,7 +130,7 @@ export class SimulatedSegments {
     }
   }
 
-  *#cardsOf(address: string): Iterable<Card> {
+  *#cardsOf(address: string): Iterable<Nic> {
     for (const cards of this.#cards.values()) for (const card of cards) if (card.addresses.includes(address)) yield card
   }
 
@@ -168,14 +169,14 @@ function read(frame: Uint8Array): Envelope {
     "neighbour-advertisement": icmpv6 === 136,
     heartbeat: etherType === 0x88b5,
     bfd: isBfd,
-    // Nobody on this segment connects by frames.
+    // TCP over raw frames is not simulated.
     connection: false,
     "connection-ipv6": false,
   }
   return { to, passes }
 }
 
-/** What the network card and the kernel's filter let through. */
+/** Returns true if the frame passes the NIC's address filter and the socket's packet filter. */
 function isFor({ card, filter, groups }: Socket, { to, passes }: Envelope): boolean {
   if (passes?.[filter] !== true) return false
   return to === "ffffffffffff" || to === card.macText || groups.has(to) || card.ownGroups.has(to)
@@ -200,7 +201,7 @@ function lastThreeBytes(address: string): string {
   return `${groups.at(-2) ?? "0000"}${groups.at(-1) ?? "0000"}`.slice(2)
 }
 
-function describe(card: Card): NetworkInterface {
+function describe(card: Nic): NetworkInterface {
   const { name, index, mac, up, addresses } = card
   return {
     name,

@@ -1,14 +1,14 @@
-import { type Fabric, type Host, refuse } from "./network.ts"
-import type { Life } from "./schedule.ts"
+import { type Fabric, type SimulatedHost, networkFailure } from "./network.ts"
+import type { SimulatedProcess } from "./schedule.ts"
 import type { Endpoint, ListenHandlers, Network, NetworkError, TcpConnection, TcpHandlers } from "../environment.ts"
 
 const retryMs = 200
-/** Unanswered for so long, a connection is given up. */
+/** A connection times out after retransmitting for this long. */
 const giveUpMs = 60_000
 
 interface Listener {
-  readonly host: Host
-  readonly life: Life
+  readonly host: SimulatedHost
+  readonly life: SimulatedProcess
   readonly on: ListenHandlers
 }
 
@@ -21,15 +21,15 @@ export class SimulatedTcp {
     this.#fabric = fabric
   }
 
-  listen(host: Host): Network["listenTcp"] {
+  listen(host: SimulatedHost): Network["listenTcp"] {
     return (at, on) => {
       if (this.#fabric.sourceOf(host, at.address) === undefined)
-        return Promise.resolve(refuse("EADDRNOTAVAIL", `${at.address} is no address of ${host.name}`))
+        return Promise.resolve(networkFailure("EADDRNOTAVAIL", `${at.address} is no address of ${host.name}`))
       const local: Endpoint = { address: at.address, port: at.port === 0 ? host.nextPort++ : at.port }
       const key = `${host.name} ${local.address} ${local.port}`
       const before = this.#listeners.get(key)
       if (before !== undefined && !before.life.dead)
-        return Promise.resolve(refuse("EADDRINUSE", `TCP ${local.address} port ${local.port} is in use`))
+        return Promise.resolve(networkFailure("EADDRINUSE", `TCP ${local.address} port ${local.port} is in use`))
       const listener: Listener = { host, life: host.life, on }
       this.#listeners.set(key, listener)
       const close = () => {
@@ -39,7 +39,7 @@ export class SimulatedTcp {
     }
   }
 
-  connect(host: Host): Network["connectTcp"] {
+  connect(host: SimulatedHost): Network["connectTcp"] {
     return (to, on) => {
       const source = this.#fabric.sourceOf(host, to.sourceAddress ?? (to.address.includes(":") ? "::" : "0.0.0.0"))
       const local = { address: source ?? "", port: host.nextPort++ }
@@ -55,13 +55,13 @@ export class SimulatedTcp {
         side.close({ code: "ETIMEDOUT", message }),
       )
       side.opening = forget
-      this.#knock(side, to)
+      this.#sendSyn(side, to)
       return side
     }
   }
 
-  /** The first packet of the handshake, again and again until somebody answers or the caller has given up. */
-  #knock(side: Side, to: Endpoint): void {
+  /** Sends the SYN, and retransmits it until the peer responds or the connection is closed. */
+  #sendSyn(side: Side, to: Endpoint): void {
     const { schedule } = this.#fabric
     const target = this.#fabric.hostOf(to.address)
     const delayMs = target === undefined ? retryMs : this.#fabric.delayMs(side.host, target)
@@ -69,9 +69,9 @@ export class SimulatedTcp {
       if (side.closed || side.life.dead) return
       const answered = target !== undefined && this.#fabric.reaches(target, side.host, "sockets")
       if (!answered || !passes(this.#fabric, side.host, target))
-        return void schedule.after(undefined, retryMs, "tcp", () => this.#knock(side, to))
+        return void schedule.after(undefined, retryMs, "tcp", () => this.#sendSyn(side, to))
       if (target.life.dead) return this.#accept(side, to, target)
-      // The kernel of a program that stands still completes the handshake, or refuses it.
+      // The kernel completes or refuses the handshake even while the process is paused.
       if (target.life.paused && this.#fabric.answers(target)) {
         if (this.#find(to) === undefined) return this.#accept(side, to, target)
         schedule.after(side.life, this.#fabric.delayMs(target, side.host), "tcp answer", () => side.open())
@@ -80,7 +80,7 @@ export class SimulatedTcp {
     })
   }
 
-  #accept(side: Side, to: Endpoint, target: Host): void {
+  #accept(side: Side, to: Endpoint, target: SimulatedHost): void {
     const listener = this.#find(to)
     const answer = (run: () => void) =>
       this.#fabric.schedule.after(side.life, this.#fabric.delayMs(target, side.host), "tcp answer", run)
@@ -113,8 +113,8 @@ type Segment = { readonly kind: "data"; readonly bytes: Uint8Array } | { readonl
 
 /** One end of a connection. */
 class Side implements TcpConnection {
-  readonly host: Host
-  readonly life: Life
+  readonly host: SimulatedHost
+  readonly life: SimulatedProcess
   readonly remote: Endpoint
   readonly local: Endpoint
   on: TcpHandlers | undefined
@@ -128,7 +128,7 @@ class Side implements TcpConnection {
   readonly #out: Segment[] = []
   #sending = false
 
-  constructor(fabric: Fabric, host: Host, local: Endpoint, remote: Endpoint) {
+  constructor(fabric: Fabric, host: SimulatedHost, local: Endpoint, remote: Endpoint) {
     this.#fabric = fabric
     this.host = host
     this.life = host.life
@@ -165,7 +165,7 @@ class Side implements TcpConnection {
     this.close()
   }
 
-  /** Tells its own handlers, once and in a later turn. */
+  /** Closes this end and calls `on.closed` once, asynchronously. */
   close(error?: NetworkError): void {
     if (this.closed) return
     this.closed = true
@@ -178,7 +178,7 @@ class Side implements TcpConnection {
     if (this.#opened) this.#pump()
   }
 
-  /** In order, one flight at a time: all that waits goes together. */
+  /** Sends all queued segments in order, with one batch in flight at a time. */
   #pump(failingSinceMs?: number): void {
     const { peer } = this
     if (this.#sending || this.#out.length === 0 || peer === undefined) return
@@ -210,7 +210,7 @@ class Side implements TcpConnection {
       }
       return
     }
-    // The first bytes may overtake the answer to our first packet.
+    // Data may arrive before the SYN-ACK.
     if (!this.#opened) this.open()
     this.#fabric.schedule.note(this.host.name, `tcp ${segment.kind} from ${this.remote.address}:${this.remote.port}`)
     switch (segment.kind) {
@@ -231,6 +231,6 @@ class Side implements TcpConnection {
   }
 }
 
-function passes(fabric: Fabric, from: Host, to: Host): boolean {
+function passes(fabric: Fabric, from: SimulatedHost, to: SimulatedHost): boolean {
   return fabric.reaches(from, to, "sockets") && !fabric.loses(from, to)
 }

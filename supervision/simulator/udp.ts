@@ -1,10 +1,10 @@
-import { type Fabric, type Host, refuse } from "./network.ts"
-import type { Life } from "./schedule.ts"
+import { type Fabric, type SimulatedHost, networkFailure } from "./network.ts"
+import type { SimulatedProcess } from "./schedule.ts"
 import type { Endpoint, Network, UdpHandlers, UdpPort } from "../environment.ts"
 
 interface Socket {
-  readonly host: Host
-  readonly life: Life
+  readonly host: SimulatedHost
+  readonly life: SimulatedProcess
   readonly on: UdpHandlers
 }
 
@@ -17,16 +17,16 @@ export class SimulatedUdp {
     this.#fabric = fabric
   }
 
-  open(host: Host): Network["openUdp"] {
+  open(host: SimulatedHost): Network["openUdp"] {
     return (at, on) => {
       const port = at.port === 0 ? host.nextPort++ : at.port
       const local: Endpoint = { address: at.address, port }
       if (this.#fabric.sourceOf(host, at.address) === undefined)
-        return Promise.resolve(refuse("EADDRNOTAVAIL", `${at.address} is no address of ${host.name}`))
+        return Promise.resolve(networkFailure("EADDRNOTAVAIL", `${at.address} is no address of ${host.name}`))
       const key = `${host.name} ${local.address} ${port}`
       const before = this.#sockets.get(key)
       if (before !== undefined && !before.life.dead)
-        return Promise.resolve(refuse("EADDRINUSE", `UDP ${local.address} port ${port} is in use`))
+        return Promise.resolve(networkFailure("EADDRINUSE", `UDP ${local.address} port ${port} is in use`))
       const socket: Socket = { host, life: host.life, on }
       this.#sockets.set(key, socket)
       const isOpen = () => this.#sockets.get(key) === socket && !socket.life.dead
@@ -44,7 +44,7 @@ export class SimulatedUdp {
     }
   }
 
-  #send(from: Host, bytes: Uint8Array, source: Endpoint, to: Endpoint): void {
+  #send(from: SimulatedHost, bytes: Uint8Array, source: Endpoint, to: Endpoint): void {
     const { schedule } = this.#fabric
     const target = this.#fabric.hostOf(to.address)
     if (target === undefined || this.#fabric.loses(from, target)) return

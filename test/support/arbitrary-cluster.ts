@@ -6,7 +6,7 @@ import { nothing } from "./configuration.ts"
 import { type PoolSpecs, poolFactsOf } from "./pools.ts"
 import { dualStack, service } from "./service.ts"
 
-/** Small worlds, so that Services get in each other's way. */
+/** Small ranges, so that Services compete for addresses. */
 const entries = ["10.0.0.0/31", "10.0.0.2-10.0.0.4", "10.0.0.254-10.0.1.1", "fc00::/127", "fc00::2/127"]
 
 export const arbitraryPools: fc.Arbitrary<PoolSpecs> = fc

@@ -27,8 +27,8 @@ import type {
 import { nothing } from "./configuration.ts"
 
 /**
- * The cluster in memory. Like the real one it tells each watcher what is, a little later, in any batch; refuses a write
- * against an old resource version; and can be cut off. A new watch begins with everything that exists.
+ * An in-memory `ClusterApi`. It notifies watchers asynchronously, rejects stale resource versions, and can be
+ * disconnected. A new watch starts with all existing objects.
  */
 export class MemoryClusterApi implements ClusterApi {
   readonly services = new Map<ServiceKey, ServiceFacts>()
@@ -37,34 +37,34 @@ export class MemoryClusterApi implements ClusterApi {
   configuration: ConfigurationFacts = nothing
   speakerPods: readonly SpeakerPodFacts[] = []
 
-  /** Everything that was asked of it, in order. */
+  /** All attempted status writes, in order. */
   readonly writes: (ServiceStatusWrite & { readonly outcome: WriteOutcome["kind"] })[] = []
   readonly events: ServiceEvent[] = []
   readonly nodeEvents: NodeEvent[] = []
-  /** What is wished for now, the newest for each object. */
+  /** The latest desired state of each object. */
   readonly poolStatuses = new Map<string, PoolStatus>()
   readonly configurationReports = new Map<string, ConfigurationReport>()
   readonly serviceStatuses = new Map<string, DesiredServiceStatuses>()
-  /** Every set of them, in order. */
+  /** Every desired set of Service statuses, oldest first. */
   readonly serviceStatusSets: DesiredServiceStatuses[] = []
-  /** Every set of session states that was told, oldest first. */
+  /** Every desired set of session states, oldest first. */
   readonly sessionStateSets: DesiredSessionStates[] = []
-  /** Every set of conditions that was told, oldest first; what is in one is there at once. */
+  /** Every desired set of conditions, oldest first. Each is applied immediately. */
   readonly conditionSets: DesiredServiceConditions[] = []
   /** Every report of split brains, oldest first. */
   readonly serviceReports: ServiceReport[] = []
-  readonly #heardServiceReports = new Map<string, HeardServiceReport>()
+  readonly #latestServiceReports = new Map<string, HeardServiceReport>()
   /** Every report of silent nodes, oldest first. */
   readonly silentNodeReports: SilentNodeReport[] = []
-  readonly #heardSilentNodes = new Map<string, HeardSilentNodes>()
-  /** By node: whether its Pods get requests, by our word. */
+  readonly #latestSilentNodes = new Map<string, HeardSilentNodes>()
+  /** The desired Pod readiness, by node. */
   readonly podReadiness = new Map<string, "not-ready" | "as-they-are">()
   /** By node: when its kubelet renewed its Lease. */
   readonly kubeletLeases = new Map<string, string>()
-  /** Decides the fate of a write before it happens; undefined lets it through. A promise delays it. */
+  /** Can override the outcome of a write, or delay it. Returning undefined lets it proceed. */
   beforeWrite: (write: ServiceStatusWrite) => WriteOutcome | undefined | Promise<WriteOutcome | undefined> = () =>
     undefined
-  /** How long the answer to a write is on its way: the watch may be faster. */
+  /** Can delay the response to a write, so that the watch event arrives first. */
   beforeAnswer: () => void | Promise<void> = () => {}
   /** Sees every change of a Service, as soon as it is made. */
   onService: (key: ServiceKey, service: ServiceFacts | undefined) => void = () => {}
@@ -193,18 +193,18 @@ export class MemoryClusterApi implements ClusterApi {
 
   reportServices(report: ServiceReport): void {
     const renewed = String(this.serviceReports.push(report))
-    this.#heardServiceReports.set(report.nodeName, { ...report, renewed })
+    this.#latestServiceReports.set(report.nodeName, { ...report, renewed })
     this.#changed("service-reports")
   }
 
   reportSilentNodes(report: SilentNodeReport): void {
     const renewed = String(this.silentNodeReports.push(report))
-    this.#heardSilentNodes.set(report.nodeName, { ...report, renewed })
+    this.#latestSilentNodes.set(report.nodeName, { ...report, renewed })
     this.#changed("silent-nodes")
   }
 
-  desiredPodReadiness(node: string, wish: "not-ready" | "as-they-are"): void {
-    this.podReadiness.set(node, wish)
+  desiredPodReadiness(node: string, readiness: "not-ready" | "as-they-are"): void {
+    this.podReadiness.set(node, readiness)
   }
 
   checkConnection(): void {}
@@ -212,7 +212,7 @@ export class MemoryClusterApi implements ClusterApi {
   kubeletRenewed = async (node: string): Promise<string | undefined> => this.kubeletLeases.get(node)
 
   forgetWishes(): void {
-    for (const wishes of [this.poolStatuses, this.configurationReports, this.serviceStatuses]) wishes.clear()
+    for (const desired of [this.poolStatuses, this.configurationReports, this.serviceStatuses]) desired.clear()
   }
 
   #write({ key, uid, resourceVersion, ingress, annotations, conditions }: ServiceStatusWrite): WriteOutcome {
@@ -258,7 +258,7 @@ export class MemoryClusterApi implements ClusterApi {
     for (const what of watcher.dirty) {
       if (!this.#watchers.has(watcher)) return
       watcher.dirty.delete(what)
-      this.#tell(watcher, what)
+      this.#notify(watcher, what)
     }
     if (watcher.synced || !this.#watchers.has(watcher)) return
     watcher.synced = true
@@ -271,7 +271,7 @@ export class MemoryClusterApi implements ClusterApi {
     return { ...others, nodes, ...(passwordSecrets && { passwordSecrets: secrets ?? [] }) }
   }
 
-  #tell({ wanted, handlers }: Watcher, what: string): void {
+  #notify({ wanted, handlers }: Watcher, what: string): void {
     const [kind, name = ""] = what.split(" ")
     if (kind === "service" && wanted.services) handlers.service?.(name, this.services.get(name))
     const endpoints = this.endpoints.get(name)
@@ -279,14 +279,14 @@ export class MemoryClusterApi implements ClusterApi {
     if (kind === "node" && wanted.nodes) handlers.node?.(name, this.nodes.get(name))
     if (kind === "speaker-pods" && wanted.speakerPods) handlers.speakerPods?.(this.speakerPods)
     if (kind === "service-reports" && wanted.serviceReports)
-      handlers.serviceReports?.([...this.#heardServiceReports.values()])
-    if (kind === "silent-nodes" && wanted.silentNodes) handlers.silentNodes?.([...this.#heardSilentNodes.values()])
+      handlers.serviceReports?.([...this.#latestServiceReports.values()])
+    if (kind === "silent-nodes" && wanted.silentNodes) handlers.silentNodes?.([...this.#latestSilentNodes.values()])
     if (wanted.configuration && (kind === "configuration" || kind === "node"))
       handlers.configuration?.(this.#configurationFor(wanted))
   }
 }
 
-/** What is undefined is removed. */
+/** Merges two records. An undefined value removes the key. */
 function merged<T>(present: Readonly<Record<string, T>>, wanted: Readonly<Record<string, T | undefined>>) {
   const entries = Object.entries({ ...present, ...wanted })
   return Object.fromEntries(entries.filter((entry): entry is [string, T] => entry[1] !== undefined))

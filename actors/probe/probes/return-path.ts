@@ -6,7 +6,7 @@ import type {
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
-import type { HostWay } from "../../../supervision/environment.ts"
+import type { HostRoute } from "../../../supervision/environment.ts"
 import { probeError, type ProbeLink, type ProbeContext, pause, systemError, succeed } from "../context.ts"
 import { condenseSources, pickSampleAddress } from "../sources.ts"
 
@@ -62,7 +62,7 @@ const arrivesBy = ({ canAnnounce, addresses }: ProbeLink, { sessions }: ProbeCon
   canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
 
 function sourcesOf(
-  ways: readonly HostWay[],
+  ways: readonly HostRoute[],
   names: ReadonlyMap<number, string>,
   own: ReadonlySet<string>,
   accepts: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,

@@ -4,7 +4,7 @@ import os from "node:os"
 import path from "node:path"
 import test from "ava"
 import { parse, stringify } from "yaml"
-import { chosen } from "../../../deploy/grafana/dashboard.ts"
+import { applyDashboardVariables } from "../../../deploy/grafana/dashboard.ts"
 import { rows } from "../../../deploy/grafana/panels.ts"
 import { requires } from "../../support/requires.ts"
 
@@ -42,7 +42,10 @@ withPromtool("Prometheus can read each query of the dashboard", (t) => {
   const queries = rows.flatMap(({ panels }) =>
     panels.flatMap((panel) => panel.queries.map((query) => ({ panel, query }))),
   )
-  const rules = queries.map(({ panel, query }, i) => ({ record: `query_${i}`, expr: chosen(query.expr, panel) }))
+  const rules = queries.map(({ panel, query }, i) => ({
+    record: `query_${i}`,
+    expr: applyDashboardVariables(query.expr, panel),
+  }))
   t.true(rules.length > 20)
   t.is(
     promtool({ "rules.yaml": stringify({ groups: [{ name: "queries", rules }] }) }, "check", "rules", "rules.yaml"),

@@ -52,7 +52,7 @@ live("interfaces are listed with what matters about them", async (t) => {
   t.deepEqual(addresses?.toSorted(), ["192.0.2.7/28", "fe80::ff:fe00:a/64"])
 })
 
-live("changes of links and addresses are told", async (t) => {
+live("changes of links and addresses are reported", async (t) => {
   const program = wire.start(portProgram)
   tell(program, { kind: "watch" })
   await program.line<Line>(({ kind }) => kind === "watching")
@@ -87,7 +87,7 @@ live("frames for a device on top of the interface do not come through", async (t
   t.is(first.hex?.slice(76, 84), "c0000263")
 })
 
-live("a link that goes down says so, works again when it is up, and tells when it is gone", async (t) => {
+live("a socket reports a link that goes down, recovers with it, and reports its deletion", async (t) => {
   const program = wire.start(portProgram)
   await open(program, "arp")
   await wire.onHost("ip", "link", "set", "eth0", "down")

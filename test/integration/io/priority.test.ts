@@ -10,7 +10,7 @@ import type { Said } from "./programs/priority-worker.ts"
 
 const live = requires(namespaces, "taskset").serial
 const roundRobin = 2
-/** All of a test on one processor, so that whoever takes too much takes it from the others. */
+/** Pins the test to one CPU, so that its threads compete. */
 const onOne = (command: string, ...args: string[]) =>
   spawn("taskset", ["--cpu-list", "0", command, ...args], { stdio: ["pipe", "pipe", "inherit"] })
 
@@ -67,7 +67,7 @@ live("a real-time thread that hangs cannot keep a node's only processor", async 
   const fromMs = performance.now()
   const { child } = onBusyNode(t, "hang")
   const [code, signal] = (await once(child, "exit")) as [number | null, string | null]
-  // By the kernel, since nobody else gets to do it; `timeout` passes the end on.
+  // The kernel kills the process, and `timeout` passes the status on.
   t.true(signal === "SIGKILL" || code === 137, `${code} ${signal}`)
   t.true(performance.now() - fromMs < 50_000)
 })

@@ -1,7 +1,7 @@
 import test from "ava"
-import type { Outcome } from "../../../io/outcome.ts"
+import type { SyscallResult } from "../../../io/outcome.ts"
 import type { KernelRoute, KernelRule } from "../../../io/netlink-routes.ts"
-import type { Reach, RoutingChange } from "../../../io/routing.ts"
+import type { RouteLookupResult, RoutingChange } from "../../../io/routing.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Program, Wire } from "../../support/io/namespaces.ts"
 import { namespaces } from "../../support/prerequisites.ts"
@@ -23,13 +23,13 @@ async function ask<T>(command: RoutingCommand): Promise<T> {
 }
 type State = { routes: KernelRoute[]; rules: KernelRule[] }
 const ours = async (): Promise<State> => {
-  const answer = await ask<Outcome<State>>({ kind: "ours" })
+  const answer = await ask<SyscallResult<State>>({ kind: "ours" })
   if (!answer.ok) throw new Error(answer.error.message)
   return answer.value
 }
-const apply = (...changes: RoutingChange[]) => ask<Outcome<void>[]>({ kind: "apply", changes })
+const apply = (...changes: RoutingChange[]) => ask<SyscallResult<void>[]>({ kind: "apply", changes })
 const reach = (address: string, device?: string) =>
-  ask<Outcome<Reach>>(omitUndefined({ kind: "reach", address, device }))
+  ask<SyscallResult<RouteLookupResult>>(omitUndefined({ kind: "reach", address, device }))
 
 test.before(async () => {
   wire.up()
@@ -49,63 +49,66 @@ live("how a packet would leave: on the link, by a router, not at all, not from h
   t.true(six.ok && six.value.gateway === undefined)
   t.true((await reach("fe80::1", "eth0")).ok)
   const none = await reach("2001:db8:1::1")
-  t.regex(none.ok ? "" : none.error.message, /^looking for a way to 2001:db8:1::1: /)
+  t.regex(none.ok ? "" : none.error.message, /^looking up the route to 2001:db8:1::1: /)
   const own = await reach("192.0.2.10")
   t.is(own.ok ? "" : own.error.message, "192.0.2.10 is an address of this host")
   t.false((await reach("192.0.2.7", "eth7")).ok)
 })
 
-live("routes of both families: set, changed, more than one way, other family's gateway, removed", async (t) => {
-  const link = await reach("192.0.2.1")
-  const interfaceIndex = link.ok ? link.value.interfaceIndex : 0
-  const hop = (gateway: string) => ({ gateway, interfaceIndex })
-  const route = (prefix: string, ...gateways: string[]): KernelRoute => ({
-    table: 1000,
-    prefix,
-    metric: 20,
-    nextHops: gateways.map(hop),
-  })
-  const wanted = [
-    route("0.0.0.0/0", "192.0.2.1"),
-    route("198.51.100.0/24", "192.0.2.1", "192.0.2.2"),
-    route("203.0.113.0/24", "2001:db8::1"),
-    route("::/0", "2001:db8::1", "2001:db8::2"),
-    route("2001:db8:7::/48", "fe80::1"),
-  ]
-  t.true((await apply(...wanted.map((one) => ({ kind: "set-route", route: one }) as const))).every(({ ok }) => ok))
-  const byPrefix = (routes: KernelRoute[]) => routes.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1))
-  t.deepEqual(byPrefix((await ours()).routes), byPrefix(wanted))
-  t.regex(
-    await wire.onHost("ip", "route", "show", "table", "1000"),
-    /^default via 192\.0\.2\.1 dev eth0 proto 179 metric 20/m,
-  )
-  t.regex(await wire.onHost("ip", "route", "show", "table", "1000"), /^203\.0\.113\.0\/24 via inet6 2001:db8::1/m)
-
-  // From many ways to one and back; nothing else moves.
-  for (const gateways of [["2001:db8::2"], ["2001:db8::1", "2001:db8::2", "2001:db8::3"]]) {
-    const changed = route("::/0", ...gateways)
-    t.true((await apply({ kind: "set-route", route: changed })).every(({ ok }) => ok))
-    const { routes } = await ours()
-    t.is(routes.length, wanted.length)
-    t.deepEqual(
-      routes.find(({ prefix }) => prefix === "::/0"),
-      changed,
+live(
+  "routes of both families are added, changed and removed, with ECMP and gateways of the other family",
+  async (t) => {
+    const link = await reach("192.0.2.1")
+    const interfaceIndex = link.ok ? link.value.interfaceIndex : 0
+    const hop = (gateway: string) => ({ gateway, interfaceIndex })
+    const route = (prefix: string, ...gateways: string[]): KernelRoute => ({
+      table: 1000,
+      prefix,
+      metric: 20,
+      nextHops: gateways.map(hop),
+    })
+    const wanted = [
+      route("0.0.0.0/0", "192.0.2.1"),
+      route("198.51.100.0/24", "192.0.2.1", "192.0.2.2"),
+      route("203.0.113.0/24", "2001:db8::1"),
+      route("::/0", "2001:db8::1", "2001:db8::2"),
+      route("2001:db8:7::/48", "fe80::1"),
+    ]
+    t.true((await apply(...wanted.map((one) => ({ kind: "set-route", route: one }) as const))).every(({ ok }) => ok))
+    const byPrefix = (routes: KernelRoute[]) => routes.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1))
+    t.deepEqual(byPrefix((await ours()).routes), byPrefix(wanted))
+    t.regex(
+      await wire.onHost("ip", "route", "show", "table", "1000"),
+      /^default via 192\.0\.2\.1 dev eth0 proto 179 metric 20/m,
     )
-  }
+    t.regex(await wire.onHost("ip", "route", "show", "table", "1000"), /^203\.0\.113\.0\/24 via inet6 2001:db8::1/m)
 
-  // Someone else's route in the same table is none of ours.
-  await wire.onHost("ip", "route", "add", "198.18.0.0/15", "via", "192.0.2.1", "table", "1000")
-  const gone = [...wanted, route("198.18.0.0/15", "192.0.2.1")]
-  const removed = await apply(...gone.map((one) => ({ kind: "remove-route", route: one }) as const))
-  t.true(
-    removed.every(({ ok }) => ok),
-    "also the one that is not there",
-  )
-  t.deepEqual((await ours()).routes, [])
-  t.regex(await wire.onHost("ip", "route", "show", "table", "1000"), /^198\.18\.0\.0\/15 via/)
-})
+    // From many ways to one and back; nothing else moves.
+    for (const gateways of [["2001:db8::2"], ["2001:db8::1", "2001:db8::2", "2001:db8::3"]]) {
+      const changed = route("::/0", ...gateways)
+      t.true((await apply({ kind: "set-route", route: changed })).every(({ ok }) => ok))
+      const { routes } = await ours()
+      t.is(routes.length, wanted.length)
+      t.deepEqual(
+        routes.find(({ prefix }) => prefix === "::/0"),
+        changed,
+      )
+    }
 
-live("a way that cannot be is refused by itself; the others are set", async (t) => {
+    // Someone else's route in the same table is none of ours.
+    await wire.onHost("ip", "route", "add", "198.18.0.0/15", "via", "192.0.2.1", "table", "1000")
+    const gone = [...wanted, route("198.18.0.0/15", "192.0.2.1")]
+    const removed = await apply(...gone.map((one) => ({ kind: "remove-route", route: one }) as const))
+    t.true(
+      removed.every(({ ok }) => ok),
+      "also the one that is not there",
+    )
+    t.deepEqual((await ours()).routes, [])
+    t.regex(await wire.onHost("ip", "route", "show", "table", "1000"), /^198\.18\.0\.0\/15 via/)
+  },
+)
+
+live("an invalid route fails without affecting the others", async (t) => {
   const link = await reach("192.0.2.1")
   const interfaceIndex = link.ok ? link.value.interfaceIndex : 0
   const to = (prefix: string, gateway: string) =>

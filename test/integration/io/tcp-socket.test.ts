@@ -1,8 +1,8 @@
 import type { ExecutionContext } from "ava"
 import type { Socket } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
-import { authenticationKey, authenticationRemoval, md5Signature } from "../../../io/tcp-options.ts"
-import { explainSilence, tcpExtension } from "../../../io/tcp-counters.ts"
+import { encodeAoKey, encodeAoKeyRemoval, encodeMd5Key } from "../../../io/tcp-options.ts"
+import { explainConnectTimeout, parseTcpExt } from "../../../io/tcp-counters.ts"
 import { listenTcp, prepareTcp, type TcpListener, type TcpTarget } from "../../../io/tcp-socket.ts"
 import { condition, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -139,7 +139,7 @@ for (const [what, target, text] of [
     `network device "lo-and-behold-long" doesn't exist on this host`,
   ],
   ["a password of 81 octets", { md5Password: "€".repeat(27) }, "a TCP MD5 password has 1 to 80 octets"],
-  ["link-local without a link", { address: "fe80::1" }, "fe80::1 is link-local: without an interface it means nothing"],
+  ["link-local without a link", { address: "fe80::1" }, "fe80::1 is link-local and needs an interface"],
   [
     "link-local on a link that cannot be named in it",
     { address: "fe80::1", device: "a_b" },
@@ -162,41 +162,41 @@ test("no secret in what is refused", (t) => {
 })
 
 test("struct tcp_md5sig", (t) => {
-  const bytes = Buffer.from(md5Signature("192.0.2.1", "geheim") ?? [])
+  const bytes = Buffer.from(encodeMd5Key("192.0.2.1", "geheim") ?? [])
   t.is(bytes.length, 216)
   t.is(bytes.subarray(0, 8).toString("hex"), "02000000c0000201")
   t.is(bytes.readUInt16LE(130), 6)
   t.is(bytes.subarray(136, 142).toString(), "geheim")
-  const six = Buffer.from(md5Signature("2001:db8::1", "") ?? [])
+  const six = Buffer.from(encodeMd5Key("2001:db8::1", "") ?? [])
   t.is(six.subarray(0, 24).toString("hex"), "0a0000000000000020010db8000000000000000000000001")
   t.is(six.readUInt16LE(130), 0)
-  t.is(md5Signature("192.0.2.1", "x".repeat(81)), undefined)
+  t.is(encodeMd5Key("192.0.2.1", "x".repeat(81)), undefined)
 })
 
 test("struct tcp_ao_add", (t) => {
   const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 7, receiveId: 200 } as const
-  const bytes = Buffer.from(authenticationKey("192.0.2.1", key) ?? [])
+  const bytes = Buffer.from(encodeAoKey("192.0.2.1", key) ?? [])
   t.is(bytes.length, 288)
   t.is(bytes.subarray(0, 8).toString("hex"), "02000000c0000201")
   t.is(bytes.subarray(128, 139).toString(), "hmac(sha1)\0")
   t.is(bytes.readUInt32LE(196), 3, "current in both directions")
   t.deepEqual([...bytes.subarray(202, 208)], [32, 7, 200, 12, 0, 6])
   t.is(bytes.subarray(208, 214).toString(), "geheim")
-  const six = Buffer.from(authenticationKey("::1", { ...key, algorithm: "aes-128-cmac-96" }) ?? [])
+  const six = Buffer.from(encodeAoKey("::1", { ...key, algorithm: "aes-128-cmac-96" }) ?? [])
   t.is(six[202], 128)
   t.is(six.subarray(128, 141).toString(), "cmac(aes128)\0")
-  t.is(authenticationKey("::1", { ...key, key: "" }), undefined)
-  t.is(authenticationKey("::1", { ...key, key: "x".repeat(81) }), undefined)
+  t.is(encodeAoKey("::1", { ...key, key: "" }), undefined)
+  t.is(encodeAoKey("::1", { ...key, key: "x".repeat(81) }), undefined)
 })
 
 test("struct tcp_ao_add of a listener has no current key; struct tcp_ao_del", (t) => {
   const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 7, receiveId: 200 } as const
-  t.is(Buffer.from(authenticationKey("192.0.2.1", key, "listening") ?? []).readUInt32LE(196), 0)
-  const bytes = Buffer.from(authenticationRemoval("192.0.2.1", key) ?? [])
+  t.is(Buffer.from(encodeAoKey("192.0.2.1", key, "listening") ?? []).readUInt32LE(196), 0)
+  const bytes = Buffer.from(encodeAoKeyRemoval("192.0.2.1", key) ?? [])
   t.is(bytes.length, 144)
   t.is(bytes.subarray(0, 8).toString("hex"), "02000000c0000201")
   t.deepEqual([...bytes.subarray(128)], [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 32, 7, 200, 0, 0, 0])
-  t.is(authenticationRemoval("2001:db8::1", key)?.[138], 128)
+  t.is(encodeAoKeyRemoval("2001:db8::1", key)?.[138], 128)
 })
 
 const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
@@ -205,7 +205,7 @@ const signed = prepareTcp({ ...to, authentication })
 if (signed.ok) signed.value.socket.destroy()
 const withAo = requires(linux, condition(signed.ok, without)).serial
 
-test("TCP-AO is there, or the kernel's lack of it is said", (t) => {
+test("TCP-AO works, or the error names the missing kernel feature", (t) => {
   t.is(signed.ok ? without : signed.error.message, without)
 })
 
@@ -254,14 +254,14 @@ for (const [signedWith, minimumTtl, values, text] of [
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)
   test(`silence explained: ${signedWith ?? "unsigned"}, ${minimumTtl ?? "any TTL"}, ${values}`, (t) => {
-    const before = tcpExtension(netstat("0 0 0 0 0"))
-    t.is(explainSilence({ signed: signedWith, minimumTtl }, before, tcpExtension(netstat(values))), text)
+    const before = parseTcpExt(netstat("0 0 0 0 0"))
+    t.is(explainConnectTimeout({ signed: signedWith, minimumTtl }, before, parseTcpExt(netstat(values))), text)
   })
 
 test("counters that cannot be read explain nothing, and break nothing", (t) => {
-  t.deepEqual([...tcpExtension("")], [])
+  t.deepEqual([...parseTcpExt("")], [])
   t.deepEqual(
-    [...tcpExtension("TcpExt: A B\n")],
+    [...parseTcpExt("TcpExt: A B\n")],
     [
       ["A", 0],
       ["B", 0],

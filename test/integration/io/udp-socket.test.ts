@@ -2,7 +2,7 @@ import { networkInterfaces } from "node:os"
 import ava from "ava"
 import { createRawLoop } from "../../../io/raw-loop.ts"
 import { datagramPort } from "../../../io/udp-socket.ts"
-import type { Arrival, DatagramPort, DatagramSocket, Endpoint } from "../../../supervision/environment.ts"
+import type { DatagramMetadata, DatagramPort, DatagramSocket, Endpoint } from "../../../supervision/environment.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
@@ -15,7 +15,7 @@ ava.after.always(() => loop.stop())
 interface Got {
   readonly text: string
   readonly from: Endpoint
-  readonly arrival: Arrival
+  readonly arrival: DatagramMetadata
 }
 
 /** On some port that is free now. */
@@ -62,7 +62,7 @@ for (const [any, loopback] of families) {
   }
 }
 
-test("what cannot be is told, with what was tried", (t) => {
+test("errors name the operation that failed", (t) => {
   const { socket, port: taken } = listener("127.0.0.1", () => {})
   const none = { datagram: () => {}, error: () => {} }
   const errorOf = (at: { readonly address: string; readonly port: number; readonly interface?: string }): string => {

@@ -69,7 +69,7 @@ export class Wire {
   /** What the command printed; rejected when it failed. */
   onHost = (...command: readonly string[]): Promise<string> => inside(this.host, command)
   onClient = (...command: readonly string[]): Promise<string> => inside(this.client, command)
-  /** For programs whose exit status says that nobody answered: what it printed, in any case. */
+  /** Runs a command on the client and returns its output, even if it fails. */
   async clientTries(...command: readonly string[]): Promise<string> {
     try {
       return await this.onClient(...command)

@@ -1,4 +1,4 @@
-import { tellLink } from "../../../io/link-messages.ts"
+import { sendToAllNodes } from "../../../io/link-messages.ts"
 import { tcpWithOptions } from "../../../io/tcp-socket.ts"
 import { connectTcpOver, listenTcpOver } from "../../../supervision/real-tcp.ts"
 import type { Network } from "../../../supervision/environment.ts"
@@ -10,6 +10,6 @@ const connect = connectTcpOver(prepare)
 export const network: Partial<Network> = {
   connectTcp: (to, on) => connect({ ...to, timeoutMs: Math.min(to.timeoutMs, 2_000) }, on),
   listenTcp: listenTcpOver(prepareListener),
-  tellLink,
+  sendToAllNodes,
   ...abilities,
 }

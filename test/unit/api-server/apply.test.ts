@@ -66,7 +66,7 @@ test("two managers may apply the same value; a change of it is a conflict that n
   t.is(back.body.spec.type, "NodePort", "a owns the type no longer and does not take it away")
 })
 
-test("an update takes ownership from who applied", async (t) => {
+test("an update takes field ownership from an Apply manager", async (t) => {
   const { http } = await server(t)
   await http.apply(s("a"), applied({ type: "LoadBalancer", ports: [{ port: 80 }] }, { labels: { x: "1" } }))
   await http.merge(`${services}/s?fieldManager=hand`, { metadata: { labels: { x: "2" } } })

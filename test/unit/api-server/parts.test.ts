@@ -91,7 +91,7 @@ const envelope = [
 ]
 const sent = Buffer.concat(envelope)
 
-test("protobuf: what it says becomes the JSON of the object", (t) => {
+test("a protobuf body is decoded to JSON", (t) => {
   t.deepEqual(decodeProtobuf(sent), {
     apiVersion: "v1",
     kind: "Service",
@@ -129,7 +129,7 @@ test("Events end after their time, and beyond their number", async (t) => {
   t.deepEqual(kept(), ["c", "d", "e"])
 })
 
-test("more watches than allowed are told to come later", async (t) => {
+test("watches beyond the limit get 429", async (t) => {
   const { http } = await server(t, { maxWatches: 1 })
   const first = await http.watch(configMaps)
   t.is((await http.get(`${configMaps}?watch=true`)).status, 429)

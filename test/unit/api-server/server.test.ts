@@ -101,7 +101,7 @@ test("chaos: errors, resets and delays where they are asked for, and nowhere els
   t.true(performance.now() - before >= 49)
 })
 
-test("the store has a limit and says so", async (t) => {
+test("a full store rejects new objects", async (t) => {
   const { http } = await server(t, { maxObjects: 6 })
   t.is((await http.post(configMaps, configMap("a"))).status, 201)
   const { status, body } = await http.post(configMaps, configMap("b"))
@@ -142,7 +142,7 @@ test("seeds, and objects without HTTP", async (t) => {
   t.is(api.objects.get("v1", "ConfigMap", "a", "lab"), undefined)
 })
 
-test("two clients that write at once: one wins, the other is told", async (t) => {
+test("of two concurrent writes, one succeeds and one conflicts", async (t) => {
   const { http } = await server(t)
   const { body } = await http.post(configMaps, configMap("a"))
   const { resourceVersion } = body.metadata

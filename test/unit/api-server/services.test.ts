@@ -241,7 +241,7 @@ test("the status endpoint changes no spec, the main one no status", async (t) =>
   t.regex(wrong.body.message, /may only be used when `spec.type` is "LoadBalancer"/)
 })
 
-test("node ports that were not wanted: kept when the wish comes late, gone when taken out, checked when given", async (t) => {
+test("with node port allocation disabled, existing ports stay, removed ones are released, and explicit ones are validated", async (t) => {
   const { http } = await server(t)
   const { body } = await http.post(services, service("s"))
   const late = await http.merge(`${services}/s`, { spec: { allocateLoadBalancerNodePorts: false } })

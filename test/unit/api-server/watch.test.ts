@@ -2,7 +2,7 @@ import { connect } from "node:net"
 import test from "ava"
 import { configMap, configMaps, server, service, services } from "./client.ts"
 
-test("a watch without a version starts with what is there, then tells every change", async (t) => {
+test("a watch without a version sends the existing objects, then every change", async (t) => {
   const { http } = await server(t)
   await http.post(configMaps, configMap("a"))
   const watching = await http.watch(configMaps)
@@ -87,7 +87,7 @@ test("exactly the last events are kept", async (t) => {
   t.is(lost.lines[0]?.object.code, 410)
 })
 
-test("bookmarks come only when allowed, and tell a version one can go on from", async (t) => {
+test("bookmarks are sent only if allowed, and carry a version to resume from", async (t) => {
   const { http } = await server(t, { bookmarkIntervalMs: 20 })
   const { body } = await http.get(configMaps)
   const from = body.metadata.resourceVersion
@@ -128,7 +128,7 @@ test("sendInitialEvents needs resourceVersionMatch=NotOlderThan", async (t) => {
   t.regex(body.message, /resourceVersionMatch/)
 })
 
-test("a watch from the future is told that the version is too large", async (t) => {
+test("a watch from a future version is rejected", async (t) => {
   const { http } = await server(t)
   const { status, body } = await http.get(`${configMaps}?watch=true&resourceVersion=999999`)
   t.is(status, 504)

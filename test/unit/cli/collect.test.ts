@@ -88,7 +88,7 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   api.objects.put({ apiVersion: "v1", kind: "Node", metadata: { name: "node-1" } })
   api.objects.put(pool("p", "10.0.0.0/31", "fc00::/64"))
   for (const name of ["a", "b", "c"]) api.objects.put(service(name))
-  const daemon = controller("controller")
+  const daemon = controller("controller", "--leader-elect-lease-duration=60s")
   await until(async () => (await daemon.ask("/readyz")) === "ok\n", 60_000)
   const stored = () => exactJsonText(api.objects.get("metallb.io/v1beta1", "IPAddressPool", "p", namespace))
   await until(() => stored().includes('"assignedIPv4":2'), 60_000)

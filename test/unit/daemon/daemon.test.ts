@@ -333,7 +333,7 @@ requires(linux).serial("the health port answers while the rest of the start take
   }
   config.users = [{ name: "u", user: { exec } }]
   fs.writeFileSync(file, JSON.stringify(config))
-  const port = 60_000 + (process.pid % 1000)
+  const port = 30_000 + (process.pid % 1000)
   const args = ["--namespace=metallb-system", "--port=0", `--health-probe-port=${port}`, `--kubeconfig=${file}`]
   const speaker = daemon("speaker", "--node-name=a", ...args)
   const at = { host: "127.0.0.1", port }

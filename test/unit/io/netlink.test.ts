@@ -1,6 +1,13 @@
 import test from "ava"
 import fc from "fast-check"
-import { decodeAddress, decodeLink, deletedLink, dumpRequest, errorIn, messagesIn } from "../../../io/netlink.ts"
+import {
+  decodeAddress,
+  decodeLink,
+  deletedLink,
+  dumpRequest,
+  readNetlinkError,
+  splitNetlinkMessages,
+} from "../../../io/netlink.ts"
 
 const attribute = (type: number, payload: readonly number[]): number[] => {
   const bytes = [payload.length + 4, 0, type, 0, ...payload]
@@ -90,7 +97,7 @@ test("several messages in a datagram, up to one whose length cannot be", (t) => 
     ...body,
   ]
   const datagram = Uint8Array.from([...message(16, [1, 0, 0, 0]), ...message(3, []), ...message(16, [], 4000)])
-  const found = messagesIn(datagram)
+  const found = splitNetlinkMessages(datagram)
   t.deepEqual(
     found.map(({ type, flags, body }) => [type, flags, body.byteLength]),
     [
@@ -103,17 +110,17 @@ test("several messages in a datagram, up to one whose length cannot be", (t) => 
 test("a dump request is a whole message, and an error is a negated errno", (t) => {
   const request = dumpRequest(18)
   t.deepEqual([request.length, request[0], request[4], request[6], request[7]], [32, 32, 18, 1, 3])
-  t.is(errorIn(view([0xff, 0xff, 0xff, 0xff])), -1)
+  t.is(readNetlinkError(view([0xff, 0xff, 0xff, 0xff])), -1)
 })
 
 test("any bytes are read without an exception", (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
-      for (const { body } of messagesIn(bytes)) {
+      for (const { body } of splitNetlinkMessages(bytes)) {
         decodeLink(body)
         decodeAddress(body)
         deletedLink(body)
-        errorIn(body)
+        readNetlinkError(body)
       }
       const body = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
       decodeLink(body)

@@ -68,7 +68,7 @@ test("children start in order, each waiting for the one before, and stop in reve
   }
 })
 
-test("a sibling that never gets ready does not hold up the others for good when they are independent", async (t) => {
+test("a child that never starts does not block independent siblings forever", async (t) => {
   const { sim, system } = simulated()
   const { events, member } = recorder()
   system.spawn({
@@ -113,7 +113,7 @@ for (const [strategy, affected] of [
   })
 }
 
-test("a failed start is retried without end to hear a stop, and `stop` is not called for it", async (t) => {
+test("a failing start is retried until shutdown, and `stop` is not called for it", async (t) => {
   const environment = simulated()
   const { sim, system } = environment
   const { events, member } = recorder()
@@ -273,7 +273,7 @@ test("stopping a parent stops its grandchildren first; their queued messages are
   await sim.settle(system.stop(), { withinMs })
 })
 
-test("too many restarts: the parent crashes in turn, and at the top the system ends and says so", async (t) => {
+test("too many restarts crash the parent, and at the top they end the system", async (t) => {
   const { sim, system } = simulated()
   const parent = scripted({
     supervision: { ...patient, intensity: { restarts: 2, withinMs: 10_000 } },
@@ -303,14 +303,14 @@ test("restart types: permanent comes back from its own stop, transient does not,
   t.deepEqual(await round(boom), ["permanent starts", "transient starts"])
   t.deepEqual(await round((context) => context.stop()), ["permanent starts"])
   t.throws(() => system.spawn({ id: "permanent", actor: member("again"), config: undefined }), {
-    message: "there is an actor /permanent already",
+    message: "actor /permanent already exists",
   })
   // A child that its supervisor has forgotten leaves its name.
   t.notThrows(() => system.spawn({ id: "temporary", actor: member("again"), config: undefined }))
   await sim.settle(system.stop(), { withinMs })
 })
 
-test("a child stopped for good leaves its name at once; its successor starts when it is gone", async (t) => {
+test("a removed child releases its name immediately, and its successor starts after its exit", async (t) => {
   const { sim, system } = simulated()
   const { events, member } = recorder()
   const waits = () => new Promise<void>((resolve) => void sim.environment("other").timers.after(50, resolve))
@@ -334,7 +334,7 @@ test("a child stopped for good leaves its name at once; its successor starts whe
   await sim.settle(system.stop(), { withinMs })
 })
 
-test("`started` is told for each incarnation, after its start, with a reference that follows it", async (t) => {
+test("`started` is sent after each start, with a reference that survives restarts", async (t) => {
   const { sim, system } = simulated()
   const started: ActorRef<Inside>[] = []
   type Message = { readonly started: ActorRef<Inside> }
@@ -377,7 +377,7 @@ test("ids may be any text: a namespaced name, an IPv6 address", async (t) => {
   await environment.sim.settle(environment.system.stop(), { withinMs })
 })
 
-test("the tree shows who lives, who waits for a restart, what failed; a kill is a crash", async (t) => {
+test("the tree shows running and restarting actors and their errors; a kill is a crash", async (t) => {
   const environment: Simulated = simulated()
   const { sim, system } = environment
   const parent = scripted({

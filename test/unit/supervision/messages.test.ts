@@ -12,7 +12,7 @@ const boom: Inside = () => {
   throw new Error("boom")
 }
 
-/** Keeps what it hears; a function it runs. */
+/** An actor that records messages, and calls those that are functions. */
 type Word = string | ((context: Context<Word>) => void | Promise<void>)
 function listener(): { readonly heard: string[]; readonly actor: Actor<undefined, undefined, Word> } {
   const heard: string[] = []
@@ -110,7 +110,7 @@ test("falsy messages are messages", async (t) => {
   t.deepEqual(heard, falsy)
 })
 
-test("dead letters: nobody there, stopped, a stale incarnation; uid 0 follows the restart", async (t) => {
+test("messages to unknown, stopped and stale actors are dead letters; uid 0 survives a restart", async (t) => {
   const { sim, system, ref, heard, dead, stop } = listening()
   await sim.runFor(1)
   let before: ActorRef<Word> = ref
@@ -210,7 +210,7 @@ const watch =
   (context) =>
     context.watch(target, (exit) => exit)
 
-test("a watch tells the end of one incarnation, once; `gone` when there is none; nothing after unwatch", async (t) => {
+test("a watch reports one exit, `gone` for a missing actor, and nothing after unwatch", async (t) => {
   const environment = simulated()
   const { sim, system } = environment
   const { exits, watcher } = watching(environment)
@@ -277,7 +277,7 @@ test("ask: an answer; a time-out, after which the answer is a dead letter", asyn
   await sim.settle(system.stop(), { withinMs })
 })
 
-test("ask fails at once when nobody is there and when the target dies, even while it is slow to clean up", async (t) => {
+test("ask fails immediately if the target is missing or crashes, even during a slow cleanup", async (t) => {
   const { sim, system } = simulated()
   const kindOf = (asked: { ok: true; value: string } | { ok: false; error: AskFailure }) =>
     asked.ok ? asked.value : asked.error.kind === "exit" ? asked.error.exit.reason : asked.error.kind
@@ -359,7 +359,7 @@ for (const [costMs, mostMs] of [
       longestMs = Math.max(longestMs, nowMs - startMs)
     }
     t.true(longestMs <= mostMs, `${longestMs} ms`)
-    // And everybody has had a turn.
+    // Every actor has run.
     t.is(handled.size, 1_000)
   })
 }

@@ -1,5 +1,5 @@
 import test from "ava"
-import { neighboursOf } from "../../../supervision/real-tcp.ts"
+import { findInterfaceAddresses } from "../../../supervision/real-tcp.ts"
 import { realEnvironment } from "../../../supervision/real-environment.ts"
 import type { Endpoint, TcpConnection, TcpHandlers, TcpListener, TcpTarget } from "../../../supervision/environment.ts"
 import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
@@ -128,7 +128,7 @@ for (const address of ["127.0.0.1", "::1"]) {
   )
 }
 
-test("TCP half-open only for those who want it", async (t) => {
+test("TCP stays half-open only with an `ended` handler", async (t) => {
   const server = ear(true)
   const peers: TcpConnection[] = []
   const listener = await listen("127.0.0.1", (connection) => {
@@ -171,7 +171,7 @@ test("TCP failures: refused, timed out, bad port, a name for an address, a sourc
   }
 })
 
-test("TCP: nobody answers in time", async (t) => {
+test("a TCP connection attempt times out", async (t) => {
   const full = await listen("127.0.0.1", () => ear().handlers)
   const { events, handlers } = ear()
   // A time-out of nothing is over before the handshake is.
@@ -214,10 +214,10 @@ test("the addresses beside ours: VLANs on one card have one link-local address, 
     eth0: [{ address: "192.0.2.1" }, { address: "2001:db8::1" }, { address: "fe80::1" }],
     "eth0.100": [{ address: "fe80::1" }, { address: "2001:db8:100::1" }],
   }
-  t.deepEqual(neighboursOf("fe80::1", "eth0.100", interfaces), ["fe80::1", "2001:db8:100::1"])
-  t.deepEqual(neighboursOf("192.0.2.1", undefined, interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
-  t.deepEqual(neighboursOf("fe80::1", "a-vrf", interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
-  t.deepEqual(neighboursOf("192.0.2.9", undefined, interfaces), [])
+  t.deepEqual(findInterfaceAddresses("fe80::1", "eth0.100", interfaces), ["fe80::1", "2001:db8:100::1"])
+  t.deepEqual(findInterfaceAddresses("192.0.2.1", undefined, interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
+  t.deepEqual(findInterfaceAddresses("fe80::1", "a-vrf", interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
+  t.deepEqual(findInterfaceAddresses("192.0.2.9", undefined, interfaces), [])
 })
 
 test("a delay longer than Node's timers take does not fire at once", async (t) => {
@@ -241,6 +241,6 @@ test("random numbers fill their range; packets without a port are an error in wo
   t.is(random.bytes(33).length, 33)
   t.like(packets.interfaces(), {
     ok: false,
-    error: { code: "ENOSYS", message: "this thread was given no packet sockets" },
+    error: { code: "ENOSYS", message: "this thread has no packet sockets" },
   })
 })

@@ -1,15 +1,24 @@
 import test from "ava"
 import fc from "fast-check"
 import type { Restart, SupervisionPolicy } from "../../../supervision/actor.ts"
-import { defaultPolicy, type Effect, onExit, type Supervised, type Supervisor } from "../../../supervision/policy.ts"
+import {
+  defaultPolicy,
+  type SupervisorEffect,
+  onExit,
+  type SupervisedChild,
+  type Supervisor,
+} from "../../../supervision/policy.ts"
 
 const crash = { reason: "crash", error: "boom" } as const
 const normal = { reason: "normal" } as const
 /** The middle of the range: no jitter. */
 const middle = { u32: () => 2 ** 31 }
 
-function supervisor(policy: Partial<SupervisionPolicy>, children: Record<string, Partial<Supervised>>): Supervisor {
-  const all = Object.entries(children).map(([id, child]): [string, Supervised] => [
+function supervisor(
+  policy: Partial<SupervisionPolicy>,
+  children: Record<string, Partial<SupervisedChild>>,
+): Supervisor {
+  const all = Object.entries(children).map(([id, child]): [string, SupervisedChild] => [
     id,
     { restart: "permanent", failures: 0, readySinceMs: 0, ...child },
   ])
@@ -17,9 +26,14 @@ function supervisor(policy: Partial<SupervisionPolicy>, children: Record<string,
 }
 
 const abc = { a: {}, b: {}, c: {} }
-const started = (ids: string[], afterMs = 20, failures = 1): Effect => ({ kind: "start", ids, afterMs, failures })
+const started = (ids: string[], afterMs = 20, failures = 1): SupervisorEffect => ({
+  kind: "start",
+  ids,
+  afterMs,
+  failures,
+})
 
-const strategies: [SupervisionPolicy["strategy"], string, Effect[]][] = [
+const strategies: [SupervisionPolicy["strategy"], string, SupervisorEffect[]][] = [
   ["one_for_one", "b", [started(["b"])]],
   ["rest_for_one", "a", [{ kind: "stop", ids: ["c", "b"] }, started(["a", "b", "c"])]],
   ["rest_for_one", "b", [{ kind: "stop", ids: ["c"] }, started(["b", "c"])]],
@@ -58,7 +72,7 @@ test("a temporary sibling that is stopped with the others does not come back", (
   ])
 })
 
-test("a child nobody knows changes nothing", (t) => {
+test("the exit of an unknown child changes nothing", (t) => {
   const before = supervisor({}, abc)
   t.deepEqual(onExit(before, "d", crash, 10, middle), [before, []])
 })

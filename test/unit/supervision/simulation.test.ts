@@ -310,7 +310,7 @@ function running(node: TreeNode): string[] {
   return [...(node.status === "running" ? [node.path] : []), ...node.children.flatMap(running)]
 }
 
-test("whatever crashes, all permanent children run again, each once; and stop leaves nobody", async (t) => {
+test("after any crashes, each permanent child runs exactly once, and stop leaves no actor", async (t) => {
   await fc.assert(
     fc.asyncProperty(
       plans,

@@ -251,7 +251,7 @@ test.serial("what cannot be cloned is one dead letter and harms no other message
   await system.stop()
 })
 
-test.serial("a thread whose start fails is tried again, and a stop is heard meanwhile", async (t) => {
+test.serial("a thread whose start fails is retried, and can be stopped meanwhile", async (t) => {
   const environment = withThread(t, { config: { failStart: true } })
   await until(async () => ((await nodeAt(environment, "/parent/worker"))?.restarts ?? 0) >= 2)
   t.is((await nodeAt(environment, "/parent/worker"))?.lastError, "cannot start")

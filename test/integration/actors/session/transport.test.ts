@@ -250,7 +250,7 @@ test("unnumbered: the router is found by its Router Advertisement; IPv4 and IPv6
     ...unnumbered,
     routes: [{ localPref: 0, communities: [], prefixes: ["198.51.100.7/32", "2001:db8:7::1/128"] }],
   })
-  const nobody = `no router has made itself known on interface "${device}" by a Router Advertisement`
+  const nobody = `no Router Advertisement was received on interface "${device}"`
   await until(
     "nobody there yet",
     () => lastError(speaker).includes(nobody),

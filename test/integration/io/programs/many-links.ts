@@ -2,13 +2,13 @@
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { isDeepStrictEqual } from "node:util"
-import type { Outcome } from "../../../../io/outcome.ts"
+import type { SyscallResult } from "../../../../io/outcome.ts"
 import { packetPort } from "../../../../io/packet-port.ts"
 import { createRawLoop } from "../../../../io/raw-loop.ts"
 
 const ip = (...commands: readonly string[]) => execFileSync("ip", ["-batch", "-"], { input: commands.join("\n") })
 
-function valueOf<Value>(outcome: Outcome<Value>): Value {
+function valueOf<Value>(outcome: SyscallResult<Value>): Value {
   if (!outcome.ok) throw new Error(outcome.error.message)
   return outcome.value
 }

@@ -5,7 +5,7 @@ import { arpRequestFrame } from "../../../../protocols/arp/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { Descriptors, descriptorTable } from "../../../../io/descriptors.ts"
 import { errno, level } from "../../../../io/linux.ts"
-import { assemble } from "../../../../io/packet-filters.ts"
+import { assembleBpf } from "../../../../io/packet-filters.ts"
 import { openPacketSocket } from "../../../../io/packet-socket.ts"
 import type { RawLoop } from "../../../../io/raw-loop.ts"
 import { addressOf } from "../../../../io/system-calls.ts"
@@ -13,7 +13,7 @@ import { addressOf } from "../../../../io/system-calls.ts"
 const setsockopt = process.arch === "x64" ? 54 : 208
 const ignoreOutgoing = 23
 // seccomp(2): the number of the system call, then its second and third argument.
-const refusing = assemble([
+const refusing = assembleBpf([
   [0x20, 0, 0, 0],
   [0x15, 0, 5, setsockopt],
   [0x20, 0, 0, 24],

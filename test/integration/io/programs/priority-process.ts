@@ -1,8 +1,8 @@
 // A process like a speaker's: it starts a worker at real-time priority, whose messages it prints.
 import { Worker } from "node:worker_threads"
-import { collectWithoutHelpers } from "../../../../io/priority.ts"
+import { disableParallelGc } from "../../../../io/priority.ts"
 
-collectWithoutHelpers()
+disableParallelGc()
 const worker = new Worker(new URL("./priority-worker.ts", import.meta.url), { workerData: process.argv[2] })
 worker.on("message", (said) => void process.stdout.write(`${JSON.stringify(said)}\n`))
 process.stdin.resume().on("end", () => process.exit(0))

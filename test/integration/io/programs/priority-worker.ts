@@ -3,7 +3,7 @@
 // gives the loop something to do again and again, `hang` never comes back to it.
 import { readdirSync, readFileSync } from "node:fs"
 import { parentPort, workerData } from "node:worker_threads"
-import { Priority, type PriorityChange } from "../../../../io/priority.ts"
+import { ThreadPriority, type PriorityChange } from "../../../../io/priority.ts"
 import { createRawLoop } from "../../../../io/raw-loop.ts"
 
 /** Field 41 of proc_pid_stat(5); the name in field 2 may hold anything but ends with the last parenthesis. */
@@ -21,7 +21,7 @@ export type Said =
 
 const say = (said: Said) => parentPort?.postMessage(said, [])
 const loop = createRawLoop()
-const priority = new Priority(loop.timers, (change) => say({ kind: "changed", change, policies: policies() }))
+const priority = new ThreadPriority(loop.timers, (change) => say({ kind: "changed", change, policies: policies() }))
 say({ kind: "begun", ok: priority.preferThisThread().ok, policies: policies() })
 
 const usedMs = () => {

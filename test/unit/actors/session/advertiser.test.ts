@@ -7,7 +7,7 @@ import { startSystem } from "../../../../supervision/system.ts"
 import type { Network } from "../../../../supervision/environment.ts"
 import { type LogLine, startSpeaker, until } from "../../../support/session/system.ts"
 
-type Told = ReturnType<NonNullable<Network["tellLink"]>>
+type Told = ReturnType<NonNullable<Network["sendToAllNodes"]>>
 const told: Told = { ok: true, value: undefined }
 const down: Told = { ok: false, error: { code: "ENETDOWN", message: "no link" } }
 
@@ -36,7 +36,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly Told[], rounds:
       },
     },
     network: {
-      tellLink(device, message) {
+      sendToAllNodes(device, message) {
         t.is(device, "eth0")
         const outcome = outcomes[tries++] ?? told
         if (outcome.ok) sent.push(message)
@@ -86,7 +86,7 @@ test.serial("one sender for each link with an unnumbered peer, until the last su
     parts: {
       network: {
         tcpRouting: true,
-        tellLink(device) {
+        sendToAllNodes(device) {
           devices.push(device)
           return told
         },

@@ -1,11 +1,11 @@
 import type { Actor } from "../../../../supervision/actor.ts"
 import { realEnvironment } from "../../../../supervision/real-environment.ts"
 import { serveThread } from "../../../../supervision/thread.ts"
-import type { ThreadBirth } from "../../../../supervision/thread-host.ts"
+import type { ThreadStartData } from "../../../../supervision/thread-host.ts"
 import { workerData } from "node:worker_threads"
 
 /** Says when it begins to load native code. */
-const { loading } = (workerData as ThreadBirth).config as { readonly loading: SharedArrayBuffer }
+const { loading } = (workerData as ThreadStartData).config as { readonly loading: SharedArrayBuffer }
 Atomics.store(new Int32Array(loading), 0, 1)
 await import("../../../../io/system-calls.ts")
 

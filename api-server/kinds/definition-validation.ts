@@ -1,9 +1,9 @@
-import { type Cause, display, isObject, type KubeObject } from "../object.ts"
+import { type StatusCause, display, isObject, type KubeObject } from "../object.ts"
 import { invalidValue, notSupported, required } from "../status.ts"
 
-/** What would make a definition unusable. */
-export function definitionFaults(object: KubeObject): Cause[] {
-  const out: Cause[] = []
+/** Returns the validation errors of a CustomResourceDefinition. */
+export function validateDefinition(object: KubeObject): StatusCause[] {
+  const out: StatusCause[] = []
   const { spec } = object
   const names = spec?.["names"]
   const versions = spec?.["versions"]
