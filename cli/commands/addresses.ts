@@ -19,7 +19,8 @@ export async function exportCommand(options: AddressesOptions): Promise<number> 
 
 /** Runs `troupe addresses import` and returns the exit code. */
 export async function importCommand(options: AddressesOptions & { readonly filename: string }): Promise<number> {
-  const [{ name = options.filename, text = "" } = {}] = await readSources([options.filename], false)
+  const [source] = await readSources([options.filename], false)
+  const { name, text } = source ?? { name: options.filename, text: "" }
   const { records, invalidLines } = parseRecords(text)
   if (invalidLines.length > 0)
     throw new UserError(

@@ -91,8 +91,8 @@ export const commandScenarios: readonly Scenario[] = [
       t.is(waits.allocation.state, "waiting")
       t.is(waits.allocation.due, undefined)
       t.deepEqual(waits.allocation.pools, [
-        { pool: "full", says: "no available IPs in pool full" },
-        { pool: "manual", says: "pool manual has autoAssign false" },
+        { pool: "full", result: "no available IPs in pool full" },
+        { pool: "manual", result: "pool manual has autoAssign false" },
       ])
     },
   },

@@ -16,10 +16,11 @@ async function two() {
   api.objects.put(pool("p", "10.0.0.0/26"))
   const names = Array.from({ length: 20 }, (_, i) => `s${i}`)
   for (const name of names) api.objects.put(service(name))
-  const a = set.controller("a", "--pod-name=a")
+  // Without retention, a released address goes to the next Service, which a stale leader must not undo.
+  const a = set.controller("a", "--pod-name=a", "--address-retention=0")
   await ready(a, "ok")
   await until(() => [...addresses(api).values()].every((address) => address !== ""), 60_000)
-  const b = set.controller("b", "--pod-name=b")
+  const b = set.controller("b", "--pod-name=b", "--address-retention=0")
   await ready(b, "standby")
   const given = addresses(api)
   const kept = (among = names) => among.every((name) => addresses(api).get(name) === given.get(name))
