@@ -96,6 +96,7 @@ test("of a Node: labels, internal addresses, and whether its network is there", 
     labels: { zone: "a" },
     networkUnavailable: true,
     internalIPs: ["10.0.0.1", "fd00::1"],
+    externalIPs: ["203.0.113.1"],
   })
   t.false(node("False").networkUnavailable)
   const tainted = (taints: unknown) => nodeFacts({ metadata: { name: "n1" }, spec: { taints } }).taints
