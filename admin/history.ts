@@ -5,13 +5,13 @@ import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.t
 import type { Daemon } from "./connect/daemons.ts"
 import { isAbout } from "../actors/history/entry.ts"
 
-export interface HeardHistory extends FetchedHistory {
+export interface HistoryResponse extends FetchedHistory {
   readonly daemon: Daemon
   readonly history: History
 }
 
 export interface Histories {
-  readonly responses: readonly HeardHistory[]
+  readonly responses: readonly HistoryResponse[]
   /** One error for each daemon that did not respond. */
   readonly silent: readonly string[]
 }
@@ -23,7 +23,7 @@ const maxNamesInUrl = 40
 
 /** Reads the histories of the daemons. */
 export async function fetchHistories(daemons: readonly Daemon[], query: HistoryFetchOptions): Promise<Histories> {
-  const responses: HeardHistory[] = []
+  const responses: HistoryResponse[] = []
   const silent: string[] = []
   for (let from = 0; from < daemons.length; from += batchSize) {
     const some = daemons.slice(from, from + batchSize)
@@ -35,7 +35,7 @@ export async function fetchHistories(daemons: readonly Daemon[], query: HistoryF
 }
 
 /** Reads one daemon's history. Returns an error message if that fails. */
-export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions): Promise<HeardHistory | string> {
+export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions): Promise<HistoryResponse | string> {
   try {
     if (query.about.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
     const all = await fetchHistory(daemon.at, { ...query, about: [] })

@@ -1,7 +1,7 @@
 import { mergeHistories } from "../../actors/history/merge.ts"
 import { complain, print } from "../../common/output.ts"
 import type { Output } from "../connect-options.ts"
-import { tryFetchHistory, type HeardHistory } from "../../admin/history.ts"
+import { tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { formatEntries } from "./text.ts"
 import { isStructured, printStreamItem } from "../output.ts"
 
@@ -14,14 +14,14 @@ interface Following {
   /** Names to filter by. */
   readonly about: readonly string[]
   /** Called with new entries. */
-  readonly onEntries: (responses: HeardHistory) => void
+  readonly onEntries: (responses: HistoryResponse) => void
   /** Called with an error. Returns true to retry. */
   readonly onError: (error: string) => boolean
   readonly stopped?: AbortSignal
 }
 
 /** Long-polls one daemon's history. */
-export async function followOne({ daemon, history }: HeardHistory, on: Following): Promise<void> {
+export async function followOne({ daemon, history }: HistoryResponse, on: Following): Promise<void> {
   let after = history.next
   const isOver = () => on.stopped?.aborted === true
   while (!isOver()) {
@@ -39,11 +39,11 @@ export async function followOne({ daemon, history }: HeardHistory, on: Following
 
 /** Prints new entries of these daemons until the process ends. */
 export async function printNewEntries(
-  responses: readonly HeardHistory[],
+  responses: readonly HistoryResponse[],
   about: readonly string[],
   output: Output,
 ): Promise<void> {
-  let gathered: HeardHistory[] = []
+  let gathered: HistoryResponse[] = []
   const show = () => {
     const entries = mergeHistories(gathered)
     gathered = []

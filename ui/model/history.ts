@@ -2,7 +2,7 @@ import { isAbout } from "../../actors/history/entry.ts"
 import { mergeHistories, type SourcedEntry } from "../../actors/history/merge.ts"
 import { reconstructState } from "../../actors/history/historical-state.ts"
 import { toEvents } from "./events.ts"
-import { withAddresses, tryFetchHistory, type HeardHistory, filterByService } from "../../admin/history.ts"
+import { withAddresses, tryFetchHistory, type HistoryResponse, filterByService } from "../../admin/history.ts"
 import type { Daemon, FoundDaemons } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimateFullInMs } from "./forecast.ts"
@@ -51,7 +51,7 @@ export function followHistory(
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
   let entries: readonly SourcedEntry[] = []
-  let pending: HeardHistory[] = []
+  let pending: HistoryResponse[] = []
   let timer: NodeJS.Timeout | undefined
   /** Also aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
