@@ -1,4 +1,9 @@
-import type { ClusterApi, HeardServiceReport, HeardSilentNodes, Watched } from "../config/cluster-api.ts"
+import type {
+  ClusterApi,
+  ReceivedServiceReport,
+  ReceivedSilentNodeReport,
+  WatchSelection,
+} from "../config/cluster-api.ts"
 import type {
   ConfigurationFacts,
   EndpointFacts,
@@ -20,14 +25,14 @@ export type ApiMessage =
   | { readonly kind: "node"; readonly name: string; readonly node: NodeFacts | undefined }
   | { readonly kind: "configuration"; readonly facts: ConfigurationFacts }
   | { readonly kind: "speaker-pods"; readonly pods: readonly SpeakerPodFacts[] }
-  | { readonly kind: "service-reports"; readonly reports: readonly HeardServiceReport[] }
-  | { readonly kind: "silent-nodes"; readonly reports: readonly HeardSilentNodes[] }
+  | { readonly kind: "service-reports"; readonly reports: readonly ReceivedServiceReport[] }
+  | { readonly kind: "silent-nodes"; readonly reports: readonly ReceivedSilentNodeReport[] }
   | { readonly kind: "synced"; readonly services: ReadonlySet<ServiceKey>; readonly nodes: ReadonlySet<string> }
   | { readonly kind: "connection"; readonly connected: boolean; readonly reason: string }
 
 export interface ApiConfig {
   readonly api: ClusterApi
-  readonly watched: Watched
+  readonly watched: WatchSelection
   readonly subscriber: ActorRef<ApiMessage>
 }
 

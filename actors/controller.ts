@@ -105,7 +105,7 @@ function lead(state: ControllerState, context: Self): ControllerState {
 
 function standBy(state: ControllerState, replyTo: ActorRef<"standing by">, context: Self): ControllerState {
   const { children, leaving } = state
-  if (children.length > 0) state.config.api.forgetWishes()
+  if (children.length > 0) state.config.api.clearDesiredState()
   for (const child of children) context.watch(child, () => ({ kind: "gone", path: child.path }))
   for (const child of children.toReversed()) context.stop(child)
   const next = {
@@ -126,7 +126,7 @@ function onChildExit(state: ControllerState, path: string, context: Self): Contr
 
 function finishStandBy(state: ControllerState, context: Self): ControllerState {
   // Drop the writes that the children queued while they stopped.
-  state.config.api.forgetWishes()
+  state.config.api.clearDesiredState()
   for (const replyTo of state.waiting) context.send(replyTo, "standing by")
   const next = { ...state, waiting: [] }
   return state.leadAfter ? lead(next, context) : next

@@ -16,7 +16,7 @@ import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import { serviceFacts } from "../kubernetes/client/facts/service.ts"
 import { noLog } from "../kubernetes/client/log.ts"
 import type { Ip } from "../protocols/ip.ts"
-import { list } from "./manifests/cluster.ts"
+import { listCollection } from "./manifests/cluster.ts"
 
 const maxAttempts = 5
 
@@ -87,7 +87,7 @@ async function readRecords(store: ConfigMapStore) {
 }
 
 async function listAssignments(cluster: Cluster): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {
-  const result = await list(cluster, services)
+  const result = await listCollection(cluster, services)
   if ("failure" in result) throw new UserError(`Cannot list Services: ${result.failure}`)
   const all = result.objects.map(serviceFacts).map((service) => [service.key, currentAddresses(service)] as const)
   // More than two addresses come from another load balancer.

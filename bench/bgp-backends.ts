@@ -10,7 +10,7 @@ import { writeFileSync } from "node:fs"
 import { text } from "node:stream/consumers"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { toldToFrr } from "../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../actors/session/messages.ts"
 import { startEmbeddedApi } from "../api-server/index.ts"
 import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
@@ -47,7 +47,11 @@ function native(): Backend {
 async function besideSpeaker(site: Site): Promise<Backend> {
   const { host, stop } = await besideFrr(site)
   host.extras("")
-  return { name: "FRR beside the speaker", want: (one) => host.desire(toldToFrr([one]).configuration), stop }
+  return {
+    name: "FRR beside the speaker",
+    want: (one) => host.desire(buildFrrConfiguration([one]).configuration),
+    stop,
+  }
 }
 
 async function frrK8s(site: Site): Promise<Backend> {
@@ -61,7 +65,7 @@ async function frrK8s(site: Site): Promise<Backend> {
   const host = api.frrK8s({ namespace, nodeName })
   return {
     name: "frr-k8s",
-    want: (one) => host.desire(toldToFrr([one]).configuration),
+    want: (one) => host.desire(buildFrrConfiguration([one]).configuration),
     async stop() {
       await api.stop()
       await cluster.value.close()
@@ -135,7 +139,7 @@ else {
   for (const who of only) rows.push(await measureApart(who as keyof typeof backends))
   console.log(`${rounds} rounds, ${describeMachine()}\n`)
   printTable(["who speaks BGP", `first ${services}, ms`, "one more, ms", "one less, ms", "fewest routes"], rows)
-  const { configuration } = toldToFrr([routerPeer(others)])
+  const { configuration } = buildFrrConfiguration([routerPeer(others)])
   const kib = (content: string) => (content.length / 1024).toFixed(1)
   console.log(`
 frr.conf: ${kib(frrConf(configuration, { hostname: "node", logLevel: "error" }))} KiB

@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { toldToFrr } from "../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../actors/frr/neighbours.ts"
 import { startEmbeddedApi } from "../api-server/index.ts"
 import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
@@ -39,7 +39,7 @@ async function measure(arriveSeconds: number): Promise<readonly string[]> {
   for (let known = 1; known <= services; known++) {
     const waitMs = fromMs + (known / services) * arriveSeconds * 1000 - performance.now()
     if (waitMs > 1) await sleep(waitMs)
-    host.desire(toldToFrr([routerPeer(all.slice(0, known))]).configuration)
+    host.desire(buildFrrConfiguration([routerPeer(all.slice(0, known))]).configuration)
   }
   const lastMs = performance.now()
   await until("the last Service is in the object", () => object().includes(all.at(-1) ?? ""))

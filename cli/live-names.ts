@@ -5,7 +5,7 @@ import { runningLabs } from "../admin/connect/local-labs.ts"
 import { fetchServices, type ServiceScope, serviceKeyOf } from "../admin/connect/select-services.ts"
 import type { ResourceType } from "../admin/connect/target.ts"
 import { findTroupeNamespace } from "../admin/connect/troupe-namespace.ts"
-import { list } from "../admin/manifests/cluster.ts"
+import { listCollection } from "../admin/manifests/cluster.ts"
 import { namespaces, nodes } from "../kubernetes/client/collections.ts"
 import { configurationCollections } from "../kubernetes/client/facts/configuration.ts"
 import { listOf, objectAt, textOf } from "../kubernetes/client/json.ts"
@@ -34,7 +34,7 @@ async function readNames(kind: NameKind, options: ClusterOptions & ServiceScope)
       kind === "pool" || kind === "peer"
         ? configurationCollections(await findTroupeNamespace(options))[`${kind}s`]
         : { node: nodes, namespace: namespaces }[kind]
-    const listed = await list(cluster, collection)
+    const listed = await listCollection(cluster, collection)
     return "failure" in listed ? [] : listed.objects.map((object) => textOf(objectAt(object, "metadata")["name"]))
   })
 }

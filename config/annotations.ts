@@ -1,12 +1,9 @@
 import { apiGroup } from "../common/api-group.ts"
-import type { ConfigurationKind, Complain } from "./fault.ts"
+import type { ConfigurationKind, AddError } from "./validation-error.ts"
 import { quote } from "./go-text.ts"
 
-/**
- * What resources can say beyond MetalLB's fields, by annotation. Those of each kind, each with a line for people; what else
- * begins with `troupe.dev/` is most likely a slip of the pen.
- */
-export const ownAnnotations: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
+/** Troupe's annotations by kind, each with a description. Any other one with the same prefix is probably a typo. */
+export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
   IPAddressPool: {
     [`${apiGroup}/exclude`]: "addresses, ranges and CIDRs that are never newly assigned, separated by commas",
     [`${apiGroup}/probe-before-assign`]: "true: probe each address with ARP or NDP, and skip it if a host answers",
@@ -36,17 +33,17 @@ export const ownAnnotations: { readonly [Kind in ConfigurationKind]?: Readonly<R
 
 const field = "metadata.annotations"
 
-/** A whole number in decimal digits. Absent, or refused: undefined. */
-export function readNumber(
+/** Parses a decimal integer annotation within a range. Returns undefined if it is absent or invalid. */
+export function readIntegerAnnotation(
   annotations: Readonly<Record<string, string>> | undefined,
   name: string,
   { from, to }: { readonly from: number; readonly to: number },
-  complain: Complain,
+  addError: AddError,
 ): number | undefined {
   const text = annotations?.[name]
   if (text === undefined) return undefined
   const value = /^(0|[1-9]\d{0,9})$/.test(text) ? Number(text) : -1
   if (value >= from && value <= to) return value
-  complain(field, `invalid ${name} ${quote(text)}: must be ${from} to ${to}`)
+  addError(field, `invalid ${name} ${quote(text)}: must be ${from} to ${to}`)
   return undefined
 }

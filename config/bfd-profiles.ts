@@ -1,5 +1,5 @@
 import type { BFDProfileSpec, ResourceFacts } from "./facts.ts"
-import { complaints, type ConfigurationFault } from "./fault.ts"
+import { collectErrors, type ValidationError } from "./validation-error.ts"
 
 type ProfileFacts = ResourceFacts<BFDProfileSpec>
 
@@ -12,25 +12,25 @@ const ranges = [
   { field: "echoInterval", what: "echo interval", min: 10, max: 60_000 },
 ] as const satisfies readonly { field: keyof BFDProfileSpec; what: string; min: number; max: number }[]
 
-/** The profiles without a fault, by name; all faults go to `faults`. */
+/** Returns the valid profiles by name, and appends to `errors` for the others. */
 export function readBFDProfiles(
   profiles: readonly ProfileFacts[],
-  faults: ConfigurationFault[],
+  errors: ValidationError[],
 ): ReadonlyMap<string, BFDProfileSpec> {
   const read = new Map<string, BFDProfileSpec>()
   const names = new Set<string>()
   for (const [index, { name, spec }] of profiles.entries()) {
-    const { complain, clean } = complaints(faults, "BFDProfile", name)
-    const inProfile = (field: string, text: string) => complain(field, `parsing bfd profile #${index + 1}: ${text}`)
+    const { addError, isValid } = collectErrors(errors, "BFDProfile", name)
+    const inProfile = (field: string, text: string) => addError(field, `parsing bfd profile #${index + 1}: ${text}`)
     if (name === "") inProfile("name", "missing bfd profile name")
     for (const { field, what, min, max } of ranges) {
       const value = spec[field]
       if (value === undefined || (value >= min && value <= max)) continue
       inProfile(field, `invalid value ${value}, must be in ${min}-${max} range\ninvalid ${what} value`)
     }
-    if (names.has(name)) complain("name", `found duplicate bfd profile name ${name}`)
+    if (names.has(name)) addError("name", `found duplicate bfd profile name ${name}`)
     names.add(name)
-    if (clean()) read.set(name, spec)
+    if (isValid()) read.set(name, spec)
   }
   return read
 }

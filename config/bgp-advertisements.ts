@@ -1,57 +1,63 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
-  checkRepeats,
-  checkSelectorRepeats,
+  checkDuplicates,
+  checkDuplicateSelectors,
   checkServiceSelectors,
   selectNodes,
   selectPools,
 } from "./advertisements.ts"
-import { type Aliases, type Community, compareCommunities, mayBeAlias, resolveCommunity } from "./communities.ts"
-import { readNumber } from "./annotations.ts"
+import {
+  type CommunityAliases,
+  type Community,
+  compareCommunities,
+  mayBeAlias,
+  resolveCommunity,
+} from "./communities.ts"
+import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPAdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
-import { type Complain, complaints, type ConfigurationFault } from "./fault.ts"
+import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
 import { quote } from "./go-text.ts"
 import type { PoolDraft } from "./pools.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
 
 type BGPFacts = ResourceFacts<BGPAdvertisementSpec>
 
-/** Advertisements by pool name. */
+/** Returns the valid BGPAdvertisements by pool name, and appends to `errors` for the others. */
 export function readBGPAdvertisements(
   objects: readonly BGPFacts[],
   pools: ReadonlyMap<string, PoolDraft>,
-  aliases: Aliases,
+  aliases: CommunityAliases,
   nodes: readonly NodeFacts[],
-  faults: ConfigurationFault[],
+  errors: ValidationError[],
 ): ReadonlyMap<string, readonly BGPAdvertisement[]> {
   const attached = new Map<string, BGPAdvertisement[]>([...pools.keys()].map((name) => [name, []]))
   for (const facts of objects) {
-    const { complain, clean } = complaints(faults, "BGPAdvertisement", facts.name)
-    const advertisement = readOne(facts, aliases, nodes, complain)
-    for (const pool of selectPools(facts.spec, pools, complain)) {
+    const { addError, isValid } = collectErrors(errors, "BGPAdvertisement", facts.name)
+    const advertisement = readOne(facts, aliases, nodes, addError)
+    for (const pool of selectPools(facts.spec, pools, addError)) {
       const present = attached.get(pool.name) ?? []
-      checkAgainstPool(advertisement, pool, present, complain)
-      if (clean()) present.push(advertisement)
+      checkAgainstPool(advertisement, pool, present, addError)
+      if (isValid()) present.push(advertisement)
     }
   }
   return attached
 }
 
-/** Longer paths are cut off or refused by routers that guard against them, and sway nobody more. */
-const longestPrepend = 32
+/** Routers may truncate or reject longer AS paths. */
+const maxPrepend = 32
 
 function readOne(
   { name, spec, annotations }: BGPFacts,
-  aliases: Aliases,
+  aliases: CommunityAliases,
   nodes: readonly NodeFacts[],
-  complain: Complain,
+  addError: AddError,
 ): BGPAdvertisement {
   const { aggregationLength = 32, aggregationLengthV6 = 128, communities = [], peers = [], localPref = 0 } = spec
-  checkRepeats("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], complain)
-  checkRepeats("communities", "community", communities, complain)
-  checkRepeats("peers", "peers", peers, complain)
-  checkSelectorRepeats(spec, complain)
+  checkDuplicates("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
+  checkDuplicates("communities", "community", communities, addError)
+  checkDuplicates("peers", "peers", peers, addError)
+  checkDuplicateSelectors(spec, addError)
   const lengths = [
     { field: "aggregationLength", value: aggregationLength, bits: 32, family: "IPv4" },
     { field: "aggregationLengthV6", value: aggregationLengthV6, bits: 128, family: "IPv6" },
@@ -59,21 +65,26 @@ function readOne(
   // A route for many addresses cannot depend on the labels of one Service.
   for (const { field, value, bits } of lengths)
     if ((spec.serviceSelectors ?? []).length > 0 && value !== bits)
-      complain(field, `serviceSelectors and ${field} are mutually exclusive, both cannot be set in ${name}`)
+      addError(field, `serviceSelectors and ${field} are mutually exclusive, both cannot be set in ${name}`)
   for (const { field, value, bits, family } of lengths)
-    if (value > bits) complain(field, `invalid aggregation length ${value} for ${family}`)
+    if (value > bits) addError(field, `invalid aggregation length ${value} for ${family}`)
   const resolved = new Map<string, Community>()
   for (const text of communities) {
     const community = resolveCommunity(text, aliases)
     if (community.ok) resolved.set(community.value.text, community.value)
     else {
-      const fault = `${community.error}\ninvalid community ${quote(text)} in BGP advertisement`
-      complain("communities", fault, mayBeAlias(text) ? "transient" : undefined)
+      const error = `${community.error}\ninvalid community ${quote(text)} in BGP advertisement`
+      addError("communities", error, mayBeAlias(text) ? "transient" : undefined)
     }
   }
-  const med = readNumber(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, complain)
-  const prepend = readNumber(annotations, `${apiGroup}/as-path-prepend`, { from: 1, to: longestPrepend }, complain)
-  const eligible = selectNodes(name, spec, nodes, complain)
+  const med = readIntegerAnnotation(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, addError)
+  const prepend = readIntegerAnnotation(
+    annotations,
+    `${apiGroup}/as-path-prepend`,
+    { from: 1, to: maxPrepend },
+    addError,
+  )
+  const eligible = selectNodes(name, spec, nodes, addError)
   return omitUndefined({
     name,
     nodes: eligible,
@@ -84,7 +95,7 @@ function readOne(
     med,
     prepend,
     peers,
-    serviceSelectors: checkServiceSelectors(name, spec, complain),
+    serviceSelectors: checkServiceSelectors(name, spec, addError),
   })
 }
 
@@ -92,7 +103,7 @@ function checkAgainstPool(
   advertisement: BGPAdvertisement,
   pool: PoolDraft,
   present: readonly BGPAdvertisement[],
-  complain: Complain,
+  addError: AddError,
 ): void {
   for (const { text, blocks } of pool.entries) {
     const [first] = blocks
@@ -100,26 +111,26 @@ function checkAgainstPool(
     const shortest = Math.min(...blocks.map(({ length }) => length))
     const v4 = first.family === "ipv4"
     const length = v4 ? advertisement.aggregationLength : advertisement.aggregationLengthV6
-    // Aggregating wider than the pool would attract traffic for addresses that are somebody else's.
+    // An aggregate wider than the pool would attract traffic for foreign addresses.
     if (length < shortest)
-      complain(
+      addError(
         v4 ? "aggregationLength" : "aggregationLengthV6",
         `invalid aggregation length ${length}: prefix ${shortest} in this pool is more specific than the aggregation length for addresses ${text}`,
       )
   }
-  const meeting = present.filter((earlier) => meets(advertisement, earlier, pool))
-  const other = meeting.find(({ localPref }) => localPref !== advertisement.localPref)
+  const overlapping = present.filter((earlier) => overlaps(advertisement, earlier, pool))
+  const other = overlapping.find(({ localPref }) => localPref !== advertisement.localPref)
   if (other !== undefined)
-    complain(
+    addError(
       "localPref",
       `invalid local preference ${advertisement.localPref}: local preferernce ${other.localPref} was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths`,
     )
   for (const [name, of] of statedByAnnotation) {
     const value = of(advertisement)
-    const against = meeting.find((earlier) => of(earlier) !== undefined && of(earlier) !== value)
+    const against = overlapping.find((earlier) => of(earlier) !== undefined && of(earlier) !== value)
     if (value === undefined || against === undefined) continue
     const text = `invalid ${name} ${value}: advertisement ${against.name} says ${of(against)} of the same routes`
-    complain("metadata.annotations", text)
+    addError("metadata.annotations", text)
   }
 }
 
@@ -128,8 +139,8 @@ const statedByAnnotation: readonly (readonly [string, (one: BGPAdvertisement) =>
   [`${apiGroup}/as-path-prepend`, ({ prepend }) => prepend],
 ]
 
-/** One prefix can come from both of them, for the same peer and from the same node. */
-function meets(a: BGPAdvertisement, b: BGPAdvertisement, pool: PoolDraft): boolean {
+/** Returns true if both can produce the same prefix for the same peer on the same node. */
+function overlaps(a: BGPAdvertisement, b: BGPAdvertisement, pool: PoolDraft): boolean {
   if (a.serviceSelectors.length > 0 || b.serviceSelectors.length > 0) return false
   const families = new Set(pool.blocks.map(({ family }) => family))
   const v4 = !families.has("ipv4") || a.aggregationLength !== b.aggregationLength

@@ -9,83 +9,80 @@ import type {
 } from "./facts.ts"
 
 /**
- * The cluster as the actors see it. `kubernetes/` implements it over a real API server, tests in memory. Watches are
- * level-triggered: a callback says what *is*, may come late or twice, and after a reconnect comes for every difference.
+ * The actors' interface to Kubernetes. Watches are level-triggered: a callback gives the current state, may be late or
+ * repeated, and is called for every difference after a reconnect.
  */
 export interface ClusterApi {
-  /** Calls back until stopped. `synced` is called once, when everything that exists was told. */
-  watch(wanted: Watched, on: ClusterHandlers): { stop(): void }
-  /** One write of status and annotations together, against `resourceVersion`. */
+  /** Calls the handlers until stopped. `synced` is called once, after the initial list. */
+  watch(wanted: WatchSelection, on: ClusterHandlers): { stop(): void }
+  /** Writes status and annotations in one request, conditional on `resourceVersion`. */
   writeServiceStatus(write: ServiceStatusWrite): Promise<WriteOutcome>
-  /** Recorded on the Service; repeated ones are counted in one Event object. Never fails: losses are counted. */
+  /** Records an Event on a Service. Repeated Events are aggregated. Never fails, but counts dropped Events. */
   recordEvent(event: ServiceEvent): void
-  /** Likewise, on a Node. */
+  /** Records an Event on a Node, like `recordEvent`. */
   recordNodeEvent(event: NodeEvent): void
   /**
-   * Wishes, not commands: the newest one for its object holds until `forgetWishes`. It is written when the object
-   * differs, again when somebody changes or deletes the object, and retried for as long as the server refuses.
+   * Sets a pool's desired status. It is reconciled, with retries, until it is replaced or `clearDesiredState` is
+   * called.
    */
   writePoolStatus(status: PoolStatus): void
   reportConfiguration(report: ConfigurationReport): void
-  /** Always the whole set: what is not in it is taken away. Before the first call nothing is touched. */
+  /** Sets the desired status objects of a node, and deletes the others. Nothing changes before the first call. */
   desiredServiceStatuses(desired: DesiredServiceStatuses): void
-  /** Always the whole set, as above. */
+  /** Sets all desired BGPSessionStates of a node, and deletes the others. */
   desiredSessionStates(desired: DesiredSessionStates): void
-  /** The newest set counts. A Service that is not in it keeps the condition that it has. For the controller alone. */
+  /** Sets the desired conditions. An unlisted Service keeps its condition. Only the controller calls it. */
   desiredServiceConditions(desired: DesiredServiceConditions): void
-  /**
-   * What the speaker of one node has found out about Services, for the controller to hear. Always the whole set. It counts
-   * for `reportLastsMs`: what lasts longer is reported again.
-   */
+  /** Publishes all findings of a speaker for the controller. A report expires after `reportTtlMs`. */
   reportServices(report: ServiceReport): void
-  /** Which nodes do not answer the speaker of one node, for the controller to hear. */
+  /** Publishes the nodes that do not respond to a speaker, for the controller. */
   reportSilentNodes(report: SilentNodeReport): void
-  /**
-   * `not-ready`: no Service sends requests to the Pods of this node any more. `as-they-are`: what was written for that is
-   * taken back. For the controller alone.
-   */
-  desiredPodReadiness(node: string, wish: "not-ready" | "as-they-are"): void
-  /** When the kubelet of this node renewed its Lease last, as text. Undefined: it cannot be read. */
+  /** `not-ready` removes a node's Pods from all Services, and `as-they-are` reverts that. Only the controller calls it. */
+  desiredPodReadiness(node: string, desired: "not-ready" | "as-they-are"): void
+  /** Returns the renew time of a node's Lease, or undefined if it cannot be read. */
   kubeletRenewed(node: string): Promise<string | undefined>
   /** Checks the API connection now, and replaces it if it is unresponsive. A silent node may have run the API server. */
   checkConnection(): void
-  /** Somebody else leads now: requests under way are dropped, and nothing is written until it is wished for again. */
-  forgetWishes(): void
+  /** Drops all desired state and cancels pending requests. Called when leadership is lost. */
+  clearDesiredState(): void
 }
 
-export interface Watched {
+/** Selects the resources to watch. */
+export interface WatchSelection {
   readonly services?: boolean
   readonly endpoints?: boolean
   /** Pools, advertisements, peers, communities, BFD profiles of our namespace, with nodes and namespaces. */
   readonly configuration?: boolean
-  /** With `configuration`: the passwords of peers too. Only for who needs them. */
+  /** Includes the peers' password Secrets in `configuration`. */
   readonly passwordSecrets?: boolean
   readonly nodes?: boolean
-  /** What speakers report of Services. */
+  /** The speakers' ServiceReports. */
   readonly serviceReports?: boolean
-  /** What speakers report of nodes that do not answer. */
+  /** The speakers' SilentNodeReports. */
   readonly silentNodes?: boolean
-  /** Pods of our namespace with these labels: the speakers. */
+  /** The speaker Pods in the installation's namespace. */
   readonly speakerPods?: { readonly labelSelector: string }
 }
 
+/** Callbacks of a watch. An undefined object was deleted. */
 export interface ClusterHandlers {
   service?(key: ServiceKey, service: ServiceFacts | undefined): void
   endpoints?(key: ServiceKey, endpoints: EndpointFacts): void
   node?(name: string, node: NodeFacts | undefined): void
-  /** Always the whole set. */
+  /** Receives the complete configuration. */
   configuration?(facts: ConfigurationFacts): void
-  /** Always the whole set. */
-  serviceReports?(reports: readonly HeardServiceReport[]): void
-  /** Always the whole set. */
-  silentNodes?(reports: readonly HeardSilentNodes[]): void
-  /** Always the whole set. */
+  /** Receives the reports of all speakers. */
+  serviceReports?(reports: readonly ReceivedServiceReport[]): void
+  /** Receives the reports of all speakers. */
+  silentNodes?(reports: readonly ReceivedSilentNodeReport[]): void
+  /** Receives all speaker Pods. */
   speakerPods?(pods: readonly SpeakerPodFacts[]): void
   synced(): void
-  /** The connection to the API server went or came back, with the reason in words. Known state stays in force meanwhile. */
+  /** Called when the API connection is lost or restored. The last known state stays active meanwhile. */
   connection?(connected: boolean, reason: string): void
 }
 
+/** A conditional update of a Service's status and annotations. */
 export interface ServiceStatusWrite {
   readonly key: ServiceKey
   readonly uid: string
@@ -98,13 +95,15 @@ export interface ServiceStatusWrite {
   readonly conditions?: Readonly<Record<string, ServiceCondition | undefined>>
 }
 
+/** The result of `writeServiceStatus`. */
 export type WriteOutcome =
   | { readonly kind: "written"; readonly resourceVersion: string }
-  /** Somebody wrote first: read again, decide again. */
+  /** The Service has changed since `resourceVersion`. */
   | { readonly kind: "conflict" }
   | { readonly kind: "gone" }
   | { readonly kind: "failed"; readonly message: string; readonly retryAfterMs?: number }
 
+/** A Kubernetes Event about a Service. */
 export interface ServiceEvent {
   readonly key: ServiceKey
   readonly uid: string
@@ -113,17 +112,17 @@ export interface ServiceEvent {
   readonly message: string
   /** Source component: `metallb-controller` or `metallb-speaker`. */
   readonly component: string
-  /** A node: of many alike at once, those past the first hundred are told together in one Event of that Node. */
+  /** Name of a Node. In a burst, Events after the first hundred are aggregated into one Event of that Node. */
   readonly gatherOn?: string
 }
 
+/** A Kubernetes Event about a Node. */
 export interface NodeEvent extends Pick<ServiceEvent, "type" | "reason" | "message" | "component"> {
   readonly node: string
 }
 
-/** For the status of an IPAddressPool; each fits int64. */
+/** The status counters of an IPAddressPool. Each fits in an int64. */
 export interface PoolStatus {
-  /** Of the pool. */
   readonly name: string
   readonly assignedIPv4: bigint
   readonly assignedIPv6: bigint
@@ -131,39 +130,39 @@ export interface PoolStatus {
   readonly availableIPv6: bigint
 }
 
-/** What a component says of the configuration, for its ConfigurationState. */
+/** A component's condition for its ConfigurationState. */
 export interface ConfigurationReport {
   readonly component: "controller" | "speaker"
-  /** Of the speaker. */
+  /** Set for a speaker. */
   readonly nodeName?: string
   readonly condition: ConfigurationCondition
-  /** `frr`: whether FRR takes what the speaker makes of it. Absent: whether the resources are valid. */
+  /** `frr` if the condition is about FRR's reload. Absent if it is about the validity of the resources. */
   readonly about?: "frr"
 }
 
 export type ConfigurationCondition =
-  /** `message`: what has no effect, if anything. */
+  /** `message` holds warnings, if any. */
   | { readonly status: "True"; readonly reason: "Reconciled"; readonly message: string }
   /** `message` begins with `configuration error: ` for the first reason. */
   | { readonly status: "False"; readonly reason: "ConfigurationError" | "UnknownError"; readonly message: string }
 
-/** What this node announces: one ServiceL2Status or ServiceBGPStatus for each Service. */
+/** The announcements of a node, with one ServiceL2Status or ServiceBGPStatus per Service. */
 export interface DesiredServiceStatuses {
   readonly kind: "layer2" | "bgp"
   readonly nodeName: string
-  /** Layer 2: the interfaces, none for all of them. BGP: the names of the BGPPeers; none counts as not announced. */
+  /** For layer 2, the interfaces (empty means all). For BGP, the peer names (empty means not announced). */
   readonly services: ReadonlyMap<ServiceKey, readonly string[]>
   /** Present if `services` lists only new and changed Services. Absent if it lists all, as the first call must. */
   readonly removed?: readonly ServiceKey[]
 }
 
-/** One entry of `status.conditions` in some Services; those of other types stay. */
+/** The desired condition of one type, by Service. Other types are not changed. */
 export interface DesiredServiceConditions {
   readonly type: string
   readonly services: ReadonlyMap<ServiceKey, { readonly uid: string; readonly condition: ServiceCondition }>
 }
 
-/** What the speaker of one node has found out about Services. */
+/** The problems that one speaker has detected for Services. */
 export interface ServiceReport {
   readonly nodeName: string
   readonly findings: readonly ServiceFinding[]
@@ -171,19 +170,21 @@ export interface ServiceReport {
 
 export interface ServiceFinding {
   readonly service: ServiceKey
-  /** Of the Service. */
+  /** The Service's UID. */
   readonly uid: string
   readonly reason: FindingReason
-  /** For people. */
+  /** Human-readable description. */
   readonly message: string
-  /** The controller believes the finding only if the speakers of so many nodes report the same. Absent: one is enough. */
+  /** Number of nodes that must report the same finding before the controller accepts it. Default 1. */
   readonly nodes?: number
 }
 
 /**
- * `GossipSplit`, `BothAnnounce`: another node has an address as well, seen on the wire or by the witness. `NoReply`: the
- * node that should answer for an address is not heard. `RequestsLost`, `RepliesLost`, `NotAnswering`: what that node itself says
- * of it. `NoSession`: only BGP announces the Service, and no session of this node carries its routes.
+ * Reasons of findings.
+ * - `GossipSplit`, `BothAnnounce`: a second node announces the address, as seen on the wire or by the witness.
+ * - `NoReply`: the announcing node does not reply.
+ * - `RequestsLost`, `RepliesLost`, `NotAnswering`: that node's own diagnosis.
+ * - `NoSession`: the Service relies on BGP, and no session of this node carries its routes.
  */
 export const findingReasons = [
   "GossipSplit",
@@ -196,44 +197,46 @@ export const findingReasons = [
 ] as const
 export type FindingReason = (typeof findingReasons)[number]
 
-export interface HeardServiceReport extends ServiceReport {
-  /** Another text each time that the speaker reports. */
+/** A ServiceReport as the controller receives it. */
+export interface ReceivedServiceReport extends ServiceReport {
+  /** Changes with each report. */
   readonly renewed: string
 }
 
-/** What the speaker of one node finds when it asks the other nodes. */
+/** The result of one speaker's probes of other nodes. */
 export interface SilentNodeReport {
   readonly nodeName: string
-  /** By node: how long it has not answered. Empty: all answer. */
+  /** Time since the last response, by unresponsive node. */
   readonly silentForMs: ReadonlyMap<string, number>
-  /** Those that answered at the same time. */
+  /** The nodes that responded in the same period. */
   readonly answered: readonly string[]
-  /** When this was so, milliseconds since 1970. What is written later says a longer time of silence. */
+  /** Unix milliseconds of the measurement. A delayed write adds the delay to `silentForMs`. */
   readonly wallMs: number
 }
 
-export interface HeardSilentNodes extends Omit<SilentNodeReport, "wallMs"> {
-  /** Another text each time that the speaker reports. */
+/** A SilentNodeReport as the controller receives it. */
+export interface ReceivedSilentNodeReport extends Omit<SilentNodeReport, "wallMs"> {
+  /** Changes with each report. */
   readonly renewed: string
 }
 
-/** As many nodes as one speaker asks. */
-export const mostSilentNodes = 32
+/** Maximum number of nodes in a SilentNodeReport. */
+export const maxSilentNodes = 32
 
-/** As many findings as one speaker reports. */
-export const mostFindings = 500
+/** Maximum number of findings in a ServiceReport. */
+export const maxServiceFindings = 500
 
-/** So long a report counts after it was heard: a speaker that is started anew speaks again before that. */
-export const reportLastsMs = 45_000
+/** Lifetime of a received report. A restarted speaker reports again within this time. */
+export const reportTtlMs = 45_000
 
-/** How the BGP sessions of this node stand: one BGPSessionState for each BGPPeer. */
+/** The desired BGPSessionStates of a node, one per BGPPeer. */
 export interface DesiredSessionStates {
   readonly nodeName: string
   /** By the name of the BGPPeer. */
   readonly sessions: ReadonlyMap<string, SessionState>
 }
 
-/** As the object's status has it. */
+/** The status of a BGPSessionState. */
 export interface SessionState {
   /** Address, or the name of an interface. */
   readonly peer: string

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "../common/result.ts"
 import type { CommunitySpec, ResourceFacts } from "./facts.ts"
-import { complaints, type ConfigurationFault } from "./fault.ts"
+import { collectErrors, type ValidationError } from "./validation-error.ts"
 import { quote } from "./go-text.ts"
 
 /** A BGP community, classic (RFC 1997) or large (RFC 8092). `text` is canonical: `65000:1`, `65000:1:2`. */
@@ -9,7 +9,7 @@ export interface Community {
   readonly order: readonly [number, number, number]
 }
 
-/** `A:B` with 16-bit parts, or `large:A:B:C` with 32-bit parts. */
+/** Parses `A:B` with 16-bit parts, or `large:A:B:C` with 32-bit parts. Errors have MetalLB's texts. */
 export function parseCommunity(text: string): Result<Community, string> {
   const parts = text.split(":")
   if (parts.length === 2) {
@@ -32,13 +32,13 @@ export function parseCommunity(text: string): Result<Community, string> {
 function sections(parts: readonly string[], bits: 16 | 32, text: string): Result<number[], string> {
   const numbers: number[] = []
   for (const part of parts) {
-    const fault = !/^\d+$/.test(part)
+    const error = !/^\d+$/.test(part)
       ? "invalid syntax"
       : BigInt(part) >= 1n << BigInt(bits)
         ? "value out of range"
         : undefined
-    if (fault !== undefined) {
-      const cause = `strconv.ParseUint: parsing ${quote(part)}: ${fault}`
+    if (error !== undefined) {
+      const cause = `strconv.ParseUint: parsing ${quote(part)}: ${error}`
       return err(
         `invalid community value: invalid section ${quote(part)} of community ${quote(text)}, err: ${quote(cause)}`,
       )
@@ -52,17 +52,20 @@ export const compareCommunities = (a: Community, b: Community): number =>
   a.order[0] - b.order[0] || a.order[1] - b.order[1] || a.order[2] - b.order[2] || (a.text < b.text ? -1 : 1)
 
 /** Alias names, global over all Community objects. */
-export type Aliases = ReadonlyMap<string, Community>
+export type CommunityAliases = ReadonlyMap<string, Community>
 
-export function readAliases(objects: readonly ResourceFacts<CommunitySpec>[], faults: ConfigurationFault[]): Aliases {
+export function readAliases(
+  objects: readonly ResourceFacts<CommunitySpec>[],
+  errors: ValidationError[],
+): CommunityAliases {
   const aliases = new Map<string, Community>()
   const seen = new Set<string>()
   for (const { name: object, spec } of objects) {
-    const { complain } = complaints(faults, "Community", object)
+    const { addError } = collectErrors(errors, "Community", object)
     for (const { name = "", value = "" } of spec.communities ?? []) {
       const community = parseCommunity(value)
-      if (!community.ok) complain("communities", `parsing community ${quote(name)}: ${community.error}`)
-      else if (seen.has(name)) complain("communities", `duplicate definition of community ${quote(name)}`)
+      if (!community.ok) addError("communities", `parsing community ${quote(name)}: ${community.error}`)
+      else if (seen.has(name)) addError("communities", `duplicate definition of community ${quote(name)}`)
       else aliases.set(name, community.value)
       seen.add(name)
     }
@@ -70,11 +73,11 @@ export function readAliases(objects: readonly ResourceFacts<CommunitySpec>[], fa
   return aliases
 }
 
-/** What looks like no community at all may be an alias that somebody defines later. */
+/** Returns true if the text is not in community syntax, so it may name an alias that is defined later. */
 export const mayBeAlias = (text: string): boolean => ![2, 4].includes(text.split(":").length)
 
-/** The alias table first, then the literal syntax. */
-export function resolveCommunity(text: string, aliases: Aliases): Result<Community, string> {
+/** Resolves an alias, or else parses the text as a community. */
+export function resolveCommunity(text: string, aliases: CommunityAliases): Result<Community, string> {
   const alias = aliases.get(text)
   return alias ? ok(alias) : parseCommunity(text)
 }

@@ -5,67 +5,67 @@ import { readBFDProfiles } from "./bfd-profiles.ts"
 import { readBGPAdvertisements } from "./bgp-advertisements.ts"
 import { readAliases } from "./communities.ts"
 import type { BFDProfileSpec, ConfigurationFacts, LabelSelector, ResourceFacts } from "./facts.ts"
-import type { ConfigurationFault, ConfigurationKind } from "./fault.ts"
+import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { readL2Advertisements } from "./l2-advertisements.ts"
 import { peerForFrr } from "./frr-mode.ts"
-import { type Mode, modeFaults } from "./modes.ts"
-import { echoFaults, peerReferenceFaults, type Referable } from "./peer-references.ts"
+import { type BgpMode, validateForMode } from "./modes.ts"
+import { validateEchoMode, validatePeerReferences, type ReferenceTargets } from "./peer-references.ts"
 import { readPeers } from "./peers.ts"
 import { readPools } from "./pools.ts"
-import { typed } from "./resources/check.ts"
+import { validateTypes } from "./resources/check.ts"
 import type { Schema } from "./resources/schema.ts"
 import { specs } from "./resources/specs.ts"
-import { matchesAny, selectorFault } from "./selector.ts"
+import { matchesAny, validateSelector } from "./selector.ts"
 import type { Snapshot } from "./snapshot.ts"
 
 export interface CompileOptions {
-  /** Look from this node: peers and BGP advertisements for other nodes are left out, and their faults with them. */
+  /** Compiles for this node. Peers and BGPAdvertisements of other nodes are omitted and not validated. */
   readonly nodeName?: string
-  /** Where the resources live; only printed in texts. */
+  /** The installation's namespace, for error messages only. */
   readonly namespace?: string
-  /** Who speaks BGP: each mode refuses what it cannot do. Default `native`. */
-  readonly mode?: Mode
+  /** The BGP backend whose restrictions apply. Default `native`. */
+  readonly mode?: BgpMode
 }
 
 /**
- * Resources to one checked configuration, or everything that is wrong with them. The first fault is the one MetalLB
- * would stop at: what the mode refuses, BFD profiles, peers, communities, pools, layer 2 advertisements, BGP
- * advertisements, each kind in name order. Total: whatever the specs are, the answer is a value.
+ * Validates the resources, and returns a snapshot or all errors. The first error is the one at which MetalLB stops. The
+ * order is: backend restrictions, BFD profiles, peers, communities, pools, L2Advertisements, BGPAdvertisements, each by
+ * name. Never throws.
  */
 export function compile(
   facts: ConfigurationFacts,
   { nodeName, namespace = "metallb-system", mode = "native" }: CompileOptions = {},
-): Result<Snapshot, readonly ConfigurationFault[]> {
-  const faults: ConfigurationFault[] = []
+): Result<Snapshot, readonly ValidationError[]> {
+  const errors: ValidationError[] = []
   const labels = facts.nodes.find(({ name }) => name === nodeName)?.labels
   const here = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(all: readonly ResourceFacts<S>[]) =>
-    nodeName === undefined ? all : all.filter(({ spec }) => concerns(spec.nodeSelectors ?? [], labels))
+    nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], labels))
   const sorted: ConfigurationFacts = {
     ...facts,
-    pools: readable("IPAddressPool", facts.pools, faults),
-    l2Advertisements: readable("L2Advertisement", facts.l2Advertisements, faults),
-    bgpAdvertisements: here(readable("BGPAdvertisement", facts.bgpAdvertisements, faults)),
-    peers: here(readable("BGPPeer", facts.peers, faults)),
-    communities: readable("Community", facts.communities, faults),
-    bfdProfiles: readable("BFDProfile", facts.bfdProfiles ?? [], faults),
+    pools: filterWellTyped("IPAddressPool", facts.pools, errors),
+    l2Advertisements: filterWellTyped("L2Advertisement", facts.l2Advertisements, errors),
+    bgpAdvertisements: here(filterWellTyped("BGPAdvertisement", facts.bgpAdvertisements, errors)),
+    peers: here(filterWellTyped("BGPPeer", facts.peers, errors)),
+    communities: filterWellTyped("Community", facts.communities, errors),
+    bfdProfiles: filterWellTyped("BFDProfile", facts.bfdProfiles ?? [], errors),
   }
 
-  faults.push(...modeFaults(mode, sorted))
-  const profiles = readBFDProfiles(sorted.bfdProfiles ?? [], faults)
-  const peers = readPeersAndReferences(facts, sorted, profiles, namespace, faults)
-  const aliases = readAliases(sorted.communities, faults)
-  const pools = readPools(sorted.pools, facts.namespaces, faults)
-  const l2 = readL2Advertisements(sorted.l2Advertisements, pools, facts.nodes, faults)
-  faults.push(...equalFaults(sorted.bgpAdvertisements))
-  const bgp = readBGPAdvertisements(sorted.bgpAdvertisements, pools, aliases, facts.nodes, faults)
+  errors.push(...validateForMode(mode, sorted))
+  const profiles = readBFDProfiles(sorted.bfdProfiles ?? [], errors)
+  const peers = readPeersAndReferences(facts, sorted, profiles, namespace, errors)
+  const aliases = readAliases(sorted.communities, errors)
+  const pools = readPools(sorted.pools, facts.namespaces, errors)
+  const l2 = readL2Advertisements(sorted.l2Advertisements, pools, facts.nodes, errors)
+  errors.push(...findDuplicateAdvertisements(sorted.bgpAdvertisements))
+  const bgp = readBGPAdvertisements(sorted.bgpAdvertisements, pools, aliases, facts.nodes, errors)
 
   const finished = [...pools.values()].map(({ labels: _labels, entries: _entries, ...pool }) => ({
     ...pool,
     l2Advertisements: l2.get(pool.name) ?? [],
     bgpAdvertisements: bgp.get(pool.name) ?? [],
   }))
-  faults.push(...echoFaults(finished, sorted.peers, profiles))
-  if (faults.length > 0) return err(faults)
+  errors.push(...validateEchoMode(finished, sorted.peers, profiles))
+  if (errors.length > 0) return err(errors)
   const forFrr = mode === "frr" || mode === "frr-k8s"
   const specs = new Map(forFrr ? sorted.peers.map(({ name, spec }) => [name, spec]) : [])
   return ok({
@@ -77,32 +77,32 @@ export function compile(
   })
 }
 
-/** What assigning addresses depends on: faults elsewhere are the speakers' concern. */
-export const poolsAlone = (facts: ConfigurationFacts): ConfigurationFacts => {
+/** Removes the resources that allocation does not need, so that their errors do not block the controller. */
+export const selectAllocationFacts = (facts: ConfigurationFacts): ConfigurationFacts => {
   const { passwordSecrets: _, bfdProfiles: __, ...rest } = facts
   return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
 }
 
-/** A selector that cannot be read concerns everyone: its fault must not go unseen. */
-const concerns = (selectors: readonly LabelSelector[], labels: Readonly<Record<string, string>> | undefined): boolean =>
+/** Returns true if the selectors match. An invalid selector matches every node, so that its error is reported. */
+const appliesToNode = (
+  selectors: readonly LabelSelector[],
+  labels: Readonly<Record<string, string>> | undefined,
+): boolean =>
   selectors.length === 0 ||
-  selectors.some((selector) => selectorFault(selector) !== undefined) ||
+  selectors.some((selector) => validateSelector(selector) !== undefined) ||
   (labels !== undefined && matchesAny(selectors, labels))
 
-/**
- * Those whose spec has the types of its kind, in name order. What breaks a limit is each chapter's to say, in MetalLB's
- * words.
- */
-function readable<Spec>(
+/** Returns the resources with well-typed specs, sorted by name. Limits are checked later, with MetalLB's texts. */
+function filterWellTyped<Spec>(
   kind: ConfigurationKind,
   all: readonly ResourceFacts<Spec>[],
-  faults: ConfigurationFault[],
+  errors: ValidationError[],
 ): readonly ResourceFacts<Spec>[] {
   return byName(all).flatMap((resource) => {
-    const spec = typed(specs[kind] as Schema<Spec>, resource.spec ?? {}, "spec")
+    const spec = validateTypes(specs[kind] as Schema<Spec>, resource.spec ?? {}, "spec")
     if (spec.ok) return [{ ...resource, spec: spec.value }]
     for (const { path, rule } of spec.error)
-      faults.push({
+      errors.push({
         object: { kind, name: resource.name },
         field: path.replace(/^spec\.?/, ""),
         text: `${path} ${rule}`,
@@ -111,27 +111,29 @@ function readable<Spec>(
   })
 }
 
-/** The faults of one peer stand together, in the order of the rules: what it names comes last. */
+/** Reads the peers. Errors are grouped by peer, with reference errors last. */
 function readPeersAndReferences(
   { bfdProfiles, passwordSecrets }: ConfigurationFacts,
   { peers }: ConfigurationFacts,
   profiles: ReadonlyMap<string, BFDProfileSpec>,
   namespace: string,
-  faults: ConfigurationFault[],
+  errors: ValidationError[],
 ) {
-  const found: ConfigurationFault[] = []
+  const found: ValidationError[] = []
   const read = readPeers(peers, namespace, found, profiles, passwordSecrets)
-  const at: Referable = omitUndefined({
+  const at: ReferenceTargets = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),
   })
-  const references = peers.flatMap((peer) => peerReferenceFaults(peer, at))
-  faults.push(...[...found, ...references].toSorted((a, b) => compareText(a.object.name, b.object.name)))
+  const references = peers.flatMap((peer) => validatePeerReferences(peer, at))
+  errors.push(...[...found, ...references].toSorted((a, b) => compareText(a.object.name, b.object.name)))
   return read
 }
 
-function* equalFaults(advertisements: ConfigurationFacts["bgpAdvertisements"]): Iterable<ConfigurationFault> {
+function* findDuplicateAdvertisements(
+  advertisements: ConfigurationFacts["bgpAdvertisements"],
+): Iterable<ValidationError> {
   for (const [j, later] of advertisements.entries())
     for (const [i, earlier] of advertisements.entries()) {
       if (i >= j || later.name !== earlier.name || !isDeepStrictEqual(later, earlier)) continue

@@ -1,22 +1,23 @@
 import { apiGroup } from "../common/api-group.ts"
-import type { Complain } from "./fault.ts"
+import type { AddError } from "./validation-error.ts"
 import { quote } from "./go-text.ts"
 
-/** Annotation of an L2Advertisement; several policies with commas between them. */
+/** Annotation of an L2Advertisement with a comma-separated list of policies. */
 export const electionPolicyAnnotation = `${apiGroup}/election-policy`
 
 const electionPolicies = ["spread", "sticky", "subnet-aware"] as const
 /**
- * How the leader of an address is chosen, where MetalLB has its hash alone. sticky: who announces it keeps it while it is
- * a candidate. spread: addresses evenly over the nodes. subnet-aware: only nodes with an interface in the subnet of the
- * address are candidates.
+ * Modifies MetalLB's hash-based election.
+ * - `sticky`: the announcing node keeps an address while it is a candidate.
+ * - `spread`: addresses are distributed evenly over the nodes.
+ * - `subnet-aware`: only nodes with an interface in the address's subnet are candidates.
  */
 export type ElectionPolicy = (typeof electionPolicies)[number]
 
-/** In name order, each once. Undefined: not asked for. */
+/** Returns the distinct policies in name order, or undefined if the annotation is absent or invalid. */
 export function readElectionPolicy(
   annotations: Readonly<Record<string, string>>,
-  complain: Complain,
+  addError: AddError,
 ): readonly ElectionPolicy[] | undefined {
   const text = annotations[electionPolicyAnnotation]
   if (text === undefined) return undefined
@@ -24,6 +25,6 @@ export function readElectionPolicy(
   const policies = electionPolicies.filter((policy) => named.includes(policy))
   if (named.every((name) => electionPolicies.some((policy) => policy === name))) return policies
   const rule = `must be ${electionPolicies.join(", ")}, or several of them with commas between`
-  complain("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quote(text)}: ${rule}`)
+  addError("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quote(text)}: ${rule}`)
   return undefined
 }

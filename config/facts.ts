@@ -9,11 +9,12 @@ import type { l2Advertisement } from "./resources/l2-advertisement.ts"
 import type { TypeOf } from "./resources/schema.ts"
 import type { SecretText } from "./secret-text.ts"
 
-/** What the cluster says, in our words. `kubernetes/` makes these from API objects; past it nobody knows an API type. */
+/** Facts are the fields of Kubernetes objects that Troupe uses. `kubernetes/` converts API objects to them. */
 
 /** `namespace/name`. */
 export type ServiceKey = string
 
+/** The fields of a Service that allocation and announcement depend on. */
 export interface ServiceFacts {
   readonly key: ServiceKey
   readonly namespace: string
@@ -37,10 +38,11 @@ export interface ServiceFacts {
   readonly ingress: readonly { readonly ip: string }[]
   /** The field manager that wrote `ingress`, if it is neither Troupe nor MetalLB. */
   readonly foreignStatusWriter?: string
-  /** `status.conditions` by type, whoever wrote them. Absent: none. */
+  /** `status.conditions` of all writers, by type. Absent if there are none. */
   readonly conditions?: Readonly<Record<string, ServiceCondition>>
 }
 
+/** One entry of a Service's `status.conditions`, without type and timestamp. */
 export interface ServiceCondition {
   readonly status: "True" | "False" | "Unknown"
   /** One CamelCase word. */
@@ -48,10 +50,11 @@ export interface ServiceCondition {
   readonly message: string
 }
 
+/** One entry of an EndpointSlice. */
 export interface Endpoint {
   readonly addresses: readonly string[]
   readonly nodeName?: string
-  /** Where it takes TCP connections. Absent: nowhere. */
+  /** The endpoint's TCP ports. Absent if there are none. */
   readonly tcpPorts?: readonly number[]
   /** Absent counts as true. */
   readonly ready?: boolean
@@ -64,6 +67,7 @@ export interface EndpointFacts {
   readonly endpoints: readonly Endpoint[]
 }
 
+/** The fields of a Node that allocation and announcement depend on. */
 export interface NodeFacts {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
@@ -78,7 +82,7 @@ export interface NodeFacts {
 
 export interface Taint {
   readonly key: string
-  /** Empty: none was given. */
+  /** Empty if the taint has no value. */
   readonly value: string
   /** `NoSchedule`, `PreferNoSchedule` or `NoExecute`. */
   readonly effect: string
@@ -99,12 +103,12 @@ export interface SpeakerPodFacts {
 export interface ResourceFacts<Spec = Readonly<Record<string, unknown>>> {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
-  /** Those of our own, `troupe.dev/…`. Absent: none. */
+  /** Only annotations with Troupe's prefix. Absent if there are none. */
   readonly annotations?: Readonly<Record<string, string>>
   readonly spec: Spec
 }
 
-/** The specs have one declaration each, in `resources/`: their schemas. */
+/** A Kubernetes label selector. This type and the specs below are derived from the schemas in `resources/`. */
 export type LabelSelector = TypeOf<ReturnType<typeof selector>>
 export type IPAddressPoolSpec = TypeOf<typeof ipAddressPool>
 export type L2AdvertisementSpec = TypeOf<typeof l2Advertisement>
@@ -112,14 +116,14 @@ export type BGPAdvertisementSpec = TypeOf<typeof bgpAdvertisement>
 /** v1beta2. Durations are Go duration text. */
 export type BGPPeerSpec = TypeOf<typeof bgpPeer>
 export type CommunitySpec = TypeOf<typeof community>
-/** Intervals in milliseconds. What is absent is the protocol's default. */
+/** Intervals are in milliseconds. Absent fields have FRR's defaults. */
 export type BFDProfileSpec = TypeOf<typeof bfdProfile>
 
 /** A Secret of our namespace. Its content is read only where `type` is `kubernetes.io/basic-auth`. */
 export interface SecretFacts {
   readonly name: string
   readonly type: string
-  /** Key `password`; absent when there is no such key, or it is empty or no text. */
+  /** The key `password`, which may be empty. Absent if there is no such key. */
   readonly password?: SecretText
 }
 
@@ -131,7 +135,7 @@ export interface ConfigurationFacts {
   readonly peers: readonly ResourceFacts<BGPPeerSpec>[]
   readonly communities: readonly ResourceFacts<CommunitySpec>[]
   readonly bfdProfiles?: readonly ResourceFacts<BFDProfileSpec>[]
-  /** All Secrets of our namespace. Absent: they were not asked for. */
+  /** All Secrets of the installation's namespace. Absent if they are not watched. */
   readonly passwordSecrets?: readonly SecretFacts[]
   readonly nodes: readonly NodeFacts[]
   readonly namespaces: readonly NamespaceFacts[]

@@ -1,33 +1,34 @@
 import type { FrrConfiguration } from "../protocols/frr/configuration.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 
-/** An FRR that speaks BGP for a speaker, however it is reached: by the objects of frr-k8s, or by files beside it. */
+/** Access to a speaker's FRR, through frr-k8s resources or through files shared with a sidecar. */
 export interface FrrHost {
   /**
-   * A wish: the newest one holds, and is made true again when somebody changes what FRR is told. Undefined: this node has
-   * had no BGPPeer since the speaker began, and what an earlier life has left is taken away. Before the first call nothing
-   * is touched.
+   * Sets the desired configuration, which is restored after outside changes. Undefined removes what a previous process
+   * left, if the node has had no BGPPeer since start-up. Nothing changes before the first call.
    */
   desire(configuration: FrrConfiguration | undefined): void
-  /** Calls back with what is known, and after each change, until stopped. */
-  follow(changed: (seen: FrrSeen) => void): { stop(): void }
+  /** Calls back with the current status and after each change, until stopped. */
+  follow(changed: (seen: FrrStatus) => void): { stop(): void }
 }
 
-export interface FrrSeen {
+/** The observed state of FRR. */
+export interface FrrStatus {
   /** By `neighbourId`. */
   readonly sessions: ReadonlyMap<string, FrrSession>
-  /** What FRR announces. */
+  /** The prefixes that FRR announces. */
   readonly announced: ReadonlySet<string>
-  /** Why FRR does not do what it is told, in words. Absent: nothing is known against it. */
+  /** The reason why FRR has not applied the configuration, if one is known. */
   readonly problem?: string
 }
 
+/** The state of one neighbor in FRR. */
 export interface FrrSession {
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
   readonly bfd?: "up" | "down" | "init" | "admin-down"
-  /** Why it went down last, in FRR's words. */
+  /** FRR's reason for the last reset. */
   readonly lastError?: string
-  /** Absent: FRR is not asked for it. */
+  /** Absent if the backend does not provide it. */
   readonly prefixesSent?: number
   readonly messages?: { readonly sent: FrrMessageCounts; readonly received: FrrMessageCounts }
 }
@@ -49,8 +50,8 @@ const states: Readonly<Record<string, FrrSession["state"]>> = {
   Established: "established",
 }
 
-/** FRR's words: `Idle`, `Established`, and for BFD `up`, `down`, `shutdown`. What it does not know is no state. */
-export function frrSession(bgp: string, bfd: string): FrrSession {
+/** Converts FRR's BGP and BFD state names. An unknown BGP state becomes `idle`, and an unknown BFD state is omitted. */
+export function parseFrrSessionState(bgp: string, bfd: string): FrrSession {
   const path = bfd === "up" || bfd === "down" || bfd === "init" ? bfd : bfd === "shutdown" ? "admin-down" : undefined
   return omitUndefined({ state: states[bgp] ?? "idle", bfd: path })
 }

@@ -1,22 +1,25 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { ownAnnotations } from "./annotations.ts"
+import { troupeAnnotations } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, ResourceFacts } from "./facts.ts"
-import type { ConfigurationFault } from "./fault.ts"
+import type { ValidationError } from "./validation-error.ts"
 import { matchesAny } from "./selector.ts"
 import type { PeerForFrr } from "./snapshot.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
-/** A rule for two peers of one node: one FRR serves both. `p` comes after `q`. The text when it is broken. */
+/**
+ * A constraint on two peers that share an FRR instance. `p` sorts after `q`. `broken` returns the error message, if
+ * any.
+ */
 interface PairRule {
   readonly field: keyof BGPPeerSpec
   readonly broken: (p: BGPPeerSpec, q: BGPPeerSpec) => string | undefined
 }
 
-/** FRR knows a neighbour by address or interface, in its VRF. The port plays no part. */
+/** FRR identifies a neighbor by address or interface, and VRF. It ignores the port. */
 const identity = ({ peerAddress, interface: device, vrf }: BGPPeerSpec): string =>
   `${peerAddress || device || ""}${vrf ? `-${vrf}` : ""}`
 
@@ -44,7 +47,7 @@ const pairRules: readonly PairRule[] = [
   },
 ]
 
-export function* frrFaults({ peers, nodes }: ConfigurationFacts): Iterable<ConfigurationFault> {
+export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterable<ValidationError> {
   for (const [i, p] of peers.entries())
     for (const q of peers.slice(0, i)) {
       if (!shareNode(p, q, nodes)) continue
@@ -56,7 +59,7 @@ export function* frrFaults({ peers, nodes }: ConfigurationFacts): Iterable<Confi
 }
 
 /** Warns about BGPPeers that connect one node to the same router. The built-in speaker opens a session for each. */
-export function* duplicatePeerWarnings({ peers, nodes }: ConfigurationFacts): Iterable<Note> {
+export function* duplicatePeerWarnings({ peers, nodes }: ConfigurationFacts): Iterable<BackendWarning> {
   const byRouter = Map.groupBy(peers, ({ spec }) =>
     identity({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
   )
@@ -74,22 +77,24 @@ export function* duplicatePeerWarnings({ peers, nodes }: ConfigurationFacts): It
     }
 }
 
-/** Without any node known they may share one. */
+/** Returns true if a node matches both peers, or if no nodes are known. */
 function shareNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boolean {
   const selects = ({ spec: { nodeSelectors = [] } }: PeerFacts, { labels }: NodeFacts) =>
     nodeSelectors.length === 0 || matchesAny(nodeSelectors, labels)
   return nodes.length === 0 || nodes.some((node) => selects(p, node) && selects(q, node))
 }
 
-/** MetalLB's rule for the timers: one that is absent follows from the other. */
+/** Returns a peer's FRR settings. A missing timer is derived from the other one, as in MetalLB. */
 export function peerForFrr(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDProfileSpec>): PeerForFrr {
   const { myASN, holdTime, keepaliveTime, passwordSecret: secret } = spec
-  const asked = keepaliveTime === undefined ? undefined : parseDurationMs(keepaliveTime)
-  const holdMs = (holdTime === undefined ? undefined : parseDurationMs(holdTime)) ?? (asked && 3 * asked)
+  const configuredKeepaliveMs = keepaliveTime === undefined ? undefined : parseDurationMs(keepaliveTime)
+  const holdMs =
+    (holdTime === undefined ? undefined : parseDurationMs(holdTime)) ??
+    (configuredKeepaliveMs && 3 * configuredKeepaliveMs)
   return omitUndefined({
     myASN,
     multihop: spec.ebgpMultiHop || undefined,
-    timers: holdMs === undefined ? undefined : { holdMs, keepaliveMs: asked ?? holdMs / 3 },
+    timers: holdMs === undefined ? undefined : { holdMs, keepaliveMs: configuredKeepaliveMs ?? holdMs / 3 },
     bfdProfile: spec.bfdProfile || undefined,
     bfdProfiles: [...profiles].map(([name, profile]) => ({ name, ...profile })),
     disableMP: spec.disableMP || undefined,
@@ -99,41 +104,42 @@ export function peerForFrr(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDP
   })
 }
 
-/** An FRRConfiguration has these fields, but MetalLB leaves them out, and frr-k8s merges only what agrees. */
+/** MetalLB omits these fields from an FRRConfiguration. Setting them could make frr-k8s' merge fail. */
 const leftOutByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 
-/** Annotations that work with an FRR beside the speaker, by lines in `frr.conf`. An FRRConfiguration has no field for them. */
-const toldBesideSpeaker = [`${apiGroup}/med`, `${apiGroup}/as-path-prepend`, `${apiGroup}/ttl-security-hops`]
+/** Annotations that the FRR sidecar supports. An FRRConfiguration has no field for them. */
+const sidecarAnnotations = [`${apiGroup}/med`, `${apiGroup}/as-path-prepend`, `${apiGroup}/ttl-security-hops`]
 
-/** Something that a resource says without an effect. */
-export type Note = ConfigurationFault & { readonly field: string }
+/** A warning about a valid setting that may not work with the BGP backend. */
+export type BackendWarning = ValidationError & { readonly field: string }
 
-const who = { frr: "an FRR beside the speaker", "frr-k8s": "frr-k8s" }
+const backendNames = { frr: "an FRR beside the speaker", "frr-k8s": "frr-k8s" }
 
-/** Settings of BGPPeers and BGPAdvertisements that the speaker cannot pass on to FRR. The resources stay valid, but people have to know. */
-export function* untoldToFrr(
+/** Warns about settings of BGPPeers and BGPAdvertisements that cannot be passed to FRR. */
+export function* findUnsupportedSettings(
   mode: "frr" | "frr-k8s",
   { peers, bgpAdvertisements }: ConfigurationFacts,
-): Iterable<Note> {
+): Iterable<BackendWarning> {
   for (const { name, spec, annotations } of peers) {
     const object = { kind: "BGPPeer", name } as const
     if (mode === "frr-k8s")
       for (const field of leftOutByFrrK8s)
-        if (spec[field]) yield { object, field, text: `BGPPeer ${name}: ${field} has no effect with ${who[mode]}` }
-    yield* untoldAnnotations(mode, object, annotations)
+        if (spec[field])
+          yield { object, field, text: `BGPPeer ${name}: ${field} has no effect with ${backendNames[mode]}` }
+    yield* findUnsupportedAnnotations(mode, object, annotations)
   }
   for (const { name, annotations } of bgpAdvertisements)
-    yield* untoldAnnotations(mode, { kind: "BGPAdvertisement", name }, annotations)
+    yield* findUnsupportedAnnotations(mode, { kind: "BGPAdvertisement", name }, annotations)
 }
 
-function* untoldAnnotations(
+function* findUnsupportedAnnotations(
   mode: "frr" | "frr-k8s",
-  object: ConfigurationFault["object"],
+  object: ValidationError["object"],
   annotations: Readonly<Record<string, string>> = {},
-): Iterable<Note> {
-  for (const annotation of Object.keys(ownAnnotations[object.kind] ?? {}))
-    if (annotation in annotations && (mode === "frr-k8s" || !toldBesideSpeaker.includes(annotation))) {
-      const text = `${object.kind} ${object.name}: ${annotation} has no effect with ${who[mode]}`
+): Iterable<BackendWarning> {
+  for (const annotation of Object.keys(troupeAnnotations[object.kind] ?? {}))
+    if (annotation in annotations && (mode === "frr-k8s" || !sidecarAnnotations.includes(annotation))) {
+      const text = `${object.kind} ${object.name}: ${annotation} has no effect with ${backendNames[mode]}`
       yield { object, field: "metadata.annotations", text }
     }
 }

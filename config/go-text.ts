@@ -1,9 +1,6 @@
 import type { LabelSelector } from "./facts.ts"
 
-/**
- * Text as Go's fmt package prints it. Error texts are matched on by people's tooling, so they keep MetalLB's bytes, and
- * those come from the verbs `%q` and `%v`.
- */
+/** Formatting as by Go's `%q` and `%v`. Users' tools match on error texts, so they must equal MetalLB's. */
 
 const named: Readonly<Record<string, string>> = {
   "\u0007": "\\a",

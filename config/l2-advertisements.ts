@@ -1,29 +1,29 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
-  checkRepeats,
-  checkSelectorRepeats,
+  checkDuplicates,
+  checkDuplicateSelectors,
   checkServiceSelectors,
   selectNodes,
   selectPools,
 } from "./advertisements.ts"
 import { readElectionPolicy } from "./election-policy.ts"
 import type { L2AdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
-import { type Complain, complaints, type ConfigurationFault } from "./fault.ts"
+import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
 import { selectorText } from "./go-text.ts"
 import type { PoolDraft } from "./pools.ts"
-import { canonicalSelector, matchesSelector, selectorFault } from "./selector.ts"
+import { canonicalSelector, matchesSelector, validateSelector } from "./selector.ts"
 import type { L2Advertisement } from "./snapshot.ts"
 import { familyOf, type Ip, ipToNumber } from "../protocols/ip.ts"
 import { boundsOf } from "../protocols/ip-range.ts"
 
 type L2Facts = ResourceFacts<L2AdvertisementSpec>
 
-/** Advertisements by pool name. */
+/** Returns the valid L2Advertisements by pool name, and appends to `errors` for the others. */
 export function readL2Advertisements(
   objects: readonly L2Facts[],
   pools: ReadonlyMap<string, PoolDraft>,
   nodes: readonly NodeFacts[],
-  faults: ConfigurationFault[],
+  errors: ValidationError[],
 ): ReadonlyMap<string, readonly L2Advertisement[]> {
   const attached = new Map<string, L2Advertisement[]>([...pools.keys()].map((name) => [name, []]))
   const addresses = nodes.flatMap(({ name, internalIPs }) =>
@@ -32,14 +32,14 @@ export function readL2Advertisements(
   // If two Nodes report one address, all speakers must choose the same owner.
   addresses.sort((a, b) => (a.node < b.node ? -1 : 1))
   for (const facts of objects) {
-    const { complain, clean } = complaints(faults, "L2Advertisement", facts.name)
-    const advertisement = readOne(facts, nodes, complain)
-    const targets = selectPools(facts.spec, pools, complain)
-    if (!clean()) continue
+    const { addError, isValid } = collectErrors(errors, "L2Advertisement", facts.name)
+    const advertisement = readOne(facts, nodes, addError)
+    const targets = selectPools(facts.spec, pools, addError)
+    if (!isValid()) continue
     const nodeAddresses = new Map([...targets].flatMap((pool) => nodeAddressesIn(pool, addresses)))
     for (const { name } of targets) {
       const present = attached.get(name)
-      if (present !== undefined && !present.some((other) => saysTheSame(other, advertisement)))
+      if (present !== undefined && !present.some((other) => isEquivalent(other, advertisement)))
         present.push(nodeAddresses.size > 0 ? { ...advertisement, nodeAddresses } : advertisement)
     }
   }
@@ -58,12 +58,12 @@ const nodeAddressesIn = ({ blocks }: PoolDraft, addresses: readonly { ip: Ip; nu
 function readOne(
   { name, spec, annotations = {} }: L2Facts,
   nodes: readonly NodeFacts[],
-  complain: Complain,
+  addError: AddError,
 ): L2Advertisement {
-  checkRepeats("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], complain)
-  checkSelectorRepeats(spec, complain)
-  const eligible = selectNodes(name, spec, nodes, complain)
-  const serviceSelectors = checkServiceSelectors(name, spec, complain)
+  checkDuplicates("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
+  checkDuplicateSelectors(spec, addError)
+  const eligible = selectNodes(name, spec, nodes, addError)
+  const serviceSelectors = checkServiceSelectors(name, spec, addError)
   const interfaces = spec.interfaces ?? []
   return omitUndefined({
     name,
@@ -74,20 +74,20 @@ function readOne(
       name,
       spec,
       nodes.filter((node) => eligible.has(node.name)),
-      complain,
+      addError,
     ),
-    election: readElectionPolicy(annotations, complain),
+    election: readElectionPolicy(annotations, addError),
   })
 }
 
-/** Preference by node: the weights of all matching entries together. */
-function readScores(name: string, spec: L2AdvertisementSpec, nodes: readonly NodeFacts[], complain: Complain) {
+/** Returns each node's score, which is the sum of the weights of all matching preferences. */
+function readScores(name: string, spec: L2AdvertisementSpec, nodes: readonly NodeFacts[], addError: AddError) {
   const scores = new Map<string, number>()
   for (const { weight, preference } of spec.preferredNodeSelectors ?? []) {
-    const fault = selectorFault(preference)
-    if (fault !== undefined) {
-      const inner = `${fault}\ninvalid preferred node selector ${selectorText(preference)}`
-      complain("preferredNodeSelectors", `${inner}\nfailed to parse preferred node selectors for ${name}`)
+    const error = validateSelector(preference)
+    if (error !== undefined) {
+      const inner = `${error}\ninvalid preferred node selector ${selectorText(preference)}`
+      addError("preferredNodeSelectors", `${inner}\nfailed to parse preferred node selectors for ${name}`)
     }
     for (const node of nodes)
       if (weight !== 0 && matchesSelector(preference, node.labels))
@@ -96,8 +96,8 @@ function readScores(name: string, spec: L2AdvertisementSpec, nodes: readonly Nod
   return scores
 }
 
-/** Equal but for the name, and then one is enough. With preferences they stack. */
-function saysTheSame(a: L2Advertisement, b: L2Advertisement): boolean {
+/** Returns true if two advertisements differ only by name. Those with preferences never do, because scores add up. */
+function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
   if (a.scores.size > 0 || b.scores.size > 0 || a.election?.join() !== b.election?.join()) return false
   return (
     a.nodes.symmetricDifference(b.nodes).size === 0 &&

@@ -1,80 +1,83 @@
 import { parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec, ConfigurationFacts } from "./facts.ts"
-import type { ConfigurationFault } from "./fault.ts"
-import { duplicatePeerWarnings, frrFaults, type Note, untoldToFrr } from "./frr-mode.ts"
+import type { ValidationError } from "./validation-error.ts"
+import { duplicatePeerWarnings, validateFrrPeers, type BackendWarning, findUnsupportedSettings } from "./frr-mode.ts"
 import { quote } from "./go-text.ts"
 import { parseCommunity } from "./communities.ts"
-import { blocksOf } from "./pools.ts"
+import { parseAddressRange } from "./pools.ts"
 import { matchesAny } from "./selector.ts"
 
-/** Who speaks BGP, as in `METALLB_BGP_TYPE`. `metallb-native`: MetalLB's own native mode, for who runs both. */
-export const modes = ["native", "frr", "frr-k8s", "metallb-native"] as const
-/** `any`: nothing is refused that some mode can do. */
-export type Mode = (typeof modes)[number] | "any"
+/**
+ * The BGP backends of `METALLB_BGP_TYPE`. `metallb-native` has the restrictions of MetalLB's native mode, for mixed
+ * clusters.
+ */
+export const bgpModes = ["native", "frr", "frr-k8s", "metallb-native"] as const
+/** A BGP backend, or `any` for no restrictions. */
+export type BgpMode = (typeof bgpModes)[number] | "any"
 
-/** What a mode refuses in resources that are valid otherwise. Evaluated on the whole, lists in name order. */
-type ModeRule = (facts: ConfigurationFacts) => Iterable<ConfigurationFault>
+/** Returns a backend's errors for an otherwise valid configuration, whose lists are sorted by name. */
+type ModeRule = (facts: ConfigurationFacts) => Iterable<ValidationError>
 
-/** A field of BGPPeer that a mode cannot honour. `says`: how MetalLB names it. */
+/** A BGPPeer field that a backend does not support. `phrase` is part of MetalLB's error message. */
 interface RefusedField {
   readonly field: keyof BGPPeerSpec
-  readonly says: string
+  readonly phrase: string
   readonly set?: (spec: BGPPeerSpec) => boolean
 }
 
 const refusedByMetalLB: readonly RefusedField[] = [
-  { field: "bfdProfile", says: "bfd-profile set" },
+  { field: "bfdProfile", phrase: "bfd-profile set" },
   {
     field: "keepaliveTime",
-    says: "keepalive-time set",
+    phrase: "keepalive-time set",
     set: ({ keepaliveTime }) => keepaliveTime !== undefined && parseDurationMs(keepaliveTime) !== 0,
   },
-  { field: "vrf", says: "vrf set" },
-  { field: "connectTime", says: "connect time set" },
-  { field: "enableGracefulRestart", says: "EnableGracefulRestart flag set" },
-  { field: "disableMP", says: "disable MP flag set" },
-  { field: "dualStackAddressFamily", says: "dualstackaddressfamily flag set" },
-  { field: "dynamicASN", says: "dynamicASN set" },
-  { field: "interface", says: "interface set" },
-  { field: "localASN", says: "localASN set" },
+  { field: "vrf", phrase: "vrf set" },
+  { field: "connectTime", phrase: "connect time set" },
+  { field: "enableGracefulRestart", phrase: "EnableGracefulRestart flag set" },
+  { field: "disableMP", phrase: "disable MP flag set" },
+  { field: "dualStackAddressFamily", phrase: "dualstackaddressfamily flag set" },
+  { field: "dynamicASN", phrase: "dynamicASN set" },
+  { field: "interface", phrase: "interface set" },
+  { field: "localASN", phrase: "localASN set" },
 ]
 
-const rules: Readonly<Record<Mode, readonly ModeRule[]>> = {
-  // What our session cannot do is said where the peer is read.
+const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
+  // The built-in speaker has no further restrictions.
   native: [],
   any: [],
-  frr: [frrFaults],
-  "frr-k8s": [frrFaults],
+  frr: [validateFrrPeers],
+  "frr-k8s": [validateFrrPeers],
   "metallb-native": [refusedFields(refusedByMetalLB), bfdProfiles, ipv6Pools, largeCommunities],
 }
 
-export const modeFaults = (mode: Mode, facts: ConfigurationFacts): ConfigurationFault[] =>
+export const validateForMode = (mode: BgpMode, facts: ConfigurationFacts): ValidationError[] =>
   rules[mode].flatMap((rule) => [...rule(facts)])
 
 /** Returns warnings about valid settings that may not work in this mode. */
-export const modeNotes = (mode: Mode, facts: ConfigurationFacts): readonly Note[] =>
-  mode === "frr" || mode === "frr-k8s" ? [...untoldToFrr(mode, facts)] : [...duplicatePeerWarnings(facts)]
+export const findModeWarnings = (mode: BgpMode, facts: ConfigurationFacts): readonly BackendWarning[] =>
+  mode === "frr" || mode === "frr-k8s" ? [...findUnsupportedSettings(mode, facts)] : [...duplicatePeerWarnings(facts)]
 
 function refusedFields(fields: readonly RefusedField[]): ModeRule {
   return function* ({ peers }) {
     for (const { name, spec } of peers)
-      for (const { field, says, set = () => Boolean(spec[field]) } of fields)
+      for (const { field, phrase, set = () => Boolean(spec[field]) } of fields)
         if (set(spec))
           yield {
             object: { kind: "BGPPeer", name },
             field,
-            text: `peer ${spec.peerAddress ?? ""} has ${says} on native bgp mode`,
+            text: `peer ${spec.peerAddress ?? ""} has ${phrase} on native bgp mode`,
           }
   }
 }
 
-function* bfdProfiles({ bfdProfiles = [] }: ConfigurationFacts): Iterable<ConfigurationFault> {
+function* bfdProfiles({ bfdProfiles = [] }: ConfigurationFacts): Iterable<ValidationError> {
   const [first] = bfdProfiles
   if (first !== undefined) yield { object: { kind: "BFDProfile", name: first.name }, text: "bfd profiles section set" }
 }
 
 /** Only pools that a BGPAdvertisement selects; layer 2 may announce IPv6 in any mode. */
-function* ipv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<ConfigurationFault> {
+function* ipv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<ValidationError> {
   const selected = pools.filter(({ name, labels }) =>
     bgpAdvertisements.some(({ spec: { ipAddressPools = [], ipAddressPoolSelectors = [] } }) => {
       if (ipAddressPools.length + ipAddressPoolSelectors.length === 0) return true
@@ -83,7 +86,7 @@ function* ipv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<
   )
   for (const { name, spec } of selected)
     for (const entry of spec.addresses) {
-      const blocks = blocksOf(entry)
+      const blocks = parseAddressRange(entry)
       const block = blocks.ok ? blocks.value.find(({ family }) => family === "ipv6") : undefined
       if (block === undefined) continue
       const text = `pool ${quote(name)} has ipv6 CIDR ${block.text}, native bgp mode does not support ipv6`
@@ -91,8 +94,8 @@ function* ipv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<
     }
 }
 
-/** A text that is no community at all is somebody else's fault to name. */
-function* largeCommunities({ bgpAdvertisements, communities }: ConfigurationFacts): Iterable<ConfigurationFault> {
+/** Rejects large communities. Malformed communities are reported elsewhere. */
+function* largeCommunities({ bgpAdvertisements, communities }: ConfigurationFacts): Iterable<ValidationError> {
   const large = (text: string) => text.startsWith("large:") && parseCommunity(text).ok
   const only = "native BGP mode only supports legacy communities"
   for (const { name, spec } of bgpAdvertisements)

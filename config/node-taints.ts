@@ -7,7 +7,7 @@ const cordoned = new Set(["node.kubernetes.io/unschedulable"])
 const hasOneOf = ({ taints = [] }: NodeFacts, keys: ReadonlySet<string>): boolean =>
   taints.some(({ key }) => keys.has(key))
 
-/** Kubernetes itself has found that the node is down, and has taken its Pods out of all Services. */
+/** Returns true if Kubernetes has tainted the node as not ready or unreachable. */
 export const isNotReady = (node: NodeFacts): boolean => hasOneOf(node, notReady)
 
 export const isCordoned = (node: NodeFacts): boolean => hasOneOf(node, cordoned)

@@ -2,15 +2,15 @@ import { apiGroup } from "../common/api-group.ts"
 import { parsePrefixRange } from "../protocols/bgp/import-filter.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
-import { readNumber } from "./annotations.ts"
+import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPPeerSpec, SecretFacts } from "./facts.ts"
-import type { Complain } from "./fault.ts"
+import type { AddError } from "./validation-error.ts"
 import { quote } from "./go-text.ts"
 import type { Peer, PeerAuthentication, PeerImport, PeerSession } from "./snapshot.ts"
 
 type Annotations = Readonly<Record<string, string>>
 
-/** What a BGPPeer says by annotation. */
+/** The settings that come from a BGPPeer's annotations. */
 export type PeerExtras = Pick<Peer, "passwordUnread"> &
   Pick<PeerSession, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
 
@@ -22,37 +22,42 @@ export function readPeerAnnotations(
   annotations: Annotations = {},
   spec: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
-  complain: Complain,
+  addError: AddError,
 ): PeerExtras {
   return omitUndefined({
-    ttlSecurityHops: readNumber(annotations, `${apiGroup}/ttl-security-hops`, { from: 1, to: 254 }, complain),
-    import: readImport(annotations, spec, complain),
-    ...readListening(annotations, spec, complain),
-    ...readAuthentication(annotations, spec, secrets, complain),
+    ttlSecurityHops: readIntegerAnnotation(
+      annotations,
+      `${apiGroup}/ttl-security-hops`,
+      { from: 1, to: 254 },
+      addError,
+    ),
+    import: readImport(annotations, spec, addError),
+    ...readListening(annotations, spec, addError),
+    ...readAuthentication(annotations, spec, secrets, addError),
   })
 }
 
 function readListening(
   annotations: Annotations,
   { interface: device }: BGPPeerSpec,
-  complain: Complain,
+  addError: AddError,
 ): Pick<PeerSession, "passive" | "listenPort"> {
-  const passive = readBoolean(annotations, `${apiGroup}/passive`, complain)
-  const port = readNumber(annotations, `${apiGroup}/listen-port`, { from: 1, to: 65_535 }, complain)
+  const passive = readBoolean(annotations, `${apiGroup}/passive`, addError)
+  const port = readIntegerAnnotation(annotations, `${apiGroup}/listen-port`, { from: 1, to: 65_535 }, addError)
   const listens = passive || port !== undefined
   if (listens && device) {
-    complain(
+    addError(
       field,
-      `${apiGroup}/passive and ${apiGroup}/listen-port need a peerAddress: nobody could tell who connects`,
+      `${apiGroup}/passive and ${apiGroup}/listen-port need a peerAddress, because inbound connections are matched by address`,
     )
   }
   return omitUndefined({ passive: passive || undefined, listenPort: listens ? (port ?? bgpPort) : undefined })
 }
 
-function readBoolean(annotations: Annotations, name: string, complain: Complain): boolean {
+function readBoolean(annotations: Annotations, name: string, addError: AddError): boolean {
   const text = annotations[name]
   if (text !== undefined && text !== "true" && text !== "false") {
-    complain(field, `invalid ${name} ${quote(text)}: must be "true" or "false"`)
+    addError(field, `invalid ${name} ${quote(text)}: must be "true" or "false"`)
   }
   return text === "true"
 }
@@ -62,29 +67,29 @@ const algorithms: readonly [PeerAuthentication["algorithm"], PeerAuthentication[
   "aes-128-cmac-96",
 ]
 
-/** RFC 5925, with the algorithms of RFC 5926. */
+/** Reads the TCP-AO settings (RFC 5925, RFC 5926). */
 function readAuthentication(
   annotations: Annotations,
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
-  complain: Complain,
+  addError: AddError,
 ): Pick<PeerExtras, "authentication" | "passwordUnread"> {
   const secret = annotations[`${apiGroup}/tcp-ao-secret`]
   const range = { from: 0, to: 255 }
-  const sendId = readNumber(annotations, `${apiGroup}/tcp-ao-key-id`, range, complain)
-  const receiveId = readNumber(annotations, `${apiGroup}/tcp-ao-receive-key-id`, range, complain)
-  const algorithm = oneOf(algorithms, annotations, `${apiGroup}/tcp-ao-algorithm`, complain)
+  const sendId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-key-id`, range, addError)
+  const receiveId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-receive-key-id`, range, addError)
+  const algorithm = oneOf(algorithms, annotations, `${apiGroup}/tcp-ao-algorithm`, addError)
   if (secret === undefined) {
     const stray = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/tcp-ao-`))
-    if (stray !== undefined) complain(field, `${stray} means nothing without ${apiGroup}/tcp-ao-secret`)
+    if (stray !== undefined) addError(field, `${stray} has no effect without ${apiGroup}/tcp-ao-secret`)
     return {}
   }
-  if (secret === "") complain(field, `invalid ${apiGroup}/tcp-ao-secret "": must be the name of a Secret`)
+  if (secret === "") addError(field, `invalid ${apiGroup}/tcp-ao-secret "": must be the name of a Secret`)
   if (sendId === undefined && annotations[`${apiGroup}/tcp-ao-key-id`] === undefined) {
-    complain(field, `${apiGroup}/tcp-ao-secret needs ${apiGroup}/tcp-ao-key-id`)
+    addError(field, `${apiGroup}/tcp-ao-secret needs ${apiGroup}/tcp-ao-key-id`)
   }
   if (password || passwordSecret?.name) {
-    complain(field, `${apiGroup}/tcp-ao-secret and a password are both set: a connection is signed in one way`)
+    addError(field, `${apiGroup}/tcp-ao-secret and a password are both set: use only one of them`)
   }
   const key = secrets?.find(({ name }) => name === secret)?.password
   if (key === undefined) return { passwordUnread: true }
@@ -92,55 +97,60 @@ function readAuthentication(
   return { authentication: { key, algorithm, sendId, receiveId: receiveId ?? sendId } }
 }
 
-/** The first one where nothing else is said. */
+/** Reads an annotation that must be one of `values`. The first is the default. */
 function oneOf<T extends string>(
   values: readonly [T, ...T[]],
   annotations: Annotations,
   name: string,
-  complain: Complain,
+  addError: AddError,
 ): T {
   const text = annotations[name]
   const found = values.find((value) => value === text)
   if (text !== undefined && found === undefined) {
-    complain(field, `invalid ${name} ${quote(text)}: must be ${values.join(" or ")}`)
+    addError(field, `invalid ${name} ${quote(text)}: must be ${values.join(" or ")}`)
   }
   return found ?? values[0]
 }
 
 const actions: readonly [PeerImport["beyondMaximum"], PeerImport["beyondMaximum"]] = ["warn", "shutdown"]
-/** A peer's prefixes are kept in memory and in the kernel. */
-const largestMaximum = 100_000
+/** Upper bound of the prefix limit, because imported routes use memory here and in the kernel. */
+const maxImportLimit = 100_000
 const defaultMaximum = 1_000
-/** Two are usual: a default and what is inside. */
-const mostPrefixes = 64
-/** A network of Pods, of each family. */
-const mostSources = 16
+/** Maximum number of entries in the import filter. */
+const maxPrefixes = 64
+/** Maximum number of source prefixes, which are typically Pod CIDRs. */
+const maxSources = 16
 const defaultTable = 1790
-/** default, main, local (rt_tables): the routes in there are the host's. */
+/** The reserved routing tables: default, main and local. */
 const hostTables: ReadonlySet<number> = new Set([253, 254, 255])
 
-function readImport(annotations: Annotations, { vrf }: BGPPeerSpec, complain: Complain): PeerImport | undefined {
+function readImport(annotations: Annotations, { vrf }: BGPPeerSpec, addError: AddError): PeerImport | undefined {
   const text = annotations[`${apiGroup}/import-prefixes`]
-  const maximum = readNumber(annotations, `${apiGroup}/import-maximum`, { from: 1, to: largestMaximum }, complain)
-  const beyondMaximum = oneOf(actions, annotations, `${apiGroup}/import-maximum-action`, complain)
-  const table = readNumber(annotations, `${apiGroup}/import-table`, { from: 1, to: 4_294_967_295 }, complain)
+  const maximum = readIntegerAnnotation(
+    annotations,
+    `${apiGroup}/import-maximum`,
+    { from: 1, to: maxImportLimit },
+    addError,
+  )
+  const beyondMaximum = oneOf(actions, annotations, `${apiGroup}/import-maximum-action`, addError)
+  const table = readIntegerAnnotation(annotations, `${apiGroup}/import-table`, { from: 1, to: 4_294_967_295 }, addError)
   if (table !== undefined && hostTables.has(table)) {
-    complain(field, `invalid ${apiGroup}/import-table "${table}": that table is the host's`)
+    addError(field, `invalid ${apiGroup}/import-table "${table}": that table is reserved`)
   }
-  const sources = readSources(annotations[`${apiGroup}/import-sources`], complain)
+  const sources = readSources(annotations[`${apiGroup}/import-sources`], addError)
   if (text === undefined) {
     const stray = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/import-`))
-    if (stray !== undefined) complain(field, `${stray} means nothing without ${apiGroup}/import-prefixes`)
+    if (stray !== undefined) addError(field, `${stray} has no effect without ${apiGroup}/import-prefixes`)
     return undefined
   }
-  if (vrf) complain(field, `${apiGroup}/import-prefixes and vrf are both set, which is not supported`)
+  if (vrf) addError(field, `${apiGroup}/import-prefixes and vrf are both set, which is not supported`)
   const prefixes = text.split(/[\s,]+(?![^{]*\})/).filter((part) => part !== "")
-  if (prefixes.length === 0 || prefixes.length > mostPrefixes) {
-    complain(field, `invalid ${apiGroup}/import-prefixes ${quote(text)}: must be 1 to ${mostPrefixes} prefixes`)
+  if (prefixes.length === 0 || prefixes.length > maxPrefixes) {
+    addError(field, `invalid ${apiGroup}/import-prefixes ${quote(text)}: must be 1 to ${maxPrefixes} prefixes`)
   }
   for (const prefix of prefixes) {
     const parsed = parsePrefixRange(prefix)
-    if (!parsed.ok) complain(field, `invalid ${apiGroup}/import-prefixes: ${parsed.error}`)
+    if (!parsed.ok) addError(field, `invalid ${apiGroup}/import-prefixes: ${parsed.error}`)
   }
   return omitUndefined({
     prefixes,
@@ -151,18 +161,18 @@ function readImport(annotations: Annotations, { vrf }: BGPPeerSpec, complain: Co
   })
 }
 
-/** In canonical form. */
-function readSources(text: string | undefined, complain: Complain): readonly string[] | undefined {
+/** Reads a list of prefixes, which must be in canonical form. */
+function readSources(text: string | undefined, addError: AddError): readonly string[] | undefined {
   if (text === undefined) return undefined
   const parts = text.split(/[\s,]+/).filter((part) => part !== "")
-  if (parts.length === 0 || parts.length > mostSources) {
-    complain(field, `invalid ${apiGroup}/import-sources ${quote(text)}: must be 1 to ${mostSources} prefixes`)
+  if (parts.length === 0 || parts.length > maxSources) {
+    addError(field, `invalid ${apiGroup}/import-sources ${quote(text)}: must be 1 to ${maxSources} prefixes`)
   }
   return parts.flatMap((part) => {
     const prefix = parsePrefix(part)
     if (prefix?.text === part) return [part]
     const meant = prefix === undefined ? "is no prefix" : `has host bits set: ${prefix.text} is meant`
-    complain(field, `invalid ${apiGroup}/import-sources: "${part}" ${meant}`)
+    addError(field, `invalid ${apiGroup}/import-sources: "${part}" ${meant}`)
     return []
   })
 }

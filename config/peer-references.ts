@@ -1,45 +1,45 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
-import type { ConfigurationFault } from "./fault.ts"
+import type { ValidationError } from "./validation-error.ts"
 import { quote } from "./go-text.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
-export interface Referable {
+export interface ReferenceTargets {
   readonly namespace: string
-  /** Absent: Secrets were not asked for, and are not checked. */
+  /** If absent, references to Secrets are not checked. */
   readonly secrets?: readonly SecretFacts[]
-  /** Absent: BFD profiles were not asked for, and are not checked. */
+  /** If absent, references to BFD profiles are not checked. */
   readonly profiles?: ReadonlySet<string>
 }
 
-/** What a peer names: its password's Secret and its BFD profile. In MetalLB these are the last rules of a peer. */
-export function peerReferenceFaults(peer: PeerFacts, at: Referable): ConfigurationFault[] {
+/** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
+export function validatePeerReferences(peer: PeerFacts, at: ReferenceTargets): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
-  const faults: ConfigurationFault[] = []
-  const secret = secretFault(peer, at)
+  const errors: ValidationError[] = []
+  const secret = validatePasswordSecret(peer, at)
   if (secret !== undefined) {
     const text = `parsing peer ${peer.name} ${secret.text}\nfailed to parse peer ${peer.name} password secret`
-    faults.push(omitUndefined({ object, field: "passwordSecret", text, transient: secret.transient }))
+    errors.push(omitUndefined({ object, field: "passwordSecret", text, transient: secret.transient }))
   }
-  const key = keyFault(peer, at)
+  const key = validateKeySecret(peer, at)
   if (key !== undefined) {
     const text = `parsing peer ${peer.name} ${key.text}`
-    faults.push(omitUndefined({ object, field: "metadata.annotations", text, transient: key.transient }))
+    errors.push(omitUndefined({ object, field: "metadata.annotations", text, transient: key.transient }))
   }
   const profile = peer.spec.bfdProfile ?? ""
   if (profile !== "" && at.profiles !== undefined && !at.profiles.has(profile)) {
     const text = `peer ${peer.name} referencing non existing bfd profile ${profile}`
-    faults.push({ object, field: "bfdProfile", text, transient: true })
+    errors.push({ object, field: "bfdProfile", text, transient: true })
   }
-  return faults
+  return errors
 }
 
-/** The same for the key of TCP-AO. */
-function keyFault(
+/** Validates the Secret with the TCP-AO key. */
+function validateKeySecret(
   { annotations }: PeerFacts,
-  { namespace, secrets }: Referable,
+  { namespace, secrets }: ReferenceTargets,
 ): { readonly text: string; readonly transient?: true } | undefined {
   const wanted = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (wanted === "" || secrets === undefined) return undefined
@@ -53,12 +53,12 @@ function keyFault(
   return undefined
 }
 
-function secretFault(
+function validatePasswordSecret(
   { name, spec }: PeerFacts,
-  { namespace, secrets }: Referable,
+  { namespace, secrets }: ReferenceTargets,
 ): { readonly text: string; readonly transient?: true } | undefined {
   const wanted = spec.passwordSecret?.name ?? ""
-  // Both of them is a fault of its own, and then it is not said which one is meant.
+  // Setting both `password` and `passwordSecret` is reported elsewhere.
   if (wanted === "" || secrets === undefined || spec.password) return undefined
   const secret = secrets.find((one) => one.name === wanted)
   if (secret === undefined)
@@ -70,8 +70,8 @@ function secretFault(
   return undefined
 }
 
-/** No BFD echo where IPv6 routes go: echo packets cannot be sent over IPv6 there. */
-export function echoFaults(
+/** Rejects BFD echo mode for peers that get an IPv6 pool, as MetalLB does. */
+export function validateEchoMode(
   pools: Iterable<{
     readonly name: string
     readonly blocks: readonly { readonly family: string }[]
@@ -79,17 +79,17 @@ export function echoFaults(
   }>,
   peers: readonly PeerFacts[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
-): ConfigurationFault[] {
+): ValidationError[] {
   const echoing = peers.filter(({ spec }) => profiles.get(spec.bfdProfile ?? "")?.echoMode === true)
-  const faults: ConfigurationFault[] = []
+  const errors: ValidationError[] = []
   for (const pool of pools) {
     if (!pool.blocks.some(({ family }) => family === "ipv6")) continue
     for (const { name, peers: named } of pool.bgpAdvertisements)
       for (const peer of echoing) {
         if (named.length > 0 && !named.includes(peer.name)) continue
         const text = `pool ${pool.name} has bgpadvertisement ${name} which references peer ${peer.name} which has bfd echo enabled, which is not possible`
-        faults.push({ object: { kind: "BGPPeer", name: peer.name }, field: "bfdProfile", text })
+        errors.push({ object: { kind: "BGPPeer", name: peer.name }, field: "bfdProfile", text })
       }
   }
-  return faults
+  return errors
 }

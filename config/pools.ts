@@ -4,9 +4,9 @@ import { boundsOf, prefixesOfRange } from "../protocols/ip-range.ts"
 import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { IPAddressPoolSpec, LabelSelector, NamespaceFacts, ResourceFacts } from "./facts.ts"
-import { type Complain, complaints, type ConfigurationFault } from "./fault.ts"
+import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
 import { quote, selectorText } from "./go-text.ts"
-import { firstRepeat, matchesAny, repeatedSelector, selectorFault } from "./selector.ts"
+import { findDuplicate, matchesAny, findDuplicateSelector, validateSelector } from "./selector.ts"
 import type { Pool, PoolAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
@@ -18,22 +18,22 @@ export interface PoolDraft extends Omit<Pool, "l2Advertisements" | "bgpAdvertise
 
 type PoolFacts = ResourceFacts<IPAddressPoolSpec>
 
-/** The pools without a fault, in name order; all faults go to `faults`. */
+/** Returns the valid pools in name order, and appends to `errors` for the others. */
 export function readPools(
   pools: readonly PoolFacts[],
   namespaces: readonly NamespaceFacts[],
-  faults: ConfigurationFault[],
+  errors: ValidationError[],
 ): Map<string, PoolDraft> {
   const drafts = new Map<string, PoolDraft>()
-  const taken: Taken[] = []
+  const taken: ClaimedBlock[] = []
   for (const facts of pools) {
-    const { complain, clean } = complaints(faults, "IPAddressPool", facts.name)
+    const { addError, isValid } = collectErrors(errors, "IPAddressPool", facts.name)
     const draft = readPool(facts, namespaces, (field, text) =>
-      complain(field, `parsing address pool ${facts.name}: ${text}`),
+      addError(field, `parsing address pool ${facts.name}: ${text}`),
     )
-    if (drafts.has(facts.name)) complain("name", `duplicate definition of pool ${quote(facts.name)}`)
-    for (const block of draft.blocks) claim(block, facts.name, taken, complain)
-    if (clean()) drafts.set(facts.name, draft)
+    if (drafts.has(facts.name)) addError("name", `duplicate definition of pool ${quote(facts.name)}`)
+    for (const block of draft.blocks) claim(block, facts.name, taken, addError)
+    if (isValid()) drafts.set(facts.name, draft)
   }
   return drafts
 }
@@ -41,14 +41,14 @@ export function readPools(
 function readPool(
   { name, labels, annotations = {}, spec }: PoolFacts,
   namespaces: readonly NamespaceFacts[],
-  complain: Complain,
+  addError: AddError,
 ): PoolDraft {
-  if (name === "") complain("name", "missing pool name")
-  if (spec.addresses.length === 0) complain("addresses", "pool has no prefixes defined")
+  if (name === "") addError("name", "missing pool name")
+  if (spec.addresses.length === 0) addError("addresses", "pool has no prefixes defined")
   const entries = spec.addresses.flatMap((text) => {
-    const blocks = blocksOf(text)
+    const blocks = parseAddressRange(text)
     if (blocks.ok) return [{ text, blocks: blocks.value }]
-    complain("addresses", `invalid CIDR ${quote(text)} in pool ${quote(name)}: ${blocks.error}`)
+    addError("addresses", `invalid CIDR ${quote(text)} in pool ${quote(name)}: ${blocks.error}`)
     return []
   })
   return omitUndefined({
@@ -58,9 +58,9 @@ function readPool(
     blocks: entries.flatMap(({ blocks }) => blocks),
     autoAssign: spec.autoAssign ?? true,
     avoidBuggyIPs: spec.avoidBuggyIPs ?? false,
-    excluded: readExcluded(annotations[excludeAnnotation] ?? "", complain),
-    probeBeforeAssign: readProbeSetting(annotations[probeAnnotation], complain),
-    allocation: readAllocation(name, spec.serviceAllocation, namespaces, complain),
+    excluded: readExcluded(annotations[excludeAnnotation] ?? "", addError),
+    probeBeforeAssign: readProbeSetting(annotations[probeAnnotation], addError),
+    allocation: readAllocation(name, spec.serviceAllocation, namespaces, addError),
   })
 }
 
@@ -68,11 +68,11 @@ const excludeAnnotation = `${apiGroup}/exclude`
 const probeAnnotation = `${apiGroup}/probe-before-assign`
 const maxExcludedBlocks = 1_000
 
-function readExcluded(list: string, addError: Complain): readonly Prefix[] | undefined {
+function readExcluded(list: string, addError: AddError): readonly Prefix[] | undefined {
   const excluded = list.split(/[,\n]/).flatMap((entry) => {
     const text = entry.trim()
     if (text === "") return []
-    const blocks = blocksOf(parseIp(text) === undefined ? text : `${text}-${text}`)
+    const blocks = parseAddressRange(parseIp(text) === undefined ? text : `${text}-${text}`)
     if (blocks.ok) return blocks.value
     addError(
       "metadata.annotations",
@@ -89,55 +89,55 @@ function readExcluded(list: string, addError: Complain): readonly Prefix[] | und
 export const hasProbeAnnotation = ({ annotations }: PoolFacts): boolean =>
   readProbeSetting(annotations?.[probeAnnotation], () => undefined) ?? false
 
-function readProbeSetting(text: string | undefined, addError: Complain): true | undefined {
+function readProbeSetting(text: string | undefined, addError: AddError): true | undefined {
   if (text === "true" || text === "") return true
   if (text !== undefined && text !== "false")
     addError("metadata.annotations", `invalid ${probeAnnotation} ${quote(text)}: must be true or false`)
   return undefined
 }
 
-/** One line of `addresses`: a CIDR (strict), or `start-end` with blanks around the two ends allowed. */
-export function blocksOf(text: string): Result<readonly Prefix[], string> {
+/** Parses an entry of `addresses` into CIDR blocks. It is a CIDR, or `start-end` with optional spaces. */
+export function parseAddressRange(text: string): Result<readonly Prefix[], string> {
   const dash = text.indexOf("-")
   if (dash < 0) {
     const prefix = parsePrefix(text)
     return prefix ? ok([prefix]) : err(`invalid CIDR ${quote(text)}`)
   }
-  const fault = (what: string) => err(`invalid IP range ${quote(text)}: ${what}`)
+  const error = (what: string) => err(`invalid IP range ${quote(text)}: ${what}`)
   const [from, to] = [text.slice(0, dash), text.slice(dash + 1)]
   const start = parseIp(from.trim())
-  if (start === undefined) return fault(`invalid start IP ${quote(from)}`)
+  if (start === undefined) return error(`invalid start IP ${quote(from)}`)
   const end = parseIp(to.trim())
-  if (end === undefined) return fault(`invalid end IP ${quote(to)}`)
+  if (end === undefined) return error(`invalid end IP ${quote(to)}`)
   if (start.includes(":") !== end.includes(":"))
-    return fault(`start IP ${quote(start)} and end IP ${quote(end)} are of different families`)
+    return error(`start IP ${quote(start)} and end IP ${quote(end)} are of different families`)
   const blocks = prefixesOfRange(start, end)
-  return blocks ? ok(blocks) : fault(`start IP ${quote(start)} is after the end IP ${quote(end)}`)
+  return blocks ? ok(blocks) : error(`start IP ${quote(start)} is after the end IP ${quote(end)}`)
 }
 
 function readAllocation(
   pool: string,
   spec: IPAddressPoolSpec["serviceAllocation"],
   namespaces: readonly NamespaceFacts[],
-  complain: Complain,
+  addError: AddError,
 ): PoolAllocation | undefined {
   if (spec === undefined) return undefined
   const { namespaces: named = [], namespaceSelectors = [], serviceSelectors = [] } = spec
   const field = (name: string) => `serviceAllocation.${name}`
-  if (firstRepeat(named) !== undefined) complain(field("namespaces"), "duplicate definition in namespaces field")
+  if (findDuplicate(named) !== undefined) addError(field("namespaces"), "duplicate definition in namespaces field")
   const check = (name: string, what: string, selectors: readonly LabelSelector[]) => {
-    const repeat = repeatedSelector(selectors, name)
-    if (repeat !== undefined) complain(field(name), repeat)
+    const repeat = findDuplicateSelector(selectors, name)
+    if (repeat !== undefined) addError(field(name), repeat)
     for (const selector of selectors) {
-      const fault = selectorFault(selector)
-      if (fault === undefined) continue
-      complain(field(name), `${fault}\ninvalid ${what} label selector ${selectorText(selector)} in ip pool ${pool}`)
+      const error = validateSelector(selector)
+      if (error === undefined) continue
+      addError(field(name), `${error}\ninvalid ${what} label selector ${selectorText(selector)} in ip pool ${pool}`)
     }
   }
   check("namespaceSelectors", "namespace", namespaceSelectors)
   check("serviceSelectors", "service", serviceSelectors)
   const selected = namespaces.filter(({ labels }) => matchesAny(namespaceSelectors, labels)).map(({ name }) => name)
-  // With all three lists empty the pool is for every Service, but goes before the pools that say nothing at all.
+  // An empty `serviceAllocation` matches every Service, and takes precedence over pools without one.
   const everything = named.length + namespaceSelectors.length + serviceSelectors.length === 0
   return {
     priority: spec.priority ?? 0,
@@ -146,7 +146,7 @@ function readAllocation(
   }
 }
 
-interface Taken {
+interface ClaimedBlock {
   readonly pool: string
   readonly block: Prefix
   readonly first: bigint
@@ -154,11 +154,11 @@ interface Taken {
 }
 
 /** No two blocks may overlap, neither across pools nor inside one. */
-function claim(block: Prefix, pool: string, taken: Taken[], complain: Complain): void {
+function claim(block: Prefix, pool: string, taken: ClaimedBlock[], addError: AddError): void {
   const { first, last } = boundsOf(block)
   const other = taken.find((t) => t.block.family === block.family && t.first <= last && first <= t.last)
   if (other !== undefined)
-    complain(
+    addError(
       "addresses",
       `CIDR ${quote(block.text)} in pool ${quote(pool)} overlaps with already defined CIDR ${quote(other.block.text)}`,
       other.pool === pool ? undefined : { other: other.pool },

@@ -1,9 +1,6 @@
 /**
- * A text that may reach no log, no error and no status page: whatever prints or serialises it gets `<redacted>`.
- *
- * Only `reveal` gives the text. Call it where a message to the thread that needs it is made: a structured clone of this
- * object carries no secret. Deep comparison cannot see the text either, so `revision` stands for it: another text, another
- * revision. Whoever reads the same text again keeps the object that it has.
+ * A secret string that prints and serializes as `<redacted>`. Only `reveal` returns it, and a structured clone omits
+ * it. Deep comparison sees only `revision`, so reuse the object while the text is unchanged.
  */
 export class SecretText {
   static #made = 0

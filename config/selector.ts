@@ -1,6 +1,6 @@
 import type { LabelSelector } from "./facts.ts"
 import { expressionQuoted, quote, selectorQuoted } from "./go-text.ts"
-import { keyFault, valueFault } from "./label-syntax.ts"
+import { validateLabelKey, validateLabelValue } from "./label-syntax.ts"
 
 /**
  * Kubernetes label selectors: terms inside one are ANDed, an empty one matches everything, `NotIn` and `DoesNotExist`
@@ -15,7 +15,7 @@ export function matchesSelector(selector: LabelSelector, labels: Labels): boolea
   return (selector.matchExpressions ?? []).every((expression) => matchesExpression(expression, labels))
 }
 
-/** Several selectors are ORed. An empty list matches nothing here: what it means is the caller's rule. */
+/** Returns true if any selector matches. An empty list matches nothing. */
 export const matchesAny = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
   selectors.some((selector) => matchesSelector(selector, labels))
 
@@ -31,11 +31,11 @@ function matchesExpression({ key, operator, values = [] }: Expression, labels: L
     case "DoesNotExist":
       return value === undefined
     default:
-      return false // not valid: `selectorFault` names it
+      return false // not valid: `validateSelector` names it
   }
 }
 
-/** As `kubectl get --selector` takes it: `app=web,tier in (a,b),!old`. */
+/** Formats a selector for `kubectl get --selector`: `app=web,tier in (a,b),!old`. */
 export function selectorForKubectl({ matchLabels = {}, matchExpressions = [] }: LabelSelector): string {
   const labels = Object.entries(matchLabels).map(([key, value]) => `${key}=${value}`)
   const others = matchExpressions.map(({ key, operator, values = [] }) => {
@@ -48,54 +48,54 @@ export function selectorForKubectl({ matchLabels = {}, matchExpressions = [] }: 
 
 const own = (labels: Labels, key: string): string | undefined => (Object.hasOwn(labels, key) ? labels[key] : undefined)
 
-/** What is wrong with a selector, in the words of Kubernetes' own validation. */
-export function selectorFault(selector: LabelSelector): string | undefined {
+/** Returns Kubernetes' error message for an invalid selector, or undefined if it is valid. */
+export function validateSelector(selector: LabelSelector): string | undefined {
   for (const [key, value] of Object.entries(selector.matchLabels ?? {}).sort(byKey)) {
-    const fault = requirementFault(key, "=", [value])
-    if (fault !== undefined) return fault
+    const error = validateRequirement(key, "=", [value])
+    if (error !== undefined) return error
   }
   for (const { key, operator, values } of selector.matchExpressions ?? []) {
     if (!["In", "NotIn", "Exists", "DoesNotExist"].includes(operator))
       return `${quote(operator)} is not a valid label selector operator`
-    const fault = requirementFault(key, operator, values ?? [])
-    if (fault !== undefined) return fault
+    const error = validateRequirement(key, operator, values ?? [])
+    if (error !== undefined) return error
   }
   return undefined
 }
 
-function requirementFault(key: string, operator: string, values: readonly string[]): string | undefined {
-  const faults: string[] = []
-  const inKey = keyFault(key)
-  if (inKey !== undefined) faults.push(`key: Invalid value: ${quote(key)}: ${inKey}`)
+function validateRequirement(key: string, operator: string, values: readonly string[]): string | undefined {
+  const errors: string[] = []
+  const inKey = validateLabelKey(key)
+  if (inKey !== undefined) errors.push(`key: Invalid value: ${quote(key)}: ${inKey}`)
   const list = JSON.stringify(values)
   if ((operator === "In" || operator === "NotIn") && values.length === 0)
-    faults.push(`values: Invalid value: ${list}: for 'in', 'notin' operators, values set can't be empty`)
+    errors.push(`values: Invalid value: ${list}: for 'in', 'notin' operators, values set can't be empty`)
   if ((operator === "Exists" || operator === "DoesNotExist") && values.length > 0)
-    faults.push(`values: Invalid value: ${list}: values set must be empty for exists and does not exist`)
+    errors.push(`values: Invalid value: ${list}: values set must be empty for exists and does not exist`)
   for (const [index, value] of values.entries()) {
-    const inValue = valueFault(value)
-    if (inValue !== undefined) faults.push(`values[${index}][${key}]: Invalid value: ${quote(value)}: ${inValue}`)
+    const inValue = validateLabelValue(value)
+    if (inValue !== undefined) errors.push(`values[${index}][${key}]: Invalid value: ${quote(value)}: ${inValue}`)
   }
-  return faults.length > 1 ? `[${faults.join(", ")}]` : faults[0]
+  return errors.length > 1 ? `[${errors.join(", ")}]` : errors[0]
 }
 
-/** Repeats in a list of selectors. `field` is the list's name in the resource. */
-export function repeatedSelector(selectors: readonly LabelSelector[], field: string): string | undefined {
+/** Returns MetalLB's error for the first duplicate value, expression or selector, if any. `field` names the list. */
+export function findDuplicateSelector(selectors: readonly LabelSelector[], field: string): string | undefined {
   const sorted = selectors.map(withSortedValues)
   for (const selector of sorted) {
     const expressions = selector.matchExpressions ?? []
     for (const { values = [] } of expressions) {
-      const value = firstRepeat(values)
+      const value = findDuplicate(values)
       if (value !== undefined) return `duplicate definition of match expression value in label selector ${quote(value)}`
     }
-    const expression = firstRepeat(expressions.map(expressionQuoted))
+    const expression = findDuplicate(expressions.map(expressionQuoted))
     if (expression !== undefined) return `duplicate definition of match expressions ${expression}`
   }
-  const selector = firstRepeat(sorted.map(selectorQuoted))
+  const selector = findDuplicate(sorted.map(selectorQuoted))
   return selector === undefined ? undefined : `duplicate definition of ${field} ${selector}`
 }
 
-export function firstRepeat(texts: readonly string[]): string | undefined {
+export function findDuplicate(texts: readonly string[]): string | undefined {
   const seen = new Set<string>()
   return texts.find((text) => seen.size === seen.add(text).size)
 }
@@ -108,7 +108,7 @@ const withSortedValues = (selector: LabelSelector): LabelSelector => ({
   })),
 })
 
-/** One text per meaning, as Kubernetes prints a parsed selector: `a=b,c in (d,e),!f`. Equal text, equal selector. */
+/** Formats a selector in Kubernetes' canonical form, for comparison: `a=b,c in (d,e),!f`. */
 export function canonicalSelector(selector: LabelSelector): string {
   const requirements: [string, string][] = Object.entries(selector.matchLabels ?? {}).map(([k, v]) => [k, `${k}=${v}`])
   for (const { key, operator, values = [] } of selector.matchExpressions ?? []) {
@@ -125,6 +125,6 @@ export function canonicalSelector(selector: LabelSelector): string {
 
 const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : a > b ? 1 : 0)
 
-/** `serviceSelectors` and a peer's `nodeSelectors`: one that matches is enough, and an empty list selects everything. */
+/** Returns true if any selector matches, or if the list is empty. */
 export const selectsAny = (selectors: readonly LabelSelector[], labels: Readonly<Record<string, string>>): boolean =>
   selectors.length === 0 || matchesAny(selectors, labels)

@@ -4,7 +4,7 @@ import type { ElectionPolicy } from "./election-policy.ts"
 import type { BFDProfileSpec, LabelSelector } from "./facts.ts"
 import type { SecretText } from "./secret-text.ts"
 
-/** One configuration that passed every check. Immutable; replaced as a whole. */
+/** A validated, immutable configuration. */
 export interface Snapshot {
   /** By name, in name order. */
   readonly pools: ReadonlyMap<string, Pool>
@@ -12,6 +12,7 @@ export interface Snapshot {
   readonly peers: readonly Peer[]
 }
 
+/** A validated IPAddressPool with the advertisements that select it. */
 export interface Pool {
   readonly name: string
   /** In declaration order; a range contributes its blocks in ascending order. */
@@ -29,6 +30,7 @@ export interface Pool {
   readonly bgpAdvertisements: readonly BGPAdvertisement[]
 }
 
+/** A pool's resolved `serviceAllocation`. */
 export interface PoolAllocation {
   readonly priority: number
   /** Resolved: `namespaces` and those that `namespaceSelectors` matched. */
@@ -36,6 +38,7 @@ export interface PoolAllocation {
   readonly serviceSelectors: readonly LabelSelector[]
 }
 
+/** A validated L2Advertisement with resolved node selectors. */
 export interface L2Advertisement {
   readonly name: string
   /** Names of the nodes that may announce. */
@@ -50,6 +53,7 @@ export interface L2Advertisement {
   readonly election?: readonly ElectionPolicy[]
 }
 
+/** A validated BGPAdvertisement with resolved node selectors and community aliases. */
 export interface BGPAdvertisement {
   readonly name: string
   readonly nodes: ReadonlySet<string>
@@ -60,39 +64,40 @@ export interface BGPAdvertisement {
   readonly localPref: number
   /** Sorted; classic communities as `65000:1`, large ones as `65000:1:2`. */
   readonly communities: readonly string[]
-  /** MULTI_EXIT_DISC. Absent: it has no opinion, another advertisement of the same prefix may have one. */
+  /** MULTI_EXIT_DISC. If absent, another advertisement for the same prefix may set it. */
   readonly med?: number
-  /** How often our AS number stands in the AS path beyond once. Absent as above. */
+  /** Number of times to prepend the local ASN. If absent, another advertisement for the same prefix may set it. */
   readonly prepend?: number
   /** BGPPeer names; empty means every peer. */
   readonly peers: readonly string[]
   readonly serviceSelectors: readonly LabelSelector[]
 }
 
+/** A validated BGPPeer. */
 export interface Peer {
   readonly name: string
   /** Empty: every node. */
   readonly nodeSelectors: readonly LabelSelector[]
   readonly session: PeerSession
-  /** Its password or key is in a Secret, and Secrets were not asked for: nobody may connect for it. */
+  /** The password or key is in a Secret that was not read, so the session must not start. */
   readonly passwordUnread?: true
-  /** May be several hops away. */
+  /** `ebgpMultiHop`. */
   readonly multihop?: true
-  /** What the peer's BFD profile says: its path is watched (RFC 5882). */
+  /** The peer's BFD profile, if it uses BFD (RFC 5882). */
   readonly bfd?: BFDProfileSpec
-  /** Only where FRR speaks BGP. */
+  /** Present in the FRR modes. */
   readonly frr?: PeerForFrr
 }
 
-/** What FRR is told of a BGPPeer as it is written there. */
+/** The BGPPeer settings that only the FRR backends need. */
 export interface PeerForFrr {
-  /** Of the node; `session.myASN` is what the peer is shown. */
+  /** The ASN of `router bgp`. The peer sees `session.myASN`. */
   readonly myASN: number
   readonly multihop?: true
-  /** In milliseconds. Absent: neither is written, and FRR has its own. */
+  /** If absent, FRR's defaults apply. */
   readonly timers?: { readonly holdMs: number; readonly keepaliveMs: number }
   readonly bfdProfile?: string
-  /** All of the cluster: FRR knows them by name, and is told each of them. */
+  /** All BFD profiles of the cluster, because FRR references them by name. */
   readonly bfdProfiles: readonly ({ readonly name: string } & BFDProfileSpec)[]
   readonly disableMP?: true
   readonly passwordSecret?: { readonly name: string; readonly namespace?: string }
@@ -100,40 +105,40 @@ export interface PeerForFrr {
 
 /** The settings of the BGP session. A change of any of these restarts it. */
 export interface PeerSession {
-  /** The AS number that this peer is shown. */
+  /** The local ASN as this peer sees it. */
   readonly myASN: number
-  /** `internal`: the same as ours. `external`: any other. */
+  /** `internal` accepts only the local ASN, and `external` any other. */
   readonly peerASN: number | "internal" | "external"
-  /** For an unnumbered peer the name of its `interface`: who is there, the network tells. */
+  /** The peer's IP address, or the interface name for an unnumbered peer. */
   readonly address: string
   readonly port: number
   readonly sourceAddress?: string
-  /** Of the host: an unnumbered peer is the router on its link. */
+  /** The node's interface to an unnumbered peer. */
   readonly interface?: string
   /** The VRF of the host in which the session runs: the name of its device. */
   readonly vrf?: string
   readonly holdSeconds: number
-  /** Whole seconds, at least 1. Absent, or more than a third of the hold time: a third of it. */
+  /** An integer of at least 1. The default and the maximum are a third of the hold time. */
   readonly keepaliveSeconds?: number
-  /** Between tries to connect. Absent: at once, then ever longer. */
+  /** Fixed delay between connection attempts. If absent, the delay grows exponentially. */
   readonly connectSeconds?: number
-  /** Dotted quad. Absent: the local address of the connection, or an IPv4 address beside it. */
+  /** BGP Identifier. Defaults to the connection's local address, or to an IPv4 address of that interface. */
   readonly routerId?: string
-  /** As written in the peer, or from its Secret. */
+  /** The TCP MD5 password, from the BGPPeer or its Secret. */
   readonly password?: string | SecretText
   /** TCP-AO (RFC 5925), in place of a password. */
   readonly authentication?: PeerAuthentication
   /** Address families to advertise. Absent: the family of the peer's address. */
   readonly families?: readonly Family[]
-  /** RFC 4724: the peer keeps our routes for so long while we restart, at most 4095 s. Absent: it does not. */
+  /** Enables graceful restart with this restart time, at most 4095 s (RFC 4724). */
   readonly gracefulRestart?: { readonly seconds: number }
-  /** How many hops away the peer may be at most: what comes from farther is not heard (GTSM, RFC 5082). */
+  /** Maximum distance of the peer in hops (GTSM, RFC 5082). */
   readonly ttlSecurityHops?: number
-  /** Never connects: waits for the peer to do so, on `listenPort`. */
+  /** Only accepts connections, on `listenPort`. */
   readonly passive?: true
-  /** The peer may connect to us on this port. Absent: nobody listens. */
+  /** The port on which the peer may connect. If absent, the speaker does not listen for it. */
   readonly listenPort?: number
-  /** Routes are taken from the peer into a table of the kernel. */
+  /** Imports the peer's routes into a kernel routing table. */
   readonly import?: PeerImport
 }
 
@@ -146,18 +151,16 @@ export interface PeerAuthentication {
   readonly receiveId: number
 }
 
+/** The route import settings of a peer. */
 export interface PeerImport {
-  /** Checked text of `parsePrefixRange`; what is in none of them is not taken. */
+  /** The import filter, as validated input for `parsePrefixRange`. */
   readonly prefixes: readonly string[]
-  /** Routes of all families together. */
+  /** Prefix limit across all families. */
   readonly maximum: number
-  /** What follows one too many: it is left out, or the session ends as well. */
+  /** `warn` drops routes beyond the limit. `shutdown` also closes the session. */
   readonly beyondMaximum: "warn" | "shutdown"
-  /** Of the kernel; peers with the same one share it. */
+  /** The kernel routing table. Peers may share one. */
   readonly table: number
-  /**
-   * Canonical prefixes beside those that the peer has from us: what comes from there looks into the table where the main
-   * one has only its default route.
-   */
+  /** Additional source prefixes whose traffic uses the table instead of the main table's default route. */
   readonly sources?: readonly string[]
 }

@@ -151,7 +151,7 @@ export function restrictToLeader(api: ClusterApi, leading: () => boolean): Clust
     },
     kubeletRenewed: (node) => api.kubeletRenewed(node),
     checkConnection: () => api.checkConnection(),
-    forgetWishes: () => api.forgetWishes(),
+    clearDesiredState: () => api.clearDesiredState(),
   }
 }
 

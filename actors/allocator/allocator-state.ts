@@ -1,5 +1,5 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
-import type { ConfigurationFault } from "../../config/fault.ts"
+import type { ValidationError } from "../../config/validation-error.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
@@ -77,7 +77,7 @@ export interface AllocatorState {
   /** The active pools. Undefined until a configuration is valid. */
   snapshot: ReadonlyMap<string, Pool> | undefined
   /** Errors in the latest configuration. If there are any, the last valid configuration stays active. */
-  errors: readonly ConfigurationFault[]
+  errors: readonly ValidationError[]
   reported: ConfigurationCondition | undefined
   /** `adopting`: existing assignments are registered with the pools. `serving`: new addresses can be assigned. */
   phase: "adopting" | "serving"

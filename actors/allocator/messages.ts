@@ -1,6 +1,6 @@
 import type { ConfigurationCondition, PoolStatus, ServiceEvent } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { ConfigurationFault } from "../../config/fault.ts"
+import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { WorkCounts } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -151,7 +151,7 @@ export interface AllocatorMetrics {
     readonly loaded: boolean
     /** The latest configuration is invalid. */
     readonly stale: boolean
-    readonly errors: readonly ConfigurationFault[]
+    readonly errors: readonly ValidationError[]
   }
   /** The initial sync is complete, or cannot start because the configuration is invalid. */
   readonly ready: boolean

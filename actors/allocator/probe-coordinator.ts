@@ -4,7 +4,7 @@ import {
   encodeProbeRequest,
   probeConfigMap,
 } from "../../config/address-probes.ts"
-import { compile, poolsAlone } from "../../config/compile.ts"
+import { compile, selectAllocationFacts } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
 import { findPool } from "../../decisions/allocation/pool-index.ts"
@@ -159,7 +159,7 @@ export class ProbeCoordinator {
   #selectNodes(address: Ip): readonly string[] {
     const facts = this.#configuration
     if (facts === undefined) return []
-    const compiled = compile({ ...poolsAlone(facts), l2Advertisements: facts.l2Advertisements })
+    const compiled = compile({ ...selectAllocationFacts(facts), l2Advertisements: facts.l2Advertisements })
     const pool = compiled.ok ? findPool(compiled.value.pools, [address]) : undefined
     const covered = facts.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
     const lastFailureMs = ({ name }: NodeFacts) => this.#inconclusiveAtMs.get(name) ?? -1

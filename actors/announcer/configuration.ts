@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compile } from "../../config/compile.ts"
-import { type Mode, modeNotes } from "../../config/modes.ts"
+import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import type { ConfigurationFacts, ServiceKey } from "../../config/facts.ts"
-import type { ConfigurationFault } from "../../config/fault.ts"
+import type { ValidationError } from "../../config/validation-error.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
@@ -47,21 +47,21 @@ export type ConfigurationVerdict =
   /** `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: Snapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
-  | { readonly kind: "invalid"; readonly faults: readonly ConfigurationFault[] }
+  | { readonly kind: "invalid"; readonly faults: readonly ValidationError[] }
   /** Valid, but an announced Service would be without a pool: to be tried again when the announcements change. */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
 /** Decides whether the resources become active on this node. Otherwise the previous configuration stays active. */
 export function decideConfiguration(
   facts: ConfigurationFacts,
-  { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: Mode },
+  { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
   active: Snapshot | undefined,
   announcements: Announcements,
 ): ConfigurationVerdict {
   const compiled = compile(facts, { nodeName, mode })
   if (!compiled.ok) return { kind: "invalid", faults: compiled.error }
   const snapshot = compiled.value
-  const notes = modeNotes(mode, facts).map(({ text }) => text)
+  const notes = findModeWarnings(mode, facts).map(({ text }) => text)
   if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
   for (const [service, { ips }] of announcements) {
     if (findServicePool(ips, snapshot, {}) === undefined) return { kind: "refused", service }
@@ -92,7 +92,7 @@ export const refusal = "service has no configuration under new config"
 export const describeRefusal = (service: ServiceKey): string => `${service}: ${refusal}`
 
 /** Formats a validation error with its object and field. */
-export const formatConfigurationError = ({ object, field, text }: ConfigurationFault): string =>
+export const formatConfigurationError = ({ object, field, text }: ValidationError): string =>
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
 
 /** Stores newer resources without activating them. */
@@ -106,7 +106,7 @@ export function withResources(configuration: SpeakerConfiguration, facts: Config
 export function applyResources(
   configuration: SpeakerConfiguration,
   facts: ConfigurationFacts,
-  at: { readonly nodeName: string; readonly mode?: Mode },
+  at: { readonly nodeName: string; readonly mode?: BgpMode },
   announcements: Announcements,
 ): { readonly next: SpeakerConfiguration; readonly verdict: ConfigurationVerdict } {
   const { snapshot, reported, refusedFor, meter } = configuration

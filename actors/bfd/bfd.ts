@@ -2,9 +2,9 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
-import { attend, listeningFor } from "./attend.ts"
-import { noCounters, sum } from "./counters.ts"
-import { withHops } from "./hops.ts"
+import { syncReceiver, controlSocketOf } from "./sync-receiver.ts"
+import { zeroBfdCounters, sumCounters } from "./counters.ts"
+import { selectHopMode } from "./hops.ts"
 import {
   bfdKey,
   type BfdCommand,
@@ -13,15 +13,15 @@ import {
   type BfdSessionReport,
   type DesiredBfdSession,
 } from "./messages.ts"
-import { Receiver } from "./receiver.ts"
-import { bfdSessionActor, type SessionMessage, type SessionNews } from "./session.ts"
-import { unstarted } from "./session-report.ts"
-import { mostSessions } from "./settings.ts"
+import { BfdReceiver } from "./receiver.ts"
+import { bfdSessionActor, type BfdSessionMessage, type BfdSessionNotice } from "./session.ts"
+import { buildUnstartedReport } from "./session-report.ts"
+import { maxBfdSessions } from "./settings.ts"
 
-/** The commands, and what its children, its timers and the kernel tell it. */
+/** Commands, plus the internal messages from session actors, timers and the kernel. */
 export type BfdMessage =
   | BfdCommand
-  | SessionNews
+  | BfdSessionNotice
   | { readonly kind: "session-started"; readonly key: string }
   | { readonly kind: "session-exited"; readonly key: string; readonly exit: Exit }
   | { readonly kind: "links-changed" }
@@ -30,45 +30,45 @@ export type BfdMessage =
   | { readonly kind: "subscriber-gone"; readonly subscriber: ActorRef<BfdReport> }
 
 interface Entry {
-  readonly ref: ActorRef<SessionMessage>
+  readonly ref: ActorRef<BfdSessionMessage>
   readonly desired: DesiredBfdSession
   readonly slot: number
   readonly discriminator: number
-  /** The actor was started and has not exited, as far as is known. */
+  /** The actor has started, and no exit has been reported. */
   readonly alive: boolean
-  /** The session's actor was told to end the session. It is stopped when it has. */
+  /** The session is closing. Its actor is stopped afterwards. */
   readonly closing: boolean
   readonly report: BfdSessionReport
-  /** The counts of actors of this session that have ended. */
+  /** Counters of this session's previous actors. */
   readonly carried: BfdCounters
 }
 
 export interface BfdState {
-  readonly receiver: Receiver
+  readonly receiver: BfdReceiver
   /** Undefined: the interfaces cannot be listed. */
   readonly links: readonly NetworkInterface[] | undefined
   readonly stopWatching: Cancel | undefined
   readonly sessions: ReadonlyMap<string, Entry>
   readonly refused: number
   readonly subscribers: readonly ActorRef<BfdReport>[]
-  /** There is something to report, but it can wait for the next second. */
+  /** Counters have changed, and are reported at the next tick. */
   readonly stale: boolean
-  /** There is something to report, as soon as the messages that already wait are handled. */
+  /** A `publish` message is already in the mailbox. */
   readonly publishing: boolean
-  readonly droppedTold: number
-  /** Set once, at shutdown. From then on no session is wanted. */
+  readonly droppedReported: number
+  /** Callers that wait for the shutdown. Once set, new sessions are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
 }
 type Self = Context<BfdMessage>
 
-/** Counters are told this often; a socket that could not be opened is tried again. */
+/** Interval for reporting counters and for retrying sockets that failed to open. */
 const tickMs = 1000
-/** A subscriber more than this replaces the oldest one. */
-const mostSubscribers = 8
+/** Beyond this limit, a new subscriber replaces the oldest one. */
+const maxSubscribers = 8
 
 /**
- * Root of the BFD thread, with one child for each session. It owns the sockets that all sessions share. It knows which
- * sessions are wanted, and tells a child that was restarted.
+ * Root actor of the BFD thread, with one child per session. It owns the shared receive sockets, and resends the desired
+ * state to a restarted child.
  */
 export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
   kind: "bfd",
@@ -83,37 +83,37 @@ export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
     context.timers.every("tick", tickMs, { kind: "tick" })
     const watch = environment.packets.watchInterfaces(() => context.send(context.self, { kind: "links-changed" }))
     if (!watch.ok) log.error("couldn't watch interfaces", { op: "watchInterfaces", error: watch.error.message })
-    const receiver = new Receiver(environment, log, (to, heard) => context.send(to, heard))
+    const receiver = new BfdReceiver(environment, log, (to, packet) => context.send(to, packet))
     return {
       receiver,
-      links: linksNow(receiver, context),
+      links: readLinks(receiver, context),
       stopWatching: watch.ok ? watch.value : undefined,
       sessions: new Map(),
       refused: 0,
       subscribers: [],
       stale: false,
       publishing: false,
-      droppedTold: 0,
+      droppedReported: 0,
     }
   },
   receive(state, message, context) {
     switch (message.kind) {
       case "sessions":
-        return state.shutdown === undefined ? want(state, message.sessions, context) : state
+        return state.shutdown === undefined ? setSessions(state, message.sessions, context) : state
       case "subscribe":
         return subscribe(state, message.subscriber, context)
       case "shutdown":
         return shutDown(state, message.replyTo, context)
       case "session":
-        return told(state, message, context)
+        return onSessionReport(state, message, context)
       case "closed":
-        return closed(state, message.key, context)
+        return onClosed(state, message.key, context)
       case "session-started":
-        return started(state, message.key, context)
+        return onStarted(state, message.key, context)
       case "session-exited":
-        return exited(state, message.key, message.exit, context)
+        return onExited(state, message.key, message.exit, context)
       case "links-changed":
-        return { ...state, links: linksNow(state.receiver, context) }
+        return { ...state, links: readLinks(state.receiver, context) }
       case "tick":
         return tick(state, context)
       case "publish":
@@ -131,7 +131,7 @@ export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
 }
 
 /** Sessions are bound to interfaces by name, but packets carry the index. */
-function linksNow(receiver: Receiver, { environment, log }: Self): readonly NetworkInterface[] | undefined {
+function readLinks(receiver: BfdReceiver, { environment, log }: Self): readonly NetworkInterface[] | undefined {
   const links = environment.packets.interfaces()
   if (links.ok) {
     receiver.interfaces = new Map(links.value.map(({ index, name }) => [index, name]))
@@ -141,32 +141,32 @@ function linksNow(receiver: Receiver, { environment, log }: Self): readonly Netw
   return undefined
 }
 
-function want(state: BfdState, desired: readonly DesiredBfdSession[], context: Self): BfdState {
+function setSessions(state: BfdState, desired: readonly DesiredBfdSession[], context: Self): BfdState {
   const byKey = new Map(desired.map((session) => [bfdKey(session), session]))
   context.environment.realTime?.(byKey.size > 0)
   let next: BfdState = { ...state, refused: 0 }
   for (const key of state.sessions.keys()) if (!byKey.has(key)) next = close(next, key, context)
   const sessions = new Map(next.sessions)
   let refused = 0
-  for (const [key, asked] of byKey) {
+  for (const [key, requested] of byKey) {
     const known = sessions.get(key)
-    const session = hopsFor(known, asked, state)
+    const session = hopsFor(known, requested, state)
     if (known?.alive === true) context.send(known.ref, { kind: "desired", desired: session })
     const entry = known ?? spawn(sessions, key, session, context)
     if (entry === undefined) refused++
     else sessions.set(key, { ...entry, desired: session, closing: false })
   }
   if (refused > 0 && refused !== state.refused) {
-    context.log.error("too many BFD sessions", { op: "setSessions", limit: mostSessions, refused })
+    context.log.error("too many BFD sessions", { op: "setSessions", limit: maxBfdSessions, refused })
   }
-  return publishSoon(attended({ ...next, sessions, refused }), context)
+  return publishSoon(withSyncedReceiver({ ...next, sessions, refused }), context)
 }
 
-/** A session that is Up stays a one-hop or a multihop session. Only silence ends it, not a change of addresses. */
-const hopsFor = (known: Entry | undefined, asked: DesiredBfdSession, { links }: BfdState): DesiredBfdSession =>
-  known?.report.state === "up" ? { ...asked, multihop: known.desired.multihop } : withHops(asked, links)
+/** Keeps the hop mode of a session that is Up, so that an address change does not restart it. */
+const hopsFor = (known: Entry | undefined, requested: DesiredBfdSession, { links }: BfdState): DesiredBfdSession =>
+  known?.report.state === "up" ? { ...requested, multihop: known.desired.multihop } : selectHopMode(requested, links)
 
-/** Sessions that are not Up follow the interfaces: a peer may now be on one of their links, or no longer. */
+/** Reselects single-hop or multihop for sessions that are not Up, based on the current interface addresses. */
 function followLinks(state: BfdState, context: Self): BfdState {
   const sessions = new Map(state.sessions)
   for (const [key, entry] of state.sessions) {
@@ -191,22 +191,22 @@ function spawn(
     id: key.replaceAll("/", "_"),
     actor: bfdSessionActor,
     config: { key, parent: context.self, slot, discriminator },
-    // More packets would be too old to mean anything when they are read.
+    // Drop old packets, because they would be stale by the time they are handled.
     mailbox: { capacity: 256, overflow: "drop-oldest" },
     started: () => ({ kind: "session-started", key }),
   })
-  const report = unstarted(desired, context.environment.clock.wallMs(), "starting")
-  return { ref, desired, slot, discriminator, alive: false, closing: false, report, carried: noCounters }
+  const report = buildUnstartedReport(desired, context.environment.clock.wallMs(), "starting")
+  return { ref, desired, slot, discriminator, alive: false, closing: false, report, carried: zeroBfdCounters }
 }
 
 function freeSlot(sessions: ReadonlyMap<string, Entry>): number | undefined {
-  if (sessions.size >= mostSessions) return undefined
+  if (sessions.size >= maxBfdSessions) return undefined
   const taken = new Set(Array.from(sessions.values(), ({ slot }) => slot))
-  for (let slot = 0; slot < mostSessions; slot++) if (!taken.has(slot)) return slot
+  for (let slot = 0; slot < maxBfdSessions; slot++) if (!taken.has(slot)) return slot
   return undefined
 }
 
-/** RFC 5880 §6.8.1: unique among ours, not 0, and better by chance. */
+/** Returns a random, nonzero, unused discriminator (RFC 5880 §6.8.1). */
 function freeDiscriminator(sessions: ReadonlyMap<string, Entry>, { environment }: Self): number {
   const taken = new Set(Array.from(sessions.values(), ({ discriminator }) => discriminator))
   for (;;) {
@@ -215,8 +215,8 @@ function freeDiscriminator(sessions: ReadonlyMap<string, Entry>, { environment }
   }
 }
 
-function attended(state: BfdState): BfdState {
-  attend(state.receiver, state.sessions.values())
+function withSyncedReceiver(state: BfdState): BfdState {
+  syncReceiver(state.receiver, state.sessions.values())
   return state
 }
 
@@ -224,25 +224,25 @@ function close(state: BfdState, key: string, context: Self): BfdState {
   const entry = state.sessions.get(key)
   if (entry === undefined || entry.closing) return state
   const next: BfdState = { ...state, sessions: new Map(state.sessions).set(key, { ...entry, closing: true }) }
-  // The session's actor is being restarted and has no socket, so it cannot tell the peer.
-  if (!entry.alive) return closed(next, key, context)
+  // A restarting actor has no socket, so it cannot send AdminDown.
+  if (!entry.alive) return onClosed(next, key, context)
   context.send(entry.ref, { kind: "close" })
   return next
 }
 
-/** The session has ended. Its actor is stopped, unless the session is wanted again. */
-function closed(state: BfdState, key: string, context: Self): BfdState {
+/** Stops the actor of a closed session, unless the session is desired again. */
+function onClosed(state: BfdState, key: string, context: Self): BfdState {
   const entry = state.sessions.get(key)
   if (entry === undefined || !entry.closing) return state
   context.unwatch(entry.ref)
   context.stop(entry.ref)
   const sessions = new Map(state.sessions)
   sessions.delete(key)
-  return answerIfDone(attended({ ...state, sessions, stale: true }), context)
+  return replyIfShutDown(withSyncedReceiver({ ...state, sessions, stale: true }), context)
 }
 
-/** Each new actor of a session is told what it should do, the first one too. */
-function started(state: BfdState, key: string, context: Self): BfdState {
+/** Sends the desired state to a started or restarted session actor. */
+function onStarted(state: BfdState, key: string, context: Self): BfdState {
   const entry = state.sessions.get(key)
   if (entry === undefined) return state
   context.watch(entry.ref, (exit) => ({ kind: "session-exited", key, exit }))
@@ -251,38 +251,42 @@ function started(state: BfdState, key: string, context: Self): BfdState {
   return { ...state, sessions: new Map(state.sessions).set(key, { ...entry, alive: true }) }
 }
 
-/** The peer will notice that the session is gone, so the subscribers have to know now. */
-function exited(state: BfdState, key: string, exit: Exit, context: Self): BfdState {
+/** Reports the session of a crashed actor as Down immediately. */
+function onExited(state: BfdState, key: string, exit: Exit, context: Self): BfdState {
   const entry = state.sessions.get(key)
   if (entry === undefined) return state
-  if (entry.closing) return closed(state, key, context)
+  if (entry.closing) return onClosed(state, key, context)
   const { counters, state: was, lastDown } = entry.report
   const nowMs = context.environment.clock.wallMs()
-  const fault = `session was restarted after a fault: ${exit.error ?? exit.reason}`
-  const carried = was === "up" ? sum(counters, { ...noCounters, sessionDownEvents: 1 }) : counters
-  const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: fault } } : omitUndefined({ lastDown })
-  const report = { ...unstarted(entry.desired, nowMs, fault), ...down, counters: carried }
+  const error = `session was restarted after a crash: ${exit.error ?? exit.reason}`
+  const carried = was === "up" ? sumCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
+  const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: error } } : omitUndefined({ lastDown })
+  const report = { ...buildUnstartedReport(entry.desired, nowMs, error), ...down, counters: carried }
   const sessions = new Map(state.sessions).set(key, { ...entry, alive: false, report, carried })
   return publishSoon({ ...state, sessions }, context)
 }
 
-function told(state: BfdState, news: Extract<SessionNews, { kind: "session" }>, context: Self): BfdState {
-  const entry = state.sessions.get(news.key)
+function onSessionReport(
+  state: BfdState,
+  notice: Extract<BfdSessionNotice, { kind: "session" }>,
+  context: Self,
+): BfdState {
+  const entry = state.sessions.get(notice.key)
   if (entry === undefined) return state
   const { report, carried } = entry
-  const { lastDown = report.lastDown, ...rest } = news.report
-  const whole: BfdSessionReport = omitUndefined({ ...rest, lastDown, counters: sum(carried, rest.counters) })
-  const sessions = new Map(state.sessions).set(news.key, { ...entry, report: whole })
-  return news.urgent ? publishSoon({ ...state, sessions }, context) : { ...state, sessions, stale: true }
+  const { lastDown = report.lastDown, ...rest } = notice.report
+  const whole: BfdSessionReport = omitUndefined({ ...rest, lastDown, counters: sumCounters(carried, rest.counters) })
+  const sessions = new Map(state.sessions).set(notice.key, { ...entry, report: whole })
+  return notice.urgent ? publishSoon({ ...state, sessions }, context) : { ...state, sessions, stale: true }
 }
 
 function shutDown(state: BfdState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: Self): BfdState {
   let next: BfdState = { ...state, shutdown: [...(state.shutdown ?? []), replyTo] }
   for (const key of state.sessions.keys()) next = close(next, key, context)
-  return answerIfDone(next, context)
+  return replyIfShutDown(next, context)
 }
 
-function answerIfDone(state: BfdState, context: Self): BfdState {
+function replyIfShutDown(state: BfdState, context: Self): BfdState {
   if (state.shutdown === undefined || state.sessions.size > 0) return state
   for (const replyTo of state.shutdown) context.send(replyTo, { kind: "shut-down" })
   return { ...state, shutdown: [] }
@@ -292,34 +296,34 @@ function subscribe(state: BfdState, subscriber: ActorRef<BfdReport>, context: Se
   const others = state.subscribers.filter((one) => !sameRef(one, subscriber))
   context.watch(subscriber, () => ({ kind: "subscriber-gone", subscriber }))
   context.sendUrgent(subscriber, reportOf(state))
-  return { ...state, subscribers: [...others, subscriber].slice(-mostSubscribers) }
+  return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
 }
 
 const sameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === b.path && a.uid === b.uid
 
 function tick(state: BfdState, context: Self): BfdState {
-  const next = attended(followLinks(state, context))
-  return state.stale || state.receiver.droppedTotal !== state.droppedTold ? publish(next, context) : next
+  const next = withSyncedReceiver(followLinks(state, context))
+  return state.stale || state.receiver.droppedTotal !== state.droppedReported ? publish(next, context) : next
 }
 
-/** If many sessions change at the same time, there is one report for all. */
+/** Schedules one report for all changes that are already in the mailbox. */
 function publishSoon(state: BfdState, context: Self): BfdState {
   if (!state.publishing) context.send(context.self, { kind: "publish" })
   return { ...state, publishing: true }
 }
 
-/** Always urgent, so that reports arrive in their order. */
+/** Sends a report. All reports use the urgent lane, which keeps them in order. */
 function publish(state: BfdState, context: Self): BfdState {
   const report = reportOf(state)
   for (const subscriber of state.subscribers) context.sendUrgent(subscriber, report)
-  return { ...state, stale: false, publishing: false, droppedTold: state.receiver.droppedTotal }
+  return { ...state, stale: false, publishing: false, droppedReported: state.receiver.droppedTotal }
 }
 
 function reportOf({ sessions, receiver, refused }: BfdState): BfdReport {
   const reports: BfdSessionReport[] = []
   for (const { report, closing, desired } of sessions.values()) {
-    const deaf = report.state === "down" ? receiver.fault(listeningFor(desired)) : undefined
-    if (!closing) reports.push(deaf === undefined ? report : { ...report, diagnostic: deaf })
+    const socketError = report.state === "down" ? receiver.error(controlSocketOf(desired)) : undefined
+    if (!closing) reports.push(socketError === undefined ? report : { ...report, diagnostic: socketError })
   }
   return { kind: "bfd-report", sessions: reports, dropped: { ...receiver.dropped }, refused }
 }

@@ -1,6 +1,6 @@
 import type { BfdCounters } from "./messages.ts"
 
-export const noCounters: BfdCounters = {
+export const zeroBfdCounters: BfdCounters = {
   controlPacketInput: 0,
   controlPacketOutput: 0,
   echoPacketInput: 0,
@@ -12,13 +12,13 @@ export const noCounters: BfdCounters = {
   sendErrors: 0,
 }
 
-export const counted = (counters: BfdCounters, ...names: readonly (keyof BfdCounters)[]): BfdCounters => {
+export const incrementCounters = (counters: BfdCounters, ...names: readonly (keyof BfdCounters)[]): BfdCounters => {
   const next = { ...counters }
   for (const name of names) next[name]++
   return next
 }
 
-export const sum = (a: BfdCounters, b: BfdCounters): BfdCounters => ({
+export const sumCounters = (a: BfdCounters, b: BfdCounters): BfdCounters => ({
   controlPacketInput: a.controlPacketInput + b.controlPacketInput,
   controlPacketOutput: a.controlPacketOutput + b.controlPacketOutput,
   echoPacketInput: a.echoPacketInput + b.echoPacketInput,

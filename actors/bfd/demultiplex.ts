@@ -1,8 +1,8 @@
 import type { DecodeError, Packet } from "../../protocols/bfd/packet.ts"
 import type { DatagramMetadata } from "../../supervision/environment.ts"
 
-/** What is needed to find the session that a packet belongs to. */
-export interface Target<Owner> {
+/** The fields by which a packet is matched to a session. */
+export interface DemuxEntry<Owner> {
   readonly owner: Owner
   readonly discriminator: number
   readonly peer: string
@@ -13,19 +13,19 @@ export interface Target<Owner> {
   readonly minimumTtl: number
 }
 
-export interface Directory<Owner> {
-  readonly byDiscriminator: ReadonlyMap<number, Target<Owner>>
-  readonly byPeer: ReadonlyMap<string, readonly Target<Owner>[]>
+export interface DemuxTable<Owner> {
+  readonly byDiscriminator: ReadonlyMap<number, DemuxEntry<Owner>>
+  readonly byPeer: ReadonlyMap<string, readonly DemuxEntry<Owner>[]>
 }
 
-export type DropReason = DecodeError["kind"] | "ttl" | "no-session"
+export type BfdDropReason = DecodeError["kind"] | "ttl" | "no-session"
 
-export const directoryOf = <Owner>(targets: readonly Target<Owner>[]): Directory<Owner> => ({
+export const buildDemuxTable = <Owner>(targets: readonly DemuxEntry<Owner>[]): DemuxTable<Owner> => ({
   byDiscriminator: new Map(targets.map((target) => [target.discriminator, target])),
   byPeer: Map.groupBy(targets, ({ peer }) => peer),
 })
 
-export interface Envelope extends Omit<DatagramMetadata, "interfaceIndex"> {
+export interface PacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> {
   readonly from: string
   /** Name of the interface. Undefined: it is not known. */
   readonly interface: string | undefined
@@ -35,43 +35,43 @@ export interface Envelope extends Omit<DatagramMetadata, "interfaceIndex"> {
 }
 
 /**
- * RFC 5880 §6.3: by our discriminator once the peer knows it; its first packet by where it comes from, for one hop with
- * the interface (RFC 5881 §3), for several with both addresses (RFC 5883 §4). Then the TTL: 255 means that no router
- * has forwarded it (RFC 5881 §5); over several hops as much as the profile wants (RFC 5883 §5).
+ * Finds the session of a Control packet, or the reason to drop it. Matches by Your Discriminator, or by addresses and
+ * interface if that is 0 (RFC 5880 §6.3, RFC 5881 §3, RFC 5883 §4). Requires TTL 255 for single-hop (RFC 5881 §5), and
+ * the profile's minimum for multihop (RFC 5883 §5).
  */
-export function findOwner<Owner>(
-  directory: Directory<Owner>,
+export function demultiplex<Owner>(
+  directory: DemuxTable<Owner>,
   packet: Packet,
-  envelope: Envelope,
-): Target<Owner> | DropReason {
+  envelope: PacketInfo,
+): DemuxEntry<Owner> | BfdDropReason {
   if (!envelope.multihop && envelope.ttl !== 255) return "ttl"
   const target =
     packet.yourDiscriminator === 0
-      ? byPlace(directory, envelope)
+      ? findByAddress(directory, envelope)
       : directory.byDiscriminator.get(packet.yourDiscriminator)
-  if (target === undefined || target.multihop !== envelope.multihop || !throughIts(target, envelope))
+  if (target === undefined || target.multihop !== envelope.multihop || !matchesInterface(target, envelope))
     return "no-session"
   return envelope.multihop && envelope.ttl < target.minimumTtl ? "ttl" : target
 }
 
 /** Returns why an Echo packet addressed to this node is dropped, or undefined if it comes from a single-hop peer. */
-export function checkEcho(directory: Directory<unknown>, envelope: Envelope): DropReason | undefined {
+export function checkEcho(directory: DemuxTable<unknown>, envelope: PacketInfo): BfdDropReason | undefined {
   if (envelope.ttl !== 255) return "ttl"
-  return byPlace(directory, envelope) === undefined ? "no-session" : undefined
+  return findByAddress(directory, envelope) === undefined ? "no-session" : undefined
 }
 
-function byPlace<Owner>({ byPeer }: Directory<Owner>, envelope: Envelope): Target<Owner> | undefined {
+function findByAddress<Owner>({ byPeer }: DemuxTable<Owner>, envelope: PacketInfo): DemuxEntry<Owner> | undefined {
   const fitting = (byPeer.get(envelope.from) ?? []).filter(
     (target) =>
       target.multihop === envelope.multihop &&
       (target.local === undefined || target.local === envelope.to) &&
-      throughIts(target, envelope),
+      matchesInterface(target, envelope),
   )
-  // If two sessions fit, the one with more details is meant.
-  const precision = ({ interface: device, local }: Target<Owner>) =>
+  // The most specific session wins.
+  const precision = ({ interface: device, local }: DemuxEntry<Owner>) =>
     Number(device !== undefined) + Number(local !== undefined)
   return fitting.toSorted((a, b) => precision(b) - precision(a))[0]
 }
 
-const throughIts = (target: Target<unknown>, envelope: Envelope): boolean =>
+const matchesInterface = (target: DemuxEntry<unknown>, envelope: PacketInfo): boolean =>
   target.vrf === envelope.vrf && (target.interface === undefined || target.interface === envelope.interface)

@@ -3,7 +3,7 @@ import { familyOf, type Ip } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { PacketSocket, Environment } from "../../supervision/environment.ts"
 
-export interface EchoPlace {
+export interface EchoBinding {
   readonly peer: Ip
   readonly own: Ip
   readonly interfaceIndex: number
@@ -11,19 +11,16 @@ export interface EchoPlace {
   readonly sourcePort: number
 }
 
-/**
- * Sends echoes to one neighbour. The neighbour's MAC is learned from its control packets. So it need not be asked for,
- * and a new MAC is known with the next packet.
- */
+/** Sends Echo packets to one neighbor. It learns the neighbor's MAC address from Control packets instead of ARP. */
 export class EchoLink {
-  readonly place: EchoPlace
+  readonly place: EchoBinding
   /** The interface is gone, so this link cannot be used any more. */
   lost = false
   readonly #ownMac: Uint8Array
   readonly #socket: PacketSocket
   #neighbourMac: Uint8Array | undefined
 
-  private constructor(place: EchoPlace, ownMac: Uint8Array, socket: PacketSocket) {
+  private constructor(place: EchoBinding, ownMac: Uint8Array, socket: PacketSocket) {
     this.place = place
     this.#ownMac = ownMac
     this.#socket = socket
@@ -31,19 +28,20 @@ export class EchoLink {
 
   static open(
     environment: Environment,
-    place: EchoPlace,
+    place: EchoBinding,
     returned: (sequence: number) => void,
   ): Result<EchoLink, string> {
     if (familyOf(place.own) !== "ipv4") return err("echo mode is for IPv4 only")
     const links = environment.packets.interfaces()
     if (!links.ok) return err(links.error.message)
     const link = links.value.find(({ index }) => index === place.interfaceIndex)
-    if (link?.mac.length !== 6) return err(`interface ${link?.name ?? place.interfaceIndex} is no Ethernet`)
+    if (link?.mac.length !== 6)
+      return err(`interface ${link?.name ?? place.interfaceIndex} is not an Ethernet interface`)
     let made: EchoLink | undefined
     const socket = environment.packets.open(
       { interfaceIndex: place.interfaceIndex, frames: "bfd" },
       {
-        frame: (bytes) => made?.hear(bytes, returned),
+        frame: (bytes) => made?.onFrame(bytes, returned),
         error: ({ code }) => {
           if (made !== undefined && code === "ENODEV") made.lost = true
         },
@@ -66,7 +64,7 @@ export class EchoLink {
     if (!this.lost) this.#socket.close()
   }
 
-  private hear(bytes: Uint8Array, returned: (sequence: number) => void): void {
+  private onFrame(bytes: Uint8Array, returned: (sequence: number) => void): void {
     const frame = readFrame(bytes)
     if (frame?.kind === "control" && frame.from === this.place.peer) this.#neighbourMac = frame.mac
     if (frame?.kind !== "echo" || frame.discriminator !== this.place.discriminator) return

@@ -2,54 +2,50 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { State } from "../../protocols/bfd/packet.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
-/** What the BFD thread hears. */
+/** Commands for the BFD thread. */
 export type BfdCommand =
-  /** All sessions, always the whole set. One that is not in it says AdminDown to its peer and ends. */
+  /** Sets all sessions. A session that is not listed sends AdminDown and ends. */
   | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BfdReport> }
-  /** Orderly end: AdminDown to each peer for as long as it may take to be heard, then the answer. */
+  /** Sends AdminDown to each peer for its detection time, then replies. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
-/** These fields tell one session from another. */
+/** The fields that identify a BFD session. */
 export interface BfdSessionId {
   readonly peer: string
-  /** Absent: the kernel's choice. */
+  /** Source address. If absent, the kernel selects it. */
   readonly local?: string
   /** Needed for link-local peers; not for multihop. */
   readonly interface?: string
   /** The name of the VRF's device, to which the session's sockets are bound. Absent: the default VRF. */
   readonly vrf?: string
   readonly multihop: boolean
-  /**
-   * Use several hops only if the peer is on none of this node's links. The thread finds that out, and `multihop` in its
-   * reports says the result.
-   */
+  /** Use multihop only if the peer is not in a connected subnet. Reports give the result in `multihop`. */
   readonly multihopOffLink?: true
 }
 
+/** A BFD session to run. */
 export interface DesiredBfdSession extends BfdSessionId {
   readonly profile: BfdProfile
 }
 
-/**
- * As the resource BFDProfile has it; absent means FRR's default. A change is agreed with the peer, nothing restarts.
- */
+/** The spec of a BFDProfile, with FRR's defaults. Changes are negotiated without restarting the session. */
 export interface BfdProfile {
-  /** Milliseconds, 10 … 60000; 300. */
+  /** Milliseconds, 10 to 60000. Default 300. */
   readonly receiveInterval?: number
-  /** Milliseconds, 10 … 60000; 300. */
+  /** Milliseconds, 10 to 60000. Default 300. */
   readonly transmitInterval?: number
-  /** 2 … 255; 3. */
+  /** 2 to 255. Default 3. */
   readonly detectMultiplier?: number
   readonly echoMode?: boolean
-  /** Milliseconds, 10 … 60000; 50. */
+  /** Milliseconds, 10 to 60000. Default 50. */
   readonly echoInterval?: number
   readonly passiveMode?: boolean
-  /** Multihop only, 1 … 254; 254. */
+  /** Multihop only, 1 to 254. Default 254. */
   readonly minimumTtl?: number
 }
 
-/** The same text for the same session, as report and subscriber both make it. */
+/** Returns the key that identifies a session in reports. */
 export function bfdKey({ peer, local, interface: device, vrf, multihop, multihopOffLink }: BfdSessionId): string {
   const zone = device === undefined ? "" : `%${device}`
   const from = local === undefined ? "" : ` from ${canonical(local)}`
@@ -59,39 +55,40 @@ export function bfdKey({ peer, local, interface: device, vrf, multihop, multihop
 
 const canonical = (text: string): Ip | string => parseIp(text) ?? text
 
-/** All sessions. At once after a change of state or of what the peer asks for; counters at most once a second. */
+/** The state of all BFD sessions. State and parameter changes are sent immediately, and counters at most once a second. */
 export interface BfdReport {
   readonly kind: "bfd-report"
   readonly sessions: readonly BfdSessionReport[]
-  /** Packets to BFD's ports that no session got, by reason. */
+  /** Dropped packets, by reason. */
   readonly dropped: Readonly<Partial<Record<string, number>>>
-  /** Sessions that are wanted beyond the limit of one thread. */
+  /** Number of desired sessions that exceed the thread's limit. */
   readonly refused: number
 }
 
+/** The state of one BFD session. */
 export interface BfdSessionReport extends BfdSessionId {
   readonly key: string
   readonly state: State
   /** Unix milliseconds of the last change of `state`. */
   readonly sinceMs: number
-  /** Why it is as it is, in words. */
+  /** Human-readable reason for the state. */
   readonly diagnostic: string
-  /** The last time it was Up and then was not. */
+  /** The last transition out of Up. */
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly localDiscriminator: number
-  /** As the peer's last packet says; absent: it has been silent for a detection time, or always. */
-  readonly remote?: RemoteReport
-  /** In use, before the jitter. */
+  /** Values from the peer's last packet. Absent if none arrived within the detection time. */
+  readonly remote?: BfdRemoteReport
+  /** Negotiated transmit interval, without jitter. */
   readonly transmitIntervalMs: number
-  /** How long the peer may be silent; absent without `remote`. */
+  /** Negotiated detection time. Absent without `remote`. */
   readonly detectionTimeMs?: number
   readonly echo: "off" | "waiting" | "active"
   readonly counters: BfdCounters
 }
 
-export interface RemoteReport {
+export interface BfdRemoteReport {
   readonly discriminator: number
-  /** `admin-down`: ended on purpose, which says nothing about the path (RFC 5882 §4.2). */
+  /** `admin-down` does not indicate a path failure (RFC 5882 §4.2). */
   readonly state: State
   readonly diagnostic: string
   readonly detectMultiplier: number
@@ -101,19 +98,19 @@ export interface RemoteReport {
   readonly echoInterval: number
 }
 
-/** Since the session was first wanted; they outlive a restart of its actor. */
+/** Counters since the session was configured. They survive a restart of its actor. */
 export interface BfdCounters {
   readonly controlPacketInput: number
   readonly controlPacketOutput: number
   readonly echoPacketInput: number
   readonly echoPacketOutput: number
   readonly sessionUpEvents: number
-  /** From Up, for whatever reason. */
+  /** Transitions out of Up, for any reason. */
   readonly sessionDownEvents: number
   /**
-   * How often a session left Up because the path is in doubt: silence, lost echoes, or the peer said Down. AdminDown of
-   * either side and a restart of this actor do not count. Whoever reacts to losses compares this number, so no loss can
-   * hide between two reports.
+   * Transitions out of Up that indicate a path failure: detection timeout, Echo failure, or Down from the peer.
+   * AdminDown and actor restarts do not count. Subscribers compare this counter, so they cannot miss a failure between
+   * two reports.
    */
   readonly pathLosses: number
   /** Reports that changes of this session caused. */

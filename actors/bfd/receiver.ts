@@ -11,11 +11,18 @@ import type {
   Endpoint,
   Environment,
 } from "../../supervision/environment.ts"
-import { checkEcho, type Directory, directoryOf, type DropReason, findOwner, type Target } from "./demultiplex.ts"
+import {
+  checkEcho,
+  type DemuxTable,
+  buildDemuxTable,
+  type BfdDropReason,
+  demultiplex,
+  type DemuxEntry,
+} from "./demultiplex.ts"
 
-/** What a session's actor hears of the wire. */
-export interface Heard {
-  readonly kind: "heard"
+/** A received Control packet, as delivered to its session actor. */
+export interface ReceivedControlPacket {
+  readonly kind: "packet"
   readonly packet: Packet
   /** The address of this node that the packet was sent to, and the interface through which it came. */
   readonly to: string
@@ -23,74 +30,74 @@ export interface Heard {
 }
 
 /** A socket that all sessions of one kind share. */
-export interface Listening {
+export interface ReceiveSocketSpec {
   readonly family: Family
   readonly multihop: boolean
   readonly vrf?: string
   /** The socket receives Echo packets instead of Control packets. */
   readonly isEcho?: true
 }
-type Owner = ActorRef<Heard>
+type Owner = ActorRef<ReceivedControlPacket>
 
 /**
  * The sockets on BFD's ports. A packet is decoded, and its session found, as soon as it is read. So it only waits in
  * the mailbox of that session.
  */
-export class Receiver {
-  readonly dropped: Partial<Record<DropReason, number>> = {}
+export class BfdReceiver {
+  readonly dropped: Partial<Record<BfdDropReason, number>> = {}
   droppedTotal = 0
-  /** Names by index. */
+  /** Interface names by index. */
   interfaces: ReadonlyMap<number, string> = new Map()
   readonly #environment: Environment
   readonly #log: Log
-  readonly #deliver: (to: Owner, heard: Heard) => void
-  #directory: Directory<Owner> = directoryOf<Owner>([])
+  readonly #deliver: (to: Owner, received: ReceivedControlPacket) => void
+  #directory: DemuxTable<Owner> = buildDemuxTable<Owner>([])
   /** `device`: the index of the VRF's device when the socket was bound to it. */
   readonly #sockets = new Map<string, { readonly socket: DatagramSocket; readonly device: number | undefined }>()
-  readonly #faults = new Map<string, string>()
+  readonly #openErrors = new Map<string, string>()
   #shared = false
 
-  constructor(environment: Environment, log: Log, deliver: (to: Owner, heard: Heard) => void) {
+  constructor(environment: Environment, log: Log, deliver: (to: Owner, received: ReceivedControlPacket) => void) {
     this.#environment = environment
     this.#log = log
     this.#deliver = deliver
   }
 
-  set targets(targets: readonly Target<Owner>[]) {
-    this.#directory = directoryOf(targets)
+  set targets(targets: readonly DemuxEntry<Owner>[]) {
+    this.#directory = buildDemuxTable(targets)
   }
 
   /** Opens missing sockets and closes those that are no longer needed. Called again, it tries again what has failed. */
-  listen(needed: readonly Listening[]): void {
+  listen(needed: readonly ReceiveSocketSpec[]): void {
     const byKey = new Map(needed.map((which) => [keyOf(which), which]))
     // The socket of the default VRF has to share its port if there are sockets for other VRFs.
     const shared = needed.some(({ vrf }) => vrf !== undefined)
     for (const [key, { socket, device }] of this.#sockets) {
-      // A socket hears nothing from a VRF that was deleted and made anew.
+      // A recreated VRF has a new index, and needs a new socket.
       const which = byKey.get(key)
       if (which !== undefined && shared === this.#shared && device === this.#deviceOf(which)) continue
       socket.close()
       this.#sockets.delete(key)
     }
     this.#shared = shared
-    for (const key of this.#faults.keys()) if (!byKey.has(key)) this.#faults.delete(key)
+    for (const key of this.#openErrors.keys()) if (!byKey.has(key)) this.#openErrors.delete(key)
     for (const [key, which] of byKey) if (!this.#sockets.has(key)) this.#open(key, which)
   }
 
-  /** Why this socket could not be opened. Undefined: it is open. */
-  fault(which: Listening): string | undefined {
-    return this.#faults.get(keyOf(which))
+  /** Returns the error from opening this socket, or undefined if it is open. */
+  error(which: ReceiveSocketSpec): string | undefined {
+    return this.#openErrors.get(keyOf(which))
   }
 
   close(): void {
     this.listen([])
   }
 
-  #deviceOf({ vrf }: Listening): number | undefined {
+  #deviceOf({ vrf }: ReceiveSocketSpec): number | undefined {
     return vrf === undefined ? undefined : [...this.interfaces].find(([, name]) => name === vrf)?.[0]
   }
 
-  #open(key: string, which: Listening): void {
+  #open(key: string, which: ReceiveSocketSpec): void {
     const { family, multihop, vrf, isEcho } = which
     const at: DatagramBinding = omitUndefined({
       address: family === "ipv4" ? "0.0.0.0" : "::",
@@ -106,17 +113,17 @@ export class Receiver {
     })
     if (opened.ok) {
       this.#sockets.set(key, { socket: opened.value, device: this.#deviceOf(which) })
-      this.#faults.delete(key)
+      this.#openErrors.delete(key)
       return
     }
     const { message } = opened.error
-    if (this.#faults.get(key) !== message) {
+    if (this.#openErrors.get(key) !== message) {
       this.#log.error("couldn't listen for BFD packets", { op: "listen", port: at.port, vrf, error: message })
     }
-    this.#faults.set(key, message)
+    this.#openErrors.set(key, message)
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata, which: Listening): void {
+  #receive(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata, which: ReceiveSocketSpec): void {
     const { multihop, vrf } = which
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
@@ -129,16 +136,16 @@ export class Receiver {
     }
     const packet = decode(bytes)
     if (!packet.ok) return this.#drop(packet.error.kind)
-    const found = findOwner(this.#directory, packet.value, envelope)
+    const found = demultiplex(this.#directory, packet.value, envelope)
     if (typeof found === "string") return this.#drop(found)
-    this.#deliver(found.owner, { kind: "heard", packet: packet.value, to, interfaceIndex })
+    this.#deliver(found.owner, { kind: "packet", packet: packet.value, to, interfaceIndex })
   }
 
-  #drop(reason: DropReason): void {
+  #drop(reason: BfdDropReason): void {
     this.droppedTotal++
     this.dropped[reason] = (this.dropped[reason] ?? 0) + 1
   }
 }
 
-const keyOf = ({ family, multihop, vrf, isEcho }: Listening): string =>
+const keyOf = ({ family, multihop, vrf, isEcho }: ReceiveSocketSpec): string =>
   `${family}${isEcho ? " echo" : ""}${multihop ? " multihop" : ""}${vrf === undefined ? "" : ` vrf ${vrf}`}`

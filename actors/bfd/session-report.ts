@@ -2,37 +2,44 @@ import { describeDiagnostic, diagnostic } from "../../protocols/bfd/iana.ts"
 import type { Remote, Session } from "../../protocols/bfd/state.ts"
 import { detectionTimeUs, transmitIntervalUs } from "../../protocols/bfd/timing.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { noCounters } from "./counters.ts"
+import { zeroBfdCounters } from "./counters.ts"
 import {
   type BfdCounters,
   bfdKey,
   type BfdSessionReport,
   type DesiredBfdSession,
-  type RemoteReport,
+  type BfdRemoteReport,
 } from "./messages.ts"
 
-export interface Told {
+export interface BfdReportInput {
   readonly desired: DesiredBfdSession
   readonly session?: Session
   readonly sinceMs: number
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly counters: BfdCounters
-  /** Why the session cannot work at all. */
-  readonly fault?: string
+  /** The error that prevents the session from running. */
+  readonly error?: string
 }
 
-export function reportOf({ desired, session, sinceMs, lastDown, counters, fault }: Told): BfdSessionReport {
+export function buildBfdSessionReport({
+  desired,
+  session,
+  sinceMs,
+  lastDown,
+  counters,
+  error,
+}: BfdReportInput): BfdSessionReport {
   const { profile: _, ...id } = desired
   const common = { ...id, key: bfdKey(desired), sinceMs, counters, ...(lastDown === undefined ? {} : { lastDown }) }
   if (session === undefined) {
-    const why = fault ?? "not started"
-    return { ...common, state: "down", diagnostic: why, localDiscriminator: 0, transmitIntervalMs: 0, echo: "off" }
+    const reason = error ?? "not started"
+    return { ...common, state: "down", diagnostic: reason, localDiscriminator: 0, transmitIntervalMs: 0, echo: "off" }
   }
   const timeUs = detectionTimeUs(session)
   return omitUndefined({
     ...common,
     state: session.state,
-    diagnostic: fault ?? explain(session),
+    diagnostic: error ?? describeBfdState(session),
     localDiscriminator: session.localDiscriminator,
     transmitIntervalMs: transmitIntervalUs(session) / 1000,
     remote: session.remote && remoteReport(session.remote),
@@ -42,10 +49,10 @@ export function reportOf({ desired, session, sinceMs, lastDown, counters, fault 
 }
 
 /** The report of a session that has no actor yet. */
-export const unstarted = (desired: DesiredBfdSession, sinceMs: number, fault: string): BfdSessionReport =>
-  reportOf({ desired, sinceMs, counters: noCounters, fault })
+export const buildUnstartedReport = (desired: DesiredBfdSession, sinceMs: number, error: string): BfdSessionReport =>
+  buildBfdSessionReport({ desired, sinceMs, counters: zeroBfdCounters, error })
 
-const remoteReport = (remote: Remote): RemoteReport => ({
+const remoteReport = (remote: Remote): BfdRemoteReport => ({
   discriminator: remote.discriminator,
   state: remote.state,
   diagnostic: describeDiagnostic(remote.diagnostic),
@@ -60,20 +67,20 @@ function echoOf({ settings, echo }: Session): BfdSessionReport["echo"] {
   return echo.active ? "active" : "waiting"
 }
 
-/** Why it is in the state it is in, for people. */
-export function explain({ state, diagnostic: code, remote, settings }: Session): string {
+/** Returns a human-readable reason for the session's state. */
+export function describeBfdState({ state, diagnostic: code, remote, settings }: Session): string {
   if (state === "admin-down" || state === "up") return describeDiagnostic(code)
   if (remote?.state === "admin-down") return "the peer is administratively down"
   if (code === diagnostic.neighbourSignaledDown && remote !== undefined) {
     return `${describeDiagnostic(code)}, its diagnostic: ${describeDiagnostic(remote.diagnostic)}`
   }
   if (code !== diagnostic.none) return describeDiagnostic(code)
-  if (remote !== undefined) return "the peer does not answer to what we send yet"
+  if (remote !== undefined) return "the peer has not acknowledged our packets yet"
   return settings.passive ? "passive: waiting for the peer's first packet" : "no packet from the peer yet"
 }
 
-/** Whether nothing has changed that subscribers must know at once. */
-export function sameHeadline(a: Session | undefined, b: Session | undefined): boolean {
+/** Returns true if no field has changed that requires an immediate report. */
+export function hasSameStatus(a: Session | undefined, b: Session | undefined): boolean {
   if (a === b) return true
   if (a === undefined || b === undefined) return false
   return (

@@ -7,47 +7,47 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { DatagramBinding, DatagramSocket } from "../../supervision/environment.ts"
-import { counted, noCounters } from "./counters.ts"
-import { EchoLink, type EchoPlace } from "./echo-link.ts"
+import { incrementCounters, zeroBfdCounters } from "./counters.ts"
+import { EchoLink, type EchoBinding } from "./echo-link.ts"
 import type { BfdCounters, BfdSessionReport, DesiredBfdSession } from "./messages.ts"
-import type { Heard } from "./receiver.ts"
-import { explain, reportOf, sameHeadline } from "./session-report.ts"
-import { type Plan, planOf, portsOf } from "./settings.ts"
+import type { ReceivedControlPacket } from "./receiver.ts"
+import { describeBfdState, buildBfdSessionReport, hasSameStatus } from "./session-report.ts"
+import { type ResolvedBfdSession, resolveBfdSession, sourcePortsOf } from "./settings.ts"
 
-/** What a session tells its parent. */
-export type SessionNews =
+/** Messages from a session actor to its parent. */
+export type BfdSessionNotice =
   | { readonly kind: "session"; readonly key: string; readonly report: BfdSessionReport; readonly urgent: boolean }
   | { readonly kind: "closed"; readonly key: string }
 
-export interface SessionConfig {
+export interface BfdSessionConfig {
   readonly key: string
-  readonly parent: ActorRef<SessionNews>
-  /** A number from 0 to `mostSessions` − 1 that no other session has. */
+  readonly parent: ActorRef<BfdSessionNotice>
+  /** Unique index below `maxBfdSessions`. It selects the source ports. */
   readonly slot: number
   readonly discriminator: number
 }
 
-export type SessionMessage =
-  /** What the session should do. Also sent after `close`, if the session is wanted again. */
+export type BfdSessionMessage =
+  /** Sets the desired state. After `close`, it enables the session again. */
   | { readonly kind: "desired"; readonly desired: DesiredBfdSession }
-  /** Sends AdminDown for as long as the peer may need to hear it, then reports `closed`. */
+  /** Sends AdminDown for the peer's detection time, then reports `closed`. */
   | { readonly kind: "close" }
-  | Heard
+  | ReceivedControlPacket
   | { readonly kind: "timer"; readonly timer: Timer }
   | { readonly kind: "echo-returned"; readonly sequence: number }
   | { readonly kind: "open" }
-  | { readonly kind: "farewell" }
-  | { readonly kind: "tell" }
+  | { readonly kind: "close-timeout" }
+  | { readonly kind: "report" }
 
 interface Sender {
   readonly socket: DatagramSocket
   readonly port: number
 }
 
-export interface SessionState {
-  readonly config: SessionConfig
+export interface BfdSessionActorState {
+  readonly config: BfdSessionConfig
   readonly desired?: DesiredBfdSession
-  readonly plan?: Plan
+  readonly plan?: ResolvedBfdSession
   readonly session?: Session
   readonly sender?: Sender
   readonly echoLink?: EchoLink
@@ -55,37 +55,34 @@ export interface SessionState {
   readonly sinceMs: number
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly counters: BfdCounters
-  /** What keeps it from working at all. */
-  readonly fault?: string
+  /** The error that prevents the session from running. */
+  readonly error?: string
   /** The last error of sending, logged once. It is cleared when a packet leaves again. */
-  readonly sendFault?: string
-  readonly echoFault?: string
-  /** Counters that the parent does not know yet wait for the timer. */
-  readonly telling: boolean
+  readonly sendError?: string
+  readonly echoError?: string
+  /** A counter report is scheduled. */
+  readonly isReportScheduled: boolean
 }
-type Self = Context<SessionMessage>
+type Self = Context<BfdSessionMessage>
 
-const tellPauseMs = 1000
+const counterReportMs = 1000
 const reopenMs = 1000
 
 /**
  * One BFD session: sockets and timers for the state machine. It owns the socket that sends. Packets that arrive come
  * from the thread's receiver.
  */
-export const bfdSessionActor: Actor<SessionConfig, SessionState, SessionMessage> = {
+export const bfdSessionActor: Actor<BfdSessionConfig, BfdSessionActorState, BfdSessionMessage> = {
   kind: "bfd-session",
   start: (config, context) => ({
     config,
     closing: false,
     sinceMs: context.environment.clock.wallMs(),
-    counters: noCounters,
-    telling: false,
+    counters: zeroBfdCounters,
+    isReportScheduled: false,
   }),
-  receive: (state, message, context) => tellChanges(state, handle(state, message, context), context),
-  /**
-   * The actor ends without `close`: it will be restarted, or there is no time left. One AdminDown is better than
-   * silence.
-   */
+  receive: (state, message, context) => reportChanges(state, handle(state, message, context), context),
+  /** Sends one AdminDown on a crash or forced stop, so that the peer does not assume a path failure. */
   stop(state, context) {
     const { echoLink, sender } = state.closing ? state : advance(state, { kind: "disable" }, context)
     echoLink?.close()
@@ -93,56 +90,56 @@ export const bfdSessionActor: Actor<SessionConfig, SessionState, SessionMessage>
   },
 }
 
-function handle(state: SessionState, message: SessionMessage, context: Self): SessionState {
+function handle(state: BfdSessionActorState, message: BfdSessionMessage, context: Self): BfdSessionActorState {
   switch (message.kind) {
     case "desired":
-      return desire(state, message.desired, context)
+      return configure(state, message.desired, context)
     case "close":
       return close(state, context)
-    case "heard":
-      return heard(state, message, context)
+    case "packet":
+      return onControlPacket(state, message, context)
     case "timer":
       return advance(state, { kind: "timer", timer: message.timer }, context)
     case "echo-returned":
       return advance(
-        { ...state, counters: counted(state.counters, "echoPacketInput") },
+        { ...state, counters: incrementCounters(state.counters, "echoPacketInput") },
         { kind: "echo-received", sequence: message.sequence },
         context,
       )
     case "open":
-      return begin(state, context)
-    case "farewell":
+      return startSession(state, context)
+    case "close-timeout":
       context.send(state.config.parent, { kind: "closed", key: state.config.key })
       return state
-    case "tell":
-      tell(state, false, context)
-      return { ...state, telling: false }
+    case "report":
+      sendReport(state, false, context)
+      return { ...state, isReportScheduled: false }
     default:
       return message satisfies never
   }
 }
 
-function desire(state: SessionState, desired: DesiredBfdSession, context: Self): SessionState {
-  context.timers.cancel("farewell")
-  const plan = planOf(desired)
-  const { fault: _, ...rest } = state
-  const next: SessionState = { ...rest, desired, closing: false }
+function configure(state: BfdSessionActorState, desired: DesiredBfdSession, context: Self): BfdSessionActorState {
+  context.timers.cancel("close-timeout")
+  const plan = resolveBfdSession(desired)
+  const { error: _, ...rest } = state
+  const next: BfdSessionActorState = { ...rest, desired, closing: false }
   if (!plan.ok) {
     context.log.error("invalid BFD session", { op: "setSession", peer: desired.peer, error: plan.error })
-    return { ...stopped(next, context), fault: plan.error }
+    return { ...stopSession(next, context), error: plan.error }
   }
   const { withoutEcho, settings } = plan.value
   if (withoutEcho !== undefined && withoutEcho !== state.plan?.withoutEcho) {
     context.log.warn("BFD echo mode not used", { op: "setSession", peer: desired.peer, reason: withoutEcho })
   }
   const planned = { ...next, plan: plan.value }
-  if (planned.session === undefined) return begin(planned, context)
+  if (planned.session === undefined) return startSession(planned, context)
   const changed = advance(planned, { kind: "settings", settings }, context)
   return advance(withoutIdleLink(changed), { kind: "enable" }, context)
 }
 
-/** The settings cannot work, so the session neither sends nor listens. */
-function stopped(state: SessionState, context: Self): SessionState {
+/** Stops a session whose settings are invalid, and closes its sockets. */
+function stopSession(state: BfdSessionActorState, context: Self): BfdSessionActorState {
   const { session: _session, sender, echoLink, plan: _plan, ...rest } = advance(state, { kind: "disable" }, context)
   for (const timer of ["transmit", "detect", "echo", "echo-detect", "open"] as const) context.timers.cancel(timer)
   echoLink?.close()
@@ -151,57 +148,70 @@ function stopped(state: SessionState, context: Self): SessionState {
 }
 
 /** Opens the socket, then starts the state machine. If the socket cannot be opened, it is tried again. */
-function begin(state: SessionState, context: Self): SessionState {
+function startSession(state: BfdSessionActorState, context: Self): BfdSessionActorState {
   const { plan, config } = state
   if (plan === undefined || state.session !== undefined) return state
   const sender = openSender(state, plan, context)
   if (typeof sender === "string") {
-    if (sender !== state.fault) {
+    if (sender !== state.error) {
       context.log.error("couldn't open the BFD socket", { op: "open", peer: plan.peer, error: sender })
     }
     context.timers.set("open", reopenMs, { kind: "open" })
-    return { ...state, fault: sender }
+    return { ...state, error: sender }
   }
-  const { fault: _, ...sound } = state
+  const { error: _, ...rest } = state
   const session = newSession(plan.settings, config.discriminator)
-  return advance({ ...sound, sender, session }, { kind: "enable" }, context)
+  return advance({ ...rest, sender, session }, { kind: "enable" }, context)
 }
 
-function openSender({ desired, config }: SessionState, plan: Plan, { environment }: Self): Sender | string {
+function openSender(
+  { desired, config }: BfdSessionActorState,
+  plan: ResolvedBfdSession,
+  { environment }: Self,
+): Sender | string {
   const any = plan.peer.includes(":") ? "::" : "0.0.0.0"
   const device = desired?.interface ?? desired?.vrf
-  let why = "no source port is free"
-  for (const from of portsOf(config.slot, environment.random.u32())) {
+  let reason = "no source port is free"
+  for (const from of sourcePortsOf(config.slot, environment.random.u32())) {
     const at: DatagramBinding = omitUndefined({ address: plan.local ?? any, port: from, ttl: 255, interface: device })
-    // Peers send to BFD's own port. Whatever comes to the source port is ignored.
+    // Peers send to the well-known port, so ignore packets to the source port.
     const opened = environment.datagrams.open(at, { datagram: () => {}, error: () => {} })
     if (opened.ok) return { socket: opened.value, port: from }
-    why = opened.error.message
+    reason = opened.error.message
     if (opened.error.code !== "EADDRINUSE") break
   }
-  return why
+  return reason
 }
 
-function close(state: SessionState, context: Self): SessionState {
+function close(state: BfdSessionActorState, context: Self): BfdSessionActorState {
   const waitMs = state.session === undefined ? 0 : farewellMs(state.session)
   const next = advance({ ...state, closing: true }, { kind: "disable" }, context)
   context.timers.cancel("open")
-  context.timers.set("farewell", waitMs, { kind: "farewell" })
+  context.timers.set("close-timeout", waitMs, { kind: "close-timeout" })
   return next
 }
 
-function heard(state: SessionState, { packet, to, interfaceIndex }: Heard, context: Self): SessionState {
+function onControlPacket(
+  state: BfdSessionActorState,
+  { packet, to, interfaceIndex }: ReceivedControlPacket,
+  context: Self,
+): BfdSessionActorState {
   const linked = linkEchoes(state, to, interfaceIndex, context)
-  const counters = counted(linked.counters, "controlPacketInput")
+  const counters = incrementCounters(linked.counters, "controlPacketInput")
   return advance({ ...linked, counters }, { kind: "received", packet }, context)
 }
 
 /** Prepares echoes on the interface where the peer's packets arrive. Called again when they arrive on another. */
-function linkEchoes(state: SessionState, to: string, interfaceIndex: number, context: Self): SessionState {
+function linkEchoes(
+  state: BfdSessionActorState,
+  to: string,
+  interfaceIndex: number,
+  context: Self,
+): BfdSessionActorState {
   const { plan, sender, echoLink, config } = state
   const own = parseIp(to)
   if (plan?.settings.echoIntervalUs === undefined || sender === undefined || own === undefined) return state
-  const place: EchoPlace = {
+  const place: EchoBinding = {
     peer: plan.peer,
     own,
     interfaceIndex,
@@ -210,7 +220,7 @@ function linkEchoes(state: SessionState, to: string, interfaceIndex: number, con
   }
   if (echoLink !== undefined && !echoLink.lost && samePlace(echoLink.place, own, interfaceIndex)) return state
   echoLink?.close()
-  const { echoLink: _link, echoFault: before, ...rest } = state
+  const { echoLink: _link, echoError: before, ...rest } = state
   const opened = EchoLink.open(context.environment, place, (sequence) =>
     context.send(context.self, { kind: "echo-returned", sequence }),
   )
@@ -218,32 +228,32 @@ function linkEchoes(state: SessionState, to: string, interfaceIndex: number, con
   if (before !== opened.error) {
     context.log.warn("couldn't open the BFD echo socket", { op: "openEcho", peer: plan.peer, error: opened.error })
   }
-  return { ...rest, echoFault: opened.error }
+  return { ...rest, echoError: opened.error }
 }
 
-const samePlace = (place: EchoPlace, own: Ip, interfaceIndex: number): boolean =>
+const samePlace = (place: EchoBinding, own: Ip, interfaceIndex: number): boolean =>
   place.own === own && place.interfaceIndex === interfaceIndex
 
-function withoutIdleLink(state: SessionState): SessionState {
+function withoutIdleLink(state: BfdSessionActorState): BfdSessionActorState {
   if (state.plan?.settings.echoIntervalUs !== undefined || state.echoLink === undefined) return state
   state.echoLink.close()
   const { echoLink: _, ...rest } = state
   return rest
 }
 
-function advance(state: SessionState, event: Event, context: Self): SessionState {
+function advance(state: BfdSessionActorState, event: Event, context: Self): BfdSessionActorState {
   if (state.session === undefined) return state
   const [session, effects] = step(state.session, event, context.environment.random.u32())
-  return effects.reduce<SessionState>((next, effect) => perform(next, effect, context), { ...state, session })
+  return effects.reduce<BfdSessionActorState>((next, effect) => perform(next, effect, context), { ...state, session })
 }
 
-function perform(state: SessionState, effect: Effect, context: Self): SessionState {
+function perform(state: BfdSessionActorState, effect: Effect, context: Self): BfdSessionActorState {
   switch (effect.kind) {
     case "send":
       return send(state, effect.packet, context)
     case "send-echo": {
       const left = state.echoLink?.send(effect.sequence) === true
-      return left ? { ...state, counters: counted(state.counters, "echoPacketOutput") } : state
+      return left ? { ...state, counters: incrementCounters(state.counters, "echoPacketOutput") } : state
     }
     case "set-timer":
       context.timers.set(effect.timer, effect.afterMs, { kind: "timer", timer: effect.timer })
@@ -252,31 +262,31 @@ function perform(state: SessionState, effect: Effect, context: Self): SessionSta
       context.timers.cancel(effect.timer)
       return state
     case "state-changed":
-      return changed(state, effect, context)
+      return onStateChanged(state, effect, context)
     default:
       return effect satisfies never
   }
 }
 
-function send(state: SessionState, packet: Packet, context: Self): SessionState {
+function send(state: BfdSessionActorState, packet: Packet, context: Self): BfdSessionActorState {
   const { sender, plan, desired } = state
   if (sender === undefined || plan === undefined) return state
   const to = { address: plan.peer, port: desired?.multihop === true ? port.multihop : port.singleHop }
   const sent = sender.socket.send(encode(packet), to)
-  const { sendFault, ...rest } = state
-  if (sent.ok) return { ...rest, counters: counted(state.counters, "controlPacketOutput") }
-  if (sendFault === undefined) {
+  const { sendError, ...rest } = state
+  if (sent.ok) return { ...rest, counters: incrementCounters(state.counters, "controlPacketOutput") }
+  if (sendError === undefined) {
     context.log.warn("couldn't send a BFD packet", { op: "send", peer: plan.peer, error: sent.error.message })
   }
-  const failed = { ...rest, sendFault: sent.error.message, counters: counted(state.counters, "sendErrors") }
-  return state.session?.state === "up" ? failed : boundAnew(failed, plan, context)
+  const failed = { ...rest, sendError: sent.error.message, counters: incrementCounters(state.counters, "sendErrors") }
+  return state.session?.state === "up" ? failed : rebind(failed, plan, context)
 }
 
 /**
- * If an interface is deleted and another one gets its name, the kernel sends nothing through the old socket any more. So
- * the session takes a new one, as soon as one can be opened.
+ * Reopens the socket after a send error. A socket stays bound to a deleted interface, even if a new one has the same
+ * name.
  */
-function boundAnew(state: SessionState, plan: Plan, context: Self): SessionState {
+function rebind(state: BfdSessionActorState, plan: ResolvedBfdSession, context: Self): BfdSessionActorState {
   const { desired, sender: before } = state
   if (desired?.interface === undefined && desired?.vrf === undefined) return state
   const sender = openSender(state, plan, context)
@@ -285,44 +295,53 @@ function boundAnew(state: SessionState, plan: Plan, context: Self): SessionState
   return { ...state, sender }
 }
 
-function changed(
-  state: SessionState,
+function onStateChanged(
+  state: BfdSessionActorState,
   { from, to }: Extract<Effect, { kind: "state-changed" }>,
   context: Self,
-): SessionState {
+): BfdSessionActorState {
   const sinceMs = context.environment.clock.wallMs()
-  const why = state.session === undefined ? "" : explain(state.session)
+  const reason = state.session === undefined ? "" : describeBfdState(state.session)
   const { interface: device, vrf } = state.desired ?? {}
   const fields = { peer: state.plan?.peer, ...(device && { interface: device }), ...(vrf && { vrf }) }
   if (to === "up") {
     context.log.info("BFD session up", { event: "bfdUp", ...fields })
-    return { ...state, sinceMs, counters: counted(state.counters, "sessionUpEvents") }
+    return { ...state, sinceMs, counters: incrementCounters(state.counters, "sessionUpEvents") }
   }
   if (from !== "up") return { ...state, sinceMs }
-  context.log.warn("BFD session down", { event: "bfdDown", ...fields, reason: why })
-  // RFC 5882 §4.2: a session that was ended on purpose says nothing about the path.
+  context.log.warn("BFD session down", { event: "bfdDown", ...fields, reason })
+  // AdminDown does not indicate a path failure (RFC 5882 §4.2).
   const onPurpose = to === "admin-down" || state.session?.remote?.state === "admin-down"
-  const counters = counted(state.counters, "sessionDownEvents", ...(onPurpose ? [] : (["pathLosses"] as const)))
-  return { ...state, sinceMs, counters, lastDown: { atMs: sinceMs, diagnostic: why } }
+  const counters = incrementCounters(
+    state.counters,
+    "sessionDownEvents",
+    ...(onPurpose ? [] : (["pathLosses"] as const)),
+  )
+  return { ...state, sinceMs, counters, lastDown: { atMs: sinceMs, diagnostic: reason } }
 }
 
 /** Reports a change of state at once. Counters wait for their timer. */
-function tellChanges(before: SessionState, after: SessionState, context: Self): SessionState {
+function reportChanges(before: BfdSessionActorState, after: BfdSessionActorState, context: Self): BfdSessionActorState {
   if (after.desired === undefined || before === after) return after
-  const same = sameHeadline(before.session, after.session)
-  if (!same || before.desired !== after.desired || before.fault !== after.fault) {
-    const next = { ...after, counters: counted(after.counters, "notifications"), telling: false }
-    context.timers.cancel("tell")
-    tell(next, true, context)
+  const same = hasSameStatus(before.session, after.session)
+  if (!same || before.desired !== after.desired || before.error !== after.error) {
+    const next = { ...after, counters: incrementCounters(after.counters, "notifications"), isReportScheduled: false }
+    context.timers.cancel("report")
+    sendReport(next, true, context)
     return next
   }
-  if (after.telling || before.counters === after.counters) return after
-  context.timers.set("tell", tellPauseMs, { kind: "tell" })
-  return { ...after, telling: true }
+  if (after.isReportScheduled || before.counters === after.counters) return after
+  context.timers.set("report", counterReportMs, { kind: "report" })
+  return { ...after, isReportScheduled: true }
 }
 
-function tell(state: SessionState, urgent: boolean, context: Self): void {
+function sendReport(state: BfdSessionActorState, urgent: boolean, context: Self): void {
   const { desired, config } = state
   if (desired === undefined) return
-  context.send(config.parent, { kind: "session", key: config.key, report: reportOf({ ...state, desired }), urgent })
+  context.send(config.parent, {
+    kind: "session",
+    key: config.key,
+    report: buildBfdSessionReport({ ...state, desired }),
+    urgent,
+  })
 }

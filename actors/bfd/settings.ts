@@ -4,27 +4,27 @@ import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { BfdProfile, DesiredBfdSession } from "./messages.ts"
 
-/** The most sessions of one thread. The source ports are divided among them. */
-export const mostSessions = 512
+/** Maximum number of sessions per thread. The source ports are divided among them. */
+export const maxBfdSessions = 512
 
-/** RFC 5881 §4: source ports come from here, and no two sessions share one. */
+/** Start of the source port range. Each session needs its own port (RFC 5881 §4). */
 const firstSourcePort = 49_152
 const sourcePorts = 65_536 - firstSourcePort
 
 /** The source ports that belong to one slot, beginning at a random one. `random` is uniform in 0 … 2³²−1. */
-export function portsOf(slot: number, random: number): readonly number[] {
-  const rounds = sourcePorts / mostSessions
+export function sourcePortsOf(slot: number, random: number): readonly number[] {
+  const rounds = sourcePorts / maxBfdSessions
   return Array.from(
     { length: rounds },
-    (_, round) => firstSourcePort + slot + ((round + (random % rounds)) % rounds) * mostSessions,
+    (_, round) => firstSourcePort + slot + ((round + (random % rounds)) % rounds) * maxBfdSessions,
   )
 }
 
-export interface Plan {
+export interface ResolvedBfdSession {
   readonly peer: Ip
   readonly local?: Ip
   readonly settings: Settings
-  /** Why the echo function is not used although it is wanted. */
+  /** The reason why the configured echo mode is not used. */
   readonly withoutEcho?: string
 }
 
@@ -42,8 +42,8 @@ const valueOf = (profile: BfdProfile, field: Field): number => profile[field] ??
 
 export const minimumTtlOf = (profile: BfdProfile): number => valueOf(profile, "minimumTtl")
 
-/** What the desired session means in packets and times, or why it cannot work. */
-export function planOf(desired: DesiredBfdSession): Result<Plan, string> {
+/** Validates a session, applies the defaults, and converts its intervals to microseconds. */
+export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBfdSession, string> {
   const { profile, multihop } = desired
   for (const field of Object.keys(bounds) as Field[]) {
     const [low, high] = bounds[field]
@@ -59,7 +59,7 @@ export function planOf(desired: DesiredBfdSession): Result<Plan, string> {
     return err(`local address ${JSON.stringify(desired.local)} of the BFD session does not fit the peer ${peer}`)
   }
   if (isLinkLocal(peer) && desired.interface === undefined) return err(`link-local BFD peer ${peer} needs an interface`)
-  const withoutEcho = echoObstacle(profile, multihop, peer)
+  const withoutEcho = checkEchoSupport(profile, multihop, peer)
   const echo = profile.echoMode === true && withoutEcho === undefined
   return ok(
     omitUndefined({
@@ -78,7 +78,7 @@ export function planOf(desired: DesiredBfdSession): Result<Plan, string> {
   )
 }
 
-function echoObstacle({ echoMode }: BfdProfile, multihop: boolean, peer: Ip): string | undefined {
+function checkEchoSupport({ echoMode }: BfdProfile, multihop: boolean, peer: Ip): string | undefined {
   if (echoMode !== true) return undefined
   if (multihop) return "echo mode does not exist on multihop sessions (RFC 5883)"
   return familyOf(peer) === "ipv6" ? "echo mode is for IPv4 only" : undefined

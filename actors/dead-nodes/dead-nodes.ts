@@ -1,4 +1,4 @@
-import type { ClusterApi, HeardSilentNodes } from "../../config/cluster-api.ts"
+import type { ClusterApi, ReceivedSilentNodeReport } from "../../config/cluster-api.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import { isCordoned, isNotReady } from "../../config/node-taints.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
@@ -33,7 +33,7 @@ type Message =
   | { readonly kind: "probe-result"; readonly node: string; readonly answers: "yes" | "no" }
 
 interface StoredReport {
-  readonly report: HeardSilentNodes
+  readonly report: ReceivedSilentNodeReport
   readonly atMs: number
   /** Nodes whose silence was reported late and is not confirmed yet, with the arrival time of the first such report. */
   readonly late: ReadonlyMap<string, number>
@@ -169,7 +169,7 @@ function nodeChanged(state: DeadNodesState, name: string, node: NodeFacts | unde
   }
 }
 
-function storeReports(state: DeadNodesState, reports: readonly HeardSilentNodes[], nowMs: number): void {
+function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNodeReport[], nowMs: number): void {
   for (const report of reports) {
     const before = state.reports.get(report.nodeName)
     if (before?.report.renewed === report.renewed) continue

@@ -1,37 +1,42 @@
 import { isDeepStrictEqual } from "node:util"
-import type { FrrHost, FrrSeen } from "../../config/frr-host.ts"
+import type { FrrHost, FrrStatus } from "../../config/frr-host.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { FrrConfiguration } from "../../protocols/frr/configuration.ts"
 import type { BgpCommand, BgpReport, DesiredPeer, RoutesReport } from "../session/messages.ts"
-import { leavingRouters, toldToFrr } from "./neighbours.ts"
-import { announcedOf, type KnownSessions, sessionReports, sessionsAfter } from "./sessions.ts"
+import { findRemovedRouters, buildFrrConfiguration } from "./neighbours.ts"
+import {
+  filterAnnouncedRoutes,
+  type FrrSessionHistories,
+  buildFrrSessionReports,
+  updateSessionHistories,
+} from "./sessions.ts"
 import { PeerTable } from "../session/peer-table.ts"
 
-export interface FrrConfig {
+export interface FrrActorConfig {
   readonly host: FrrHost
 }
 
 type Message =
   | BgpCommand
-  | { readonly kind: "seen"; readonly seen: FrrSeen }
+  | { readonly kind: "seen"; readonly seen: FrrStatus }
   | { readonly kind: "report-due" }
   | { readonly kind: "routers-left" }
 
 interface FrrState {
   readonly host: FrrHost
   readonly stop: () => void
-  /** Undefined: not told yet. */
+  /** Undefined before the first update. */
   readonly peers: readonly DesiredPeer[] | undefined
   readonly table: PeerTable
-  /** There was a peer since the speaker began, as far as this actor knows. */
+  /** This actor has had at least one peer. */
   readonly configured: boolean
-  /** With routers that are about to go. */
-  readonly told: FrrConfiguration
+  /** The configuration last sent to FRR, including routers that are being removed. */
+  readonly lastSent: FrrConfiguration
   readonly leftOut: ReadonlyMap<string, string>
-  readonly seen: FrrSeen
-  readonly known: KnownSessions
+  readonly seen: FrrStatus
+  readonly known: FrrSessionHistories
   readonly subscriber: ActorRef<BgpReport> | undefined
   readonly reported: BgpReport | undefined
   readonly lastReportMs: number
@@ -39,16 +44,16 @@ interface FrrState {
 }
 
 const reportEveryMs = 100
-/** Longer than frr-k8s and FRR's reload take together. */
+/** How long an empty router stays configured. It exceeds the delay of frr-k8s plus an FRR reload. */
 const leaveWithinMs = 60_000
-const nothingTold: FrrConfiguration = { routers: [], bfdProfiles: [] }
-const nothingSeen: FrrSeen = { sessions: new Map(), announced: new Set() }
+const emptyConfiguration: FrrConfiguration = { routers: [], bfdProfiles: [] }
+const emptyStatus: FrrStatus = { sessions: new Map(), announced: new Set() }
 
 /**
- * The backend that leaves BGP to FRR. It keeps the contract of `../session/README.md` as far as FRR allows. When the speaker
- * ends, FRR goes on: its routes stay while a new speaker starts.
+ * The BGP backend that configures FRR. It implements the contract in `../session/README.md` as far as FRR allows. FRR
+ * keeps its routes while the speaker restarts.
  */
-export const frrActor: Actor<FrrConfig, FrrState, Message> = {
+export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
   kind: "frr",
   start({ host }, context) {
     const following = host.follow((seen) => context.send(context.self, { kind: "seen", seen }))
@@ -58,9 +63,9 @@ export const frrActor: Actor<FrrConfig, FrrState, Message> = {
       peers: undefined,
       table: new PeerTable(),
       configured: false,
-      told: nothingTold,
+      lastSent: emptyConfiguration,
       leftOut: new Map(),
-      seen: nothingSeen,
+      seen: emptyStatus,
       known: new Map(),
       subscriber: undefined,
       reported: undefined,
@@ -73,19 +78,19 @@ export const frrActor: Actor<FrrConfig, FrrState, Message> = {
       case "peers":
       case "peers-update": {
         const peers = message.kind === "peers" ? message.peers : state.table.apply(message, context)
-        return state.ended || peers === undefined ? state : want(state, peers, context)
+        return state.ended || peers === undefined ? state : setPeers(state, peers, context)
       }
       case "seen":
-        return noticed({ ...state, seen: message.seen }, context)
+        return updateSessions({ ...state, seen: message.seen }, context)
       case "paths":
-        // FRR watches the paths itself.
+        // FRR runs BFD itself.
         return state
       case "subscribe":
         return publish({ ...state, subscriber: message.subscriber, reported: undefined }, context)
       case "report-due":
         return publish(state, context)
       case "routers-left":
-        return state.ended ? state : want({ ...state, told: nothingTold }, state.peers ?? [], context)
+        return state.ended ? state : setPeers({ ...state, lastSent: emptyConfiguration }, state.peers ?? [], context)
       case "routes":
         context.send(message.replyTo, routesOf(state, message.name))
         return state
@@ -97,22 +102,22 @@ export const frrActor: Actor<FrrConfig, FrrState, Message> = {
   stop: (state) => state.stop(),
 }
 
-function want(state: FrrState, peers: readonly DesiredPeer[], context: Context<Message>): FrrState {
-  const { configuration, leftOut } = toldToFrr(peers)
-  for (const [name, why] of leftOut)
-    if (state.leftOut.get(name) !== why)
-      context.log.error("failed to create BGP session", { op: "connect", name, error: why })
+function setPeers(state: FrrState, peers: readonly DesiredPeer[], context: Context<Message>): FrrState {
+  const { configuration, leftOut } = buildFrrConfiguration(peers)
+  for (const [name, reason] of leftOut)
+    if (state.leftOut.get(name) !== reason)
+      context.log.error("failed to create BGP session", { op: "connect", name, error: reason })
   const configured = state.configured || peers.length > 0
-  const leaving = leavingRouters(state.told, configuration)
+  const leaving = findRemovedRouters(state.lastSent, configuration)
   if (leaving.length > 0) context.timers.set("leave", leaveWithinMs, { kind: "routers-left" })
-  const told = { ...configuration, routers: [...configuration.routers, ...leaving] }
-  state.host.desire(configured ? told : undefined)
-  return noticed({ ...state, peers, told, leftOut, configured }, context)
+  const lastSent = { ...configuration, routers: [...configuration.routers, ...leaving] }
+  state.host.desire(configured ? lastSent : undefined)
+  return updateSessions({ ...state, peers, lastSent, leftOut, configured }, context)
 }
 
-function noticed(state: FrrState, context: Context<Message>): FrrState {
+function updateSessions(state: FrrState, context: Context<Message>): FrrState {
   const { peers = [], seen, leftOut, known: before } = state
-  const known = sessionsAfter(before, peers, seen, leftOut, context.environment.clock.wallMs())
+  const known = updateSessionHistories(before, peers, seen, leftOut, context.environment.clock.wallMs())
   for (const { name, session } of peers) {
     const [was, is] = [before.get(name)?.state, known.get(name)?.state]
     const fields = { peer: session.address, localASN: session.myASN, peerASN: session.peerASN }
@@ -138,7 +143,7 @@ function publish(state: FrrState, context: Context<Message>): FrrState {
   if (subscriber === undefined) return state
   const report: BgpReport = {
     kind: "bgp-report",
-    sessions: sessionReports(peers, known, seen),
+    sessions: buildFrrSessionReports(peers, known, seen),
     ...(seen.problem !== undefined && { problem: withoutPasswords(seen.problem, peers) }),
   }
   if (isDeepStrictEqual(report, reported)) return state
@@ -146,17 +151,17 @@ function publish(state: FrrState, context: Context<Message>): FrrState {
   return { ...state, reported: report, lastReportMs: context.environment.clock.monotonicMs() }
 }
 
-/** Others wrote the text, and may have quoted what they were given. */
+/** Redacts passwords, because errors from FRR may quote its configuration. */
 function withoutPasswords(text: string, peers: readonly DesiredPeer[]): string {
   const passwords = peers.flatMap(({ session: { password } }) => (password ? [password] : []))
   return passwords.reduce((all, password) => all.replaceAll(password, "<redacted>"), text)
 }
 
-/** FRR is not asked route by route: what it announces is sent while the session is established. */
+/** Builds the routes report. A prefix that FRR announces counts as sent while the session is established. */
 function routesOf({ peers = [], known, seen }: FrrState, name: string): RoutesReport {
   const peer = peers.find((one) => one.name === name)
   const up = known.get(name)?.state === "established"
-  const sent = peer === undefined || !up ? [] : announcedOf(peer, seen)
+  const sent = peer === undefined || !up ? [] : filterAnnouncedRoutes(peer, seen)
   return {
     kind: "routes-report",
     nextHops: {},

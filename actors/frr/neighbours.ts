@@ -10,28 +10,31 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { whyUnsayable } from "../../protocols/frr/words.ts"
 import type { DesiredPeer, RouteGroup } from "../session/messages.ts"
 
-export interface ToldToFrr {
+export interface FrrTranslation {
   readonly configuration: FrrConfiguration
-  /** By the peer's name: why FRR is not told of it. */
+  /** The reason for each omitted peer, by name. */
   readonly leftOut: ReadonlyMap<string, string>
 }
 
-/** All peers as FRR is told of them. A peer that FRR cannot have as it should be is left out: it must not have less. */
-export function toldToFrr(peers: readonly DesiredPeer[]): ToldToFrr {
+/**
+ * Builds FRR's configuration. A peer with a setting that FRR cannot express is omitted, so that it never runs without
+ * that setting.
+ */
+export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrTranslation {
   const leftOut = new Map<string, string>()
   const routers = new Map<string, FrrRouter & { readonly neighbours: Neighbour[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
   for (const peer of peers) {
     const { routerId: id, vrf, authentication, passive } = peer.session
     const neighbour = neighbourOf(peer)
-    const why =
+    const reason =
       authentication !== undefined
         ? `${apiGroup}/tcp-ao-secret: FRR has no TCP-AO`
         : passive === true
           ? `${apiGroup}/passive: FRR does not listen beside a speaker`
           : whyUnsayable(neighbour, peer.session)
-    if (why !== undefined) {
-      leftOut.set(peer.name, why)
+    if (reason !== undefined) {
+      leftOut.set(peer.name, reason)
       continue
     }
     const asn = peer.frr?.myASN ?? peer.session.myASN
@@ -44,10 +47,10 @@ export function toldToFrr(peers: readonly DesiredPeer[]): ToldToFrr {
 }
 
 /**
- * Routers of `before` that have no neighbour any more, empty. FRR says goodbye to a neighbour that it is to forget, but not when
- * it is to forget the whole router. Who has graceful restart would then wait for its return, and keep the routes.
+ * Returns the removed routers, without neighbors. FRR sends a NOTIFICATION when a neighbor is removed, but not when the
+ * whole router is. A graceful restart helper would then keep the routes.
  */
-export const leavingRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
+export const findRemovedRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers
     .filter(({ vrf }) => next.routers.every((router) => router.vrf !== vrf))
     .map((router) => ({ ...router, neighbours: [] }))
@@ -75,7 +78,7 @@ function neighbourOf({ session, frr, routes }: DesiredPeer): Neighbour {
   const its = familiesOf(neighbour)
   return {
     ...neighbour,
-    routes: merged(routes).flatMap((group) => {
+    routes: mergeGroups(routes).flatMap((group) => {
       const prefixes = group.prefixes.filter((prefix) => its.includes(familyOfPrefix(prefix)))
       return prefixes.length === 0 ? [] : [{ ...group, prefixes }]
     }),
@@ -83,10 +86,10 @@ function neighbourOf({ session, frr, routes }: DesiredPeer): Neighbour {
 }
 
 /**
- * A prefix in several groups has the communities of all, and all else from the first. FRR would take the last preference, and
- * frr-k8s refuses two.
+ * Merges the groups of each prefix: the union of the communities, and other attributes from the first. FRR would use
+ * the last LOCAL_PREF, and frr-k8s rejects two.
  */
-function merged(groups: readonly RouteGroup[]): readonly RouteGroup[] {
+function mergeGroups(groups: readonly RouteGroup[]): readonly RouteGroup[] {
   const byPrefix = new Map<string, RouteGroup>()
   let repeated = false
   for (const group of groups)

@@ -1,11 +1,11 @@
-import type { FrrSeen, FrrSession } from "../../config/frr-host.ts"
+import type { FrrStatus, FrrSession } from "../../config/frr-host.ts"
 import { familyOfPrefix, neighbourId } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DesiredPeer, SessionReport, TransportReport } from "../session/messages.ts"
-import { familiesOf } from "../session/offer.ts"
+import { sessionFamilies } from "../session/offer.ts"
 
-/** What is remembered of a session, because FRR is asked only how it stands now. */
-export interface KnownSession {
+/** The history of a session. FRR reports only the current state. */
+export interface FrrSessionHistory {
   readonly state: SessionReport["state"]
   readonly sinceMs: number
   readonly ups: number
@@ -13,21 +13,21 @@ export interface KnownSession {
   readonly lastError?: string
 }
 
-export type KnownSessions = ReadonlyMap<string, KnownSession>
+export type FrrSessionHistories = ReadonlyMap<string, FrrSessionHistory>
 
-/** By the peer's name. A session that FRR does not list is idle. */
-export function sessionsAfter(
-  before: KnownSessions,
+/** Updates the session histories, by peer name. A session that FRR does not list is Idle. */
+export function updateSessionHistories(
+  before: FrrSessionHistories,
   peers: readonly DesiredPeer[],
-  seen: FrrSeen,
+  seen: FrrStatus,
   leftOut: ReadonlyMap<string, string>,
   nowMs: number,
-): KnownSessions {
+): FrrSessionHistories {
   return new Map(
-    peers.map((peer): [string, KnownSession] => {
+    peers.map((peer): [string, FrrSessionHistory] => {
       const { state = "idle", lastError }: Partial<FrrSession> = sessionOf(peer, seen) ?? {}
       const known = before.get(peer.name) ?? { state: "idle", sinceMs: nowMs, ups: 0, downs: 0 }
-      const why = leftOut.get(peer.name) ?? lastError
+      const reason = leftOut.get(peer.name) ?? lastError
       const changed = known.state !== state
       return [
         peer.name,
@@ -36,20 +36,20 @@ export function sessionsAfter(
           sinceMs: changed ? nowMs : known.sinceMs,
           ups: known.ups + Number(changed && state === "established"),
           downs: known.downs + Number(changed && known.state === "established"),
-          lastError: why,
+          lastError: reason,
         }),
       ]
     }),
   )
 }
 
-const sessionOf = ({ session: { address, vrf } }: DesiredPeer, { sessions }: FrrSeen): FrrSession | undefined =>
+const sessionOf = ({ session: { address, vrf } }: DesiredPeer, { sessions }: FrrStatus): FrrSession | undefined =>
   sessions.get(neighbourId(address, vrf))
 
-export function sessionReports(
+export function buildFrrSessionReports(
   peers: readonly DesiredPeer[],
-  known: KnownSessions,
-  seen: FrrSeen,
+  known: FrrSessionHistories,
+  seen: FrrStatus,
 ): readonly SessionReport[] {
   return peers.map((peer) => {
     const { name, session } = peer
@@ -82,15 +82,15 @@ export function sessionReports(
   })
 }
 
-/** Each once, of the families that the peer has. */
+/** Returns the distinct prefixes in the peer's address families. */
 function prefixesOf({ session, routes }: DesiredPeer): readonly string[] {
-  const families = familiesOf(session)
+  const families = sessionFamilies(session)
   const all = new Set(routes.flatMap(({ prefixes }) => prefixes))
   return [...all].filter((prefix) => families.includes(familyOfPrefix(prefix)))
 }
 
 /** The routes of a peer that FRR announces already. */
-export const announcedOf = ({ routes }: DesiredPeer, { announced }: FrrSeen): DesiredPeer["routes"] =>
+export const filterAnnouncedRoutes = ({ routes }: DesiredPeer, { announced }: FrrStatus): DesiredPeer["routes"] =>
   routes.map((group) => ({ ...group, prefixes: group.prefixes.filter((prefix) => announced.has(prefix)) }))
 
 const transportOf = ({ session, frr }: DesiredPeer): TransportReport =>

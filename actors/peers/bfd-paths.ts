@@ -2,7 +2,7 @@ import { selectsAny } from "../../config/selector.ts"
 import type { Peer } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { bfdKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
-import type { Paths, SessionReport } from "../session/messages.ts"
+import type { BfdPathStates, SessionReport } from "../session/messages.ts"
 
 /** The BFD session of each peer that has one, by the peer's name. */
 export type BfdSessionsByPeer = ReadonlyMap<string, DesiredBfdSession>
@@ -57,7 +57,7 @@ export function bfdSessionsOf(watched: BfdSessionsByPeer): readonly DesiredBfdSe
 }
 
 /** Returns the BFD state of each peer for the BGP thread. A peer is absent until BFD has reported its session. */
-export function bfdStatesOf(watched: BfdSessionsByPeer, report: BfdReport | undefined): Paths {
+export function bfdStatesOf(watched: BfdSessionsByPeer, report: BfdReport | undefined): BfdPathStates {
   const byKey = new Map(report?.sessions.map((session) => [session.key, session]))
   const paths = [...watched].flatMap(([name, desired]) => {
     const session = byKey.get(bfdKey(desired))

@@ -7,7 +7,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
-import type { BgpCommand, BgpReport, Paths, PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
+import type { BgpCommand, BgpReport, BfdPathStates, PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
 import {
   bfdSessionsOf,
   type DiscoveredRouters,
@@ -45,7 +45,7 @@ interface PeersState {
   /** Undefined before the announcer's first update. Until then the BFD thread keeps its sessions. */
   readonly watched: BfdSessionsByPeer | undefined
   readonly found: DiscoveredRouters
-  readonly paths: Paths
+  readonly paths: BfdPathStates
   readonly bgp: BgpReport | undefined
   readonly bfd: BfdReport | undefined
   /** The session states last written, and the delay of the scheduled write. */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { type ClusterApi, mostFindings, type ServiceFinding } from "../../config/cluster-api.ts"
+import { type ClusterApi, maxServiceFindings, type ServiceFinding } from "../../config/cluster-api.ts"
 import type { Log } from "../../supervision/actor.ts"
 
 /** The last ServiceReport that was written. */
@@ -21,7 +21,7 @@ export function reportFindings(
   all: readonly ServiceFinding[],
   { self, nowMs, api, log }: ReportContext,
 ): LastServiceReport {
-  const findings = all.slice(0, mostFindings)
+  const findings = all.slice(0, maxServiceFindings)
   const left = all.length - findings.length
   if (left > 0 && before.left === 0)
     log.warn("the ServiceReport is full; some affected Services are omitted", {

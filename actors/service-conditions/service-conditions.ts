@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from "node:util"
 import {
   type ClusterApi,
   type DesiredServiceConditions,
-  type HeardServiceReport,
-  reportLastsMs,
+  type ReceivedServiceReport,
+  reportTtlMs,
 } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
@@ -23,7 +23,7 @@ export interface ServiceConditionsConfig {
 type Message = ApiMessage | { readonly kind: "reconcile" }
 
 interface ReceivedReport {
-  readonly report: HeardServiceReport
+  readonly report: ReceivedServiceReport
   readonly atMs: number
   readonly fresh: boolean
 }
@@ -101,14 +101,14 @@ function updateService(
 
 function onReports(
   state: ServiceConditionsState,
-  reports: readonly HeardServiceReport[],
+  reports: readonly ReceivedServiceReport[],
   context: Context<Message>,
 ): void {
   const { received, hasListedReports } = state
   const nowMs = context.environment.clock.monotonicMs()
   const reportingNodes = new Set(reports.map(({ nodeName }) => nodeName))
   for (const [node, { atMs }] of received)
-    if (!reportingNodes.has(node) && nowMs - atMs >= reportLastsMs) received.delete(node)
+    if (!reportingNodes.has(node) && nowMs - atMs >= reportTtlMs) received.delete(node)
   for (const report of reports) {
     if (received.get(report.nodeName)?.report.renewed === report.renewed) continue
     received.set(report.nodeName, { report, atMs: nowMs, fresh: hasListedReports })
@@ -119,7 +119,7 @@ function onReports(
 function reconcile(state: ServiceConditionsState, context: Context<Message>): void {
   const nowMs = context.environment.clock.monotonicMs()
   const unexpired = [...state.received.values()].filter(
-    ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < reportLastsMs,
+    ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < reportTtlMs,
   )
   for (const kind of kinds) {
     const services = conditionsFor(kind, state, unexpired)

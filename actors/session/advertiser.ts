@@ -5,10 +5,7 @@ import type { DesiredPeer } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
 import { isUnnumbered } from "./transport.ts"
 
-/**
- * Sends Router Advertisements on one link. Routers that learn their neighbour from these, as FRR does, find this node
- * by them.
- */
+/** The interface on which to send Router Advertisements. FRR discovers unnumbered neighbors through them. */
 export interface AdvertiserConfig {
   readonly device: string
 }
@@ -19,25 +16,20 @@ export interface AdvertiseMessage {
 
 interface AdvertiserState {
   readonly device: string
-  /** Since it last could. */
+  /** Advertisements sent since the last error, up to `initialAdvertisements`. */
   readonly sent: number
-  /** Why it cannot, said once. */
+  /** The last send error. It is logged once. */
   readonly error?: string
 }
 
-/** RFC 4861 §6.2.4: the first three quickly; §10: MAX_INITIAL_RTR_ADVERTISEMENTS. */
+/** MAX_INITIAL_RTR_ADVERTISEMENTS (RFC 4861 §6.2.4, §10). */
 const initialAdvertisements = 3
-/** RFC 4861 §10: MIN_DELAY_BETWEEN_RAS, the shortest there may be between two to all nodes. */
+/** MIN_DELAY_BETWEEN_RAS (RFC 4861 §10). */
 const initialIntervalMs = 3_000
-/**
- * RFC 4861 §6.2.1: MinRtrAdvInterval is at most three quarters of MaxRtrAdvInterval. A router that restarts waits so
- * long.
- */
+/** MinRtrAdvInterval, at most 0.75 times MaxRtrAdvInterval (RFC 4861 §6.2.1). */
 const minIntervalMs = 7_500
 const maxIntervalMs = 10_000
-/**
- * There is no link, or its address is still tentative: nothing has been sent, and it is tried again after this time.
- */
+/** Retry delay while the link is down or its address is tentative. */
 const retryMs = 1_000
 
 export const advertiserActor: Actor<AdvertiserConfig, AdvertiserState, AdvertiseMessage> = {
@@ -49,16 +41,16 @@ export const advertiserActor: Actor<AdvertiserConfig, AdvertiserState, Advertise
 function advertise(state: AdvertiserState, context: Context<AdvertiseMessage>): AdvertiserState {
   const { device } = state
   const { network, random } = context.environment
-  const told = network.sendToAllNodes?.(device, encodeRouterAdvertisement())
-  if (told === undefined) return state
+  const outcome = network.sendToAllNodes?.(device, encodeRouterAdvertisement())
+  if (outcome === undefined) return state
   const again = (delayMs: number): void => context.timers.set("again", delayMs, { kind: "advertise" })
-  if (!told.ok) {
-    const error = describeNetworkError(told.error)
+  if (!outcome.ok) {
+    const error = describeNetworkError(outcome.error)
     if (error !== state.error) {
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
     again(retryMs)
-    // Neighbours on a link that comes back may have forgotten this node, so it begins again.
+    // Restart the initial burst, because neighbors may have expired this node.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {
@@ -70,11 +62,11 @@ function advertise(state: AdvertiserState, context: Context<AdvertiseMessage>): 
   return { device, sent }
 }
 
-/** By device. */
+/** Advertiser actors by interface name. */
 export type Advertisers = ReadonlyMap<string, ActorRef<AdvertiseMessage>>
 
-/** One for each link that has an unnumbered peer, where the network can send there. */
-export function tendAdvertisers<M>(
+/** Starts and stops actors, so that each interface with an unnumbered peer has one. */
+export function reconcileAdvertisers<M>(
   advertisers: Advertisers,
   peers: readonly DesiredPeer[],
   context: Context<M>,
@@ -87,7 +79,7 @@ export function tendAdvertisers<M>(
     else context.stop(ref)
   }
   for (const device of devices) {
-    // No Kubernetes name has a colon.
+    // The colon avoids a clash with the name of a BGPPeer.
     const spec = { id: `advertiser:${device}`, actor: advertiserActor, config: { device } }
     if (!next.has(device)) next.set(device, context.spawn(spec))
   }

@@ -3,21 +3,22 @@ import { cease } from "../../protocols/bgp/notification.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { type Advertisers, tendAdvertisers } from "./advertiser.ts"
-import type { BgpCommand, BgpReport, DesiredPeer, KernelReport, Paths, SessionReport } from "./messages.ts"
-import { type KernelNews, kernelRoutesActor, type KernelRoutesMessage } from "./kernel-routes.ts"
+import { type Advertisers, reconcileAdvertisers } from "./advertiser.ts"
+import type { BgpCommand, BgpReport, DesiredPeer, KernelReport, BfdPathStates, SessionReport } from "./messages.ts"
+import { type KernelNotice, kernelRoutesActor, type KernelRoutesMessage } from "./kernel-routes.ts"
 import type { PeerImports } from "./kernel-plan.ts"
-import type { ListenerNews } from "./listener.ts"
-import { type Listeners, tendListeners } from "./listeners.ts"
+import type { ListenerNotice } from "./listener.ts"
+import { type Listeners, reconcileListeners } from "./listeners.ts"
 import { noRoutes } from "./routes-report.ts"
 import { peerActor } from "./peer.ts"
-import type { PeerMessage, PeerNews } from "./peer-state.ts"
+import type { PeerMessage, PeerNotice } from "./peer-state.ts"
 import { PeerTable } from "./peer-table.ts"
-import { defaultRetry, type RetryWaits } from "./settings.ts"
+import { defaultRetry, type ConnectBackoff } from "./settings.ts"
 
+/** Options of the BGP thread. */
 export interface BgpConfig {
-  /** Waits between tries to connect; absent: MetalLB's. */
-  readonly retry?: RetryWaits
+  /** Back-off between connection attempts. Default: MetalLB's. */
+  readonly retry?: ConnectBackoff
   /**
    * On shutdown or drain, peers have this time to find other routes before this node withdraws its own (RFC 8326).
    * Absent: 300 ms.
@@ -27,9 +28,9 @@ export interface BgpConfig {
 
 type Message =
   | BgpCommand
-  | PeerNews
-  | ListenerNews
-  | KernelNews
+  | PeerNotice
+  | ListenerNotice
+  | KernelNotice
   | { readonly kind: "kernel-started" }
   | { readonly kind: "listener-started"; readonly id: string }
   | { readonly kind: "peer-started"; readonly name: string }
@@ -40,19 +41,19 @@ type Message =
 interface PeerEntry {
   readonly ref: ActorRef<PeerMessage>
   readonly desired: DesiredPeer
-  /** The actor was started and has not exited, as far as is known. */
+  /** The actor has started, and no exit has been reported. */
   readonly alive: boolean
-  /** The peer's actor was told to close its session. It is stopped when it has. */
+  /** The session is closing. Its actor is stopped afterwards. */
   readonly closing: boolean
   readonly report?: SessionReport
-  /** The routes that were taken from the peer. Absent: its session is not established. */
+  /** Routes imported from the peer. Absent if there are none. */
   readonly imports?: PeerImports
-  /** Why the peer's actor last crashed. Kept until it reports another error. */
-  readonly fault?: string
+  /** The reason for the actor's last crash. Kept until it reports another error. */
+  readonly crashReason?: string
 }
 
 interface BgpState {
-  readonly retry: RetryWaits
+  readonly retry: ConnectBackoff
   readonly drainMs: number
   readonly peers: ReadonlyMap<string, PeerEntry>
   readonly table: PeerTable
@@ -60,26 +61,23 @@ interface BgpState {
   readonly advertisers: Advertisers
   /** Absent: this thread does not change the kernel's routing. */
   readonly kernel?: { readonly ref: ActorRef<KernelRoutesMessage>; readonly report?: KernelReport }
-  readonly paths: Paths
+  readonly paths: BfdPathStates
   readonly subscribers: readonly ActorRef<BgpReport>[]
   readonly lastReportMs: number
-  /** Set once, at shutdown. From then on no session is wanted. */
+  /** Callers that wait for the shutdown. Once set, peer updates are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
 }
 
 type BgpContext = Context<Message>
 
 const reportEveryMs = 100
-/** A subscriber more than this replaces the oldest one. */
+/** Beyond this limit, a new subscriber replaces the oldest one. */
 const subscriberLimit = 8
 /** A router needs a few milliseconds to change its routes. A Pod has two seconds to stop. */
 const defaultDrainMs = 300
 const shutdownText = "speaker is shutting down"
 
-/**
- * Root of the BGP thread, with one child for each peer. It knows which sessions are wanted, and tells a child that was
- * restarted.
- */
+/** Root actor of the BGP thread, with one child per peer. It resends the desired state to a restarted child. */
 export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
   kind: "bgp",
   supervision: {
@@ -106,10 +104,10 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
       case "peers":
       case "peers-update": {
         const peers = message.kind === "peers" ? message.peers : state.table.apply(message, context)
-        return state.shutdown === undefined && peers !== undefined ? want(state, peers, context) : state
+        return state.shutdown === undefined && peers !== undefined ? setPeers(state, peers, context) : state
       }
       case "paths":
-        for (const [name, { ref, alive }] of state.peers) if (alive) tellPath(message.paths, name, ref, context)
+        for (const [name, { ref, alive }] of state.peers) if (alive) sendPathState(message.paths, name, ref, context)
         return { ...state, paths: message.paths }
       case "routes": {
         const entry = state.peers.get(message.name)
@@ -122,13 +120,13 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
       case "shutdown":
         return shutDown(state, message.replyTo, context)
       case "session":
-        return heard(state, message.report, context)
+        return onSessionReport(state, message.report, context)
       case "closed":
-        return closed(state, message.name, context)
+        return onClosed(state, message.name, context)
       case "imports":
-        return imported(state, message.name, message.imports, context)
+        return onImports(state, message.name, message.imports, context)
       case "kernel-started":
-        return tellKernel(state, context)
+        return syncKernelRoutes(state, context)
       case "kernel": {
         const { kernel } = state
         if (kernel === undefined) return state
@@ -146,9 +144,9 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
         return state
       }
       case "peer-started":
-        return started(state, message.name, context)
+        return onStarted(state, message.name, context)
       case "peer-exited":
-        return exited(state, message.name, message.exit, context)
+        return onExited(state, message.name, message.exit, context)
       case "report-due":
         return publish(state, context)
       case "subscriber-gone":
@@ -157,7 +155,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
   },
 }
 
-function want(state: BgpState, desired: readonly DesiredPeer[], context: BgpContext): BgpState {
+function setPeers(state: BgpState, desired: readonly DesiredPeer[], context: BgpContext): BgpState {
   const peers = new Map(state.peers)
   for (const peer of desired) {
     const known = peers.get(peer.name)
@@ -170,10 +168,10 @@ function want(state: BgpState, desired: readonly DesiredPeer[], context: BgpCont
   for (const name of peers.keys()) {
     if (!names.has(name)) next = close(next, name, deconfigured, context)
   }
-  return reportSoon(tellKernel(listen(next, desired, context), context), context)
+  return reportSoon(syncKernelRoutes(listen(next, desired, context), context), context)
 }
 
-/** No Kubernetes name has a colon. */
+/** The colon in the ID avoids a clash with the name of a BGPPeer. */
 const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesMessage> =>
   context.spawn({
     id: "kernel:routes",
@@ -182,19 +180,16 @@ const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesMessage> =>
     started: () => ({ kind: "kernel-started" }),
   })
 
-function imported(state: BgpState, name: string, imports: PeerImports | undefined, context: BgpContext): BgpState {
+function onImports(state: BgpState, name: string, imports: PeerImports | undefined, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined || (entry.imports === undefined && imports === undefined)) return state
   const { imports: _, ...rest } = entry
   const peers = new Map(state.peers).set(name, omitUndefined({ ...rest, imports }))
-  return tellKernel({ ...state, peers }, context)
+  return syncKernelRoutes({ ...state, peers }, context)
 }
 
-/**
- * Tells the kernel's actor which routes were taken from peers, and which service addresses they are for: those that
- * these peers know from this node.
- */
-function tellKernel(state: BgpState, context: BgpContext): BgpState {
+/** Sends the imported routes, and the prefixes advertised to their peers, to the kernel routes actor. */
+function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   if (state.kernel === undefined) return state
   const wanted = [...state.peers.values()].filter(({ closing }) => !closing)
   const imports = wanted.flatMap((entry) => (entry.imports === undefined ? [] : [entry.imports]))
@@ -212,12 +207,12 @@ const listen = (state: BgpState, desired: readonly DesiredPeer[], context: BgpCo
   const started = (id: string): Message => ({ kind: "listener-started", id })
   return {
     ...state,
-    listeners: tendListeners(state.listeners, desired, refOf, context, started),
-    advertisers: tendAdvertisers(state.advertisers, desired, context),
+    listeners: reconcileListeners(state.listeners, desired, refOf, context, started),
+    advertisers: reconcileAdvertisers(state.advertisers, desired, context),
   }
 }
 
-function tellPath(paths: Paths, name: string, ref: ActorRef<PeerMessage>, context: BgpContext): void {
+function sendPathState(paths: BfdPathStates, name: string, ref: ActorRef<PeerMessage>, context: BgpContext): void {
   const path = paths[name]
   if (path !== undefined) context.send(ref, { kind: "path", path })
 }
@@ -239,61 +234,61 @@ function close(state: BgpState, name: string, request: CloseRequest, context: Bg
   if (entry === undefined || entry.closing) return state
   const next: BgpState = { ...state, peers: new Map(state.peers).set(name, { ...entry, closing: true }) }
   // The actor of the peer is being restarted and has no connection, so there is nothing to close.
-  if (!entry.alive) return closed(next, name, context)
+  if (!entry.alive) return onClosed(next, name, context)
   context.send(entry.ref, request)
   return next
 }
 
-/** Each new actor of a peer is told what it should do, the first one too. */
-function started(state: BgpState, name: string, context: BgpContext): BgpState {
+/** Sends the desired state to a started or restarted peer actor. */
+function onStarted(state: BgpState, name: string, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined) return state
   context.watch(entry.ref, (exit) => ({ kind: "peer-exited", name, exit }))
   context.send(entry.ref, { kind: "desired", peer: entry.desired })
-  tellPath(state.paths, name, entry.ref, context)
+  sendPathState(state.paths, name, entry.ref, context)
   return { ...state, peers: new Map(state.peers).set(name, { ...entry, alive: true }) }
 }
 
-function exited(state: BgpState, name: string, exit: Exit, context: BgpContext): BgpState {
+function onExited(state: BgpState, name: string, exit: Exit, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined) return state
-  if (entry.closing) return closed(state, name, context)
-  const fault = `session was restarted after a fault: ${exit.error ?? exit.reason}`
+  if (entry.closing) return onClosed(state, name, context)
+  const crashReason = `session was restarted after a crash: ${exit.error ?? exit.reason}`
   const { imports: _imports, ...known } = entry
-  const peers = new Map(state.peers).set(name, { ...known, alive: false, fault })
-  const next = tellKernel({ ...state, peers }, context)
+  const peers = new Map(state.peers).set(name, { ...known, alive: false, crashReason })
+  const next = syncKernelRoutes({ ...state, peers }, context)
   if (entry.report === undefined) return next
   const { lastError: _, agreed: _agreed, ...report } = entry.report
   const { local: _local, ...transport } = report.transport
   const sinceMs = context.environment.clock.wallMs()
-  return heard(next, { ...report, state: "idle", sinceMs, prefixesSent: 0, transport }, context)
+  return onSessionReport(next, { ...report, state: "idle", sinceMs, prefixesSent: 0, transport }, context)
 }
 
-/** The session is closed. The actor is stopped, unless the peer is wanted again. */
-function closed(state: BgpState, name: string, context: BgpContext): BgpState {
+/** Stops the actor of a closed session, unless the peer is desired again. */
+function onClosed(state: BgpState, name: string, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined || !entry.closing) return state
   context.unwatch(entry.ref)
   context.stop(entry.ref)
   const peers = new Map(state.peers)
   peers.delete(name)
-  return reportSoon(answerIfDone(tellKernel({ ...state, peers }, context), context), context)
+  return reportSoon(replyIfShutDown(syncKernelRoutes({ ...state, peers }, context), context), context)
 }
 
 function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: BgpContext): BgpState {
   const notification = cease(ceaseSubcode.administrativeShutdown, shutdownText)
-  const goodbye: CloseRequest = { kind: "close", notification, drainMs: state.drainMs }
+  const shutdownRequest: CloseRequest = { kind: "close", notification, drainMs: state.drainMs }
   let next = listen({ ...state, shutdown: [...(state.shutdown ?? []), replyTo] }, [], context)
   for (const [name, peer] of state.peers)
-    next = close(next, name, shouldRetainRoutes(peer) ? { kind: "close-for-restart" } : goodbye, context)
-  return answerIfDone(next, context)
+    next = close(next, name, shouldRetainRoutes(peer) ? { kind: "close-for-restart" } : shutdownRequest, context)
+  return replyIfShutDown(next, context)
 }
 
 /** A session that is not established counts too: the peer may still hold the routes of the previous one. */
 const shouldRetainRoutes = ({ desired, report }: PeerEntry): boolean =>
   desired.session.gracefulRestart !== undefined && desired.drained !== true && report?.agreed?.gracefulRestart !== false
 
-function answerIfDone(state: BgpState, context: BgpContext): BgpState {
+function replyIfShutDown(state: BgpState, context: BgpContext): BgpState {
   if (state.shutdown === undefined || state.peers.size > 0) return state
   for (const replyTo of state.shutdown) context.send(replyTo, { kind: "shut-down" })
   return { ...state, shutdown: [] }
@@ -308,16 +303,19 @@ function subscribe(state: BgpState, subscriber: ActorRef<BgpReport>, context: Bg
 
 const sameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === b.path && a.uid === b.uid
 
-function heard(state: BgpState, told: SessionReport, context: BgpContext): BgpState {
-  const entry = state.peers.get(told.name)
+function onSessionReport(state: BgpState, received: SessionReport, context: BgpContext): BgpState {
+  const entry = state.peers.get(received.name)
   if (entry === undefined) return state
-  const { fault, ...known } = entry
-  const kept = told.lastError === undefined && fault !== undefined ? { fault } : {}
-  const report: SessionReport = kept.fault === undefined ? told : { ...told, lastError: kept.fault }
-  return reportSoon({ ...state, peers: new Map(state.peers).set(told.name, { ...known, ...kept, report }) }, context)
+  const { crashReason, ...known } = entry
+  const kept = received.lastError === undefined && crashReason !== undefined ? { crashReason } : {}
+  const report: SessionReport = kept.crashReason === undefined ? received : { ...received, lastError: kept.crashReason }
+  return reportSoon(
+    { ...state, peers: new Map(state.peers).set(received.name, { ...known, ...kept, report }) },
+    context,
+  )
 }
 
-/** At once, if the last report is long enough ago. */
+/** Publishes a report, at most once per `reportEveryMs`. */
 function reportSoon(state: BgpState, context: BgpContext): BgpState {
   const waitMs = state.lastReportMs + reportEveryMs - context.environment.clock.monotonicMs()
   if (waitMs <= 0) return publish(state, context)

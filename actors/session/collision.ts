@@ -2,31 +2,41 @@ import { collide } from "../../protocols/bgp/collision.ts"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { cease } from "../../protocols/bgp/notification.ts"
 import { type Effect, type Event, rearm, type Session, stableMs } from "../../protocols/bgp/session.ts"
-import { type Connection, takeConnection } from "./connection.ts"
-import type { Incoming } from "./incoming.ts"
-import { advanceAlone, handlersFor, optionsOf, perform, withConnection } from "./peer-effects.ts"
+import { type BgpConnection, adoptConnection } from "./connection.ts"
+import type { InboundConnection } from "./incoming.ts"
+import {
+  stepSession,
+  connectionHandlersFor,
+  connectionOptionsOf,
+  performEffect,
+  withConnection,
+} from "./peer-effects.ts"
 import { connectionOf, type PeerContext, type PeerState } from "./peer-state.ts"
 import { capabilitiesIn } from "./report.ts"
-import { forgetTimers, newSecond, type SecondSession, stepSecond } from "./second-session.ts"
+import { cancelSecondTimers, createSecondSession, type SecondSession, stepSecondSession } from "./second-session.ts"
 
-/** Handles an event of the first session. If there is a second one, the two are compared afterwards. */
-export const advance = (state: PeerState, event: Event, context: PeerContext): PeerState =>
-  settle(advanceAlone(state, event, context), context)
+/** Passes an event to the primary session, then resolves a connection collision if there is one. */
+export const dispatchEvent = (state: PeerState, event: Event, context: PeerContext): PeerState =>
+  resolveCollision(stepSession(state, event, context), context)
 
 /**
- * A peer has connected to this node. The session takes the connection if it waits for one. If it is connecting itself,
- * the new connection becomes a second session, until it is clear which of the two stays.
+ * Handles an inbound connection. A session in Active adopts it. A connecting session runs it as a second session until
+ * the collision is resolved (RFC 4271 §6.8).
  */
-export function receive(state: PeerState, incoming: Incoming, context: PeerContext): PeerState {
+export function onInboundConnection(state: PeerState, incoming: InboundConnection, context: PeerContext): PeerState {
   const { session } = state
   if (session === undefined || state.closing || session.state === "idle") {
     incoming.refuse(cease(ceaseSubcode.connectionRejected))
     return state
   }
-  if (session.state !== "established") return take(state, session, incoming, context)
+  if (session.state !== "established") return adopt(state, session, incoming, context)
   if (hasRestarted(state, session, context)) {
-    const ended = advance(state, { kind: "tcp-closed", error: "the peer has restarted and connects again" }, context)
-    return take(ended, ended.session ?? session, incoming, context)
+    const ended = dispatchEvent(
+      state,
+      { kind: "tcp-closed", error: "the peer has restarted and connects again" },
+      context,
+    )
+    return adopt(ended, ended.session ?? session, incoming, context)
   }
   // RFC 4271 §6.8: a session that is established stays.
   incoming.refuse(cease(ceaseSubcode.collision))
@@ -41,33 +51,36 @@ export function receive(state: PeerState, incoming: Incoming, context: PeerConte
 const hasRestarted = ({ sinceMs }: PeerState, { negotiated }: Session, { environment }: PeerContext): boolean =>
   negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= stableMs
 
-function take(state: PeerState, session: Session, incoming: Incoming, context: PeerContext): PeerState {
+function adopt(state: PeerState, session: Session, incoming: InboundConnection, context: PeerContext): PeerState {
   const { second } = state
   const id = state.connections + 1
-  const { connection, opened } = takeConnection(
+  const { connection, opened } = adoptConnection(
     context.environment,
     incoming,
-    optionsOf(state),
-    handlersFor(id, context),
+    connectionOptionsOf(state),
+    connectionHandlersFor(id, context),
   )
   if (session.state === "active") {
-    return advance({ ...withConnection(state, id, connection), connection: id, byPeer: true }, opened, context)
+    return dispatchEvent({ ...withConnection(state, id, connection), connection: id, byPeer: true }, opened, context)
   }
   const alone = second === undefined ? state : dropSecond(state, context)
-  const next = { ...withConnection(alone, id, connection), second: newSecond(session.config, session.known, id) }
-  return advanceSecond(next, opened, context)
+  const next = {
+    ...withConnection(alone, id, connection),
+    second: createSecondSession(session.config, session.known, id),
+  }
+  return dispatchSecondEvent(next, opened, context)
 }
 
-export function advanceSecond(state: PeerState, event: Event, context: PeerContext): PeerState {
+export function dispatchSecondEvent(state: PeerState, event: Event, context: PeerContext): PeerState {
   const { second: before, ...rest } = state
   if (before === undefined) return state
-  const second = stepSecond(before, event, state.open.get(before.connection), context)
+  const second = stepSecondSession(before, event, state.open.get(before.connection), context)
   if (second === undefined) return rest
   const opens = event.kind === "open" ? { ...state.opens, received: capabilitiesIn(event.open) } : state.opens
-  return settle({ ...rest, second, opens }, context)
+  return resolveCollision({ ...rest, second, opens }, context)
 }
 
-function settle(state: PeerState, context: PeerContext): PeerState {
+function resolveCollision(state: PeerState, context: PeerContext): PeerState {
   const { session, second, byPeer = false } = state
   if (second === undefined || session === undefined) return state
   if (!session.started) return dropSecond(state, context)
@@ -84,12 +97,12 @@ function settle(state: PeerState, context: PeerContext): PeerState {
 function dropSecond(state: PeerState, context: PeerContext): PeerState {
   const { second, ...rest } = state
   if (second === undefined) return state
-  forgetTimers(context)
-  endOf(state.open.get(second.connection))
+  cancelSecondTimers(context)
+  closeCollided(state.open.get(second.connection))
   return rest
 }
 
-function endOf(connection: Connection | undefined): void {
+function closeCollided(connection: BgpConnection | undefined): void {
   connection?.send(cease(ceaseSubcode.collision))
   connection?.finish()
 }
@@ -100,8 +113,8 @@ function replaceFirst(state: PeerState, second: SecondSession, context: PeerCont
   if (before === undefined) return state
   const connecting = before.state === "connect"
   if (connecting) connectionOf(state)?.finish()
-  else endOf(connectionOf(state))
-  forgetTimers(context)
+  else closeCollided(connectionOf(state))
+  cancelSecondTimers(context)
   const { config, failures } = before
   const session: Session = { ...second.session, config, failures }
   const effects: readonly Effect[] = [
@@ -110,5 +123,5 @@ function replaceFirst(state: PeerState, second: SecondSession, context: PeerCont
     { kind: "state-changed", from: before.state, to: session.state },
   ]
   const next: PeerState = { ...rest, session, connection: second.connection, byPeer: true }
-  return effects.reduce<PeerState>((so, effect) => perform(so, effect, context), next)
+  return effects.reduce<PeerState>((so, effect) => performEffect(so, effect, context), next)
 }

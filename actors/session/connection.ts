@@ -13,45 +13,43 @@ import type {
   TcpTarget,
   Environment,
 } from "../../supervision/environment.ts"
-import type { Counters } from "./counters.ts"
-import type { Incoming } from "./incoming.ts"
+import type { MessageCounters } from "./counters.ts"
+import type { InboundConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
 
 /**
  * One TCP connection to a peer. It turns bytes into events of the session, so that the mailbox only gets small
  * messages.
  */
-export interface Connection {
-  /** Absent until opened. */
+export interface BgpConnection {
+  /** Local address. Undefined until the connection is open. */
   readonly local: Ip | undefined
-  /** Our end, with its port. */
+  /** Local address and port. */
   readonly localEnd: Endpoint | undefined
   readonly remoteEnd: Endpoint
-  /** All addresses of the interface that has it. */
+  /** All addresses of the interface that has the local address. */
   readonly interfaceAddresses: readonly string[]
   send(message: Message): boolean
-  /**
-   * Sends bytes that are a whole message. False: the socket's buffer is full, and `drained` tells when there is room.
-   */
+  /** Sends an encoded message. Returns false if the socket's buffer is full, and `drained` is called later. */
   write(bytes: Uint8Array): boolean
-  /** The session has handled one call of `events`. */
-  heard(): void
-  /** Closes the connection after what was sent has left. Whatever arrives after this is ignored. */
+  /** Acknowledges one call of `events`, for flow control. */
+  acknowledge(): void
+  /** Flushes and closes the connection. Later input is ignored. */
   finish(): void
   destroy(): void
 }
 
 export interface ConnectionHandlers {
-  /** What the session should handle, in this order. Not called within a turn of the actor. */
+  /** Delivers state machine events in order. Never called while the actor handles a message. */
   events(events: readonly Event[]): void
-  /** After a `write` that was false. */
+  /** Called when the buffer has space again after `write` returned false. */
   drained(): void
   /** Called once when the connection is gone, also after `finish`. */
   gone(): void
 }
 
-/** So many chunks may wait for the session before this node stops reading from the peer. A chunk has 64 KiB at most. */
-const mostUnheard = 4
+/** Reading pauses at this many unacknowledged chunks. A chunk has at most 64 KiB. */
+const maxPendingChunks = 4
 
 /** The peer has this time to read the last NOTIFICATION and to close. Then this node closes. */
 const lingerMs = 1_000
@@ -63,7 +61,7 @@ const lingerMs = 1_000
 const sendHoldMinutes = 8
 
 export interface ConnectionOptions {
-  readonly counters: Counters
+  readonly counters: MessageCounters
   /** False: only the number of UPDATEs matters, not their content. */
   readonly keepUpdates: boolean
 }
@@ -73,8 +71,8 @@ export const openConnection = (
   target: TcpTarget,
   options: ConnectionOptions,
   on: ConnectionHandlers,
-): Connection =>
-  carry(
+): BgpConnection =>
+  createConnection(
     environment,
     options,
     on,
@@ -83,32 +81,39 @@ export const openConnection = (
   )
 
 /** Takes over a connection that the peer has opened, and returns the first event for the session. */
-export function takeConnection(
+export function adoptConnection(
   environment: Environment,
-  incoming: Incoming,
+  incoming: InboundConnection,
   options: ConnectionOptions,
   on: ConnectionHandlers,
-): { readonly connection: Connection; readonly opened: Event } {
-  const connection = carry(environment, options, on, (handlers) => incoming.take(handlers), describeNetworkError, true)
+): { readonly connection: BgpConnection; readonly opened: Event } {
+  const connection = createConnection(
+    environment,
+    options,
+    on,
+    (handlers) => incoming.take(handlers),
+    describeNetworkError,
+    true,
+  )
   return { connection, opened: connection.opening() ?? { kind: "tcp-closed", error: noLocal } }
 }
 
 const noLocal = "the connection has no local address"
 
-function carry(
+function createConnection(
   environment: Environment,
   { counters, keepUpdates }: ConnectionOptions,
   on: ConnectionHandlers,
   begin: (handlers: TcpHandlers) => TcpConnection,
   explain: (error: NetworkError, open: boolean) => string,
   isOpen = false,
-): Connection & { readonly opening: () => Event | undefined } {
+): BgpConnection & { readonly opening: () => Event | undefined } {
   const reader = new FrameReader()
   let fourOctet = false
   let open = isOpen
-  let deaf = false
-  let unheard = 0
-  let over = false
+  let ignoresInput = false
+  let pendingChunks = 0
+  let isClosed = false
   let stopLinger = (): void => {}
   /** Defined while the socket's buffer is full. */
   let cancelSendHold: (() => void) | undefined
@@ -116,18 +121,18 @@ function carry(
   const tcp = begin({
     opened() {
       open = true
-      if (deaf) return
+      if (ignoresInput) return
       const event = opening()
       if (event === undefined) fail(noLocal)
       else on.events([event])
     },
     data(bytes) {
-      if (deaf) return
+      if (ignoresInput) return
       const frames = reader.push(bytes)
       const events: Event[] = []
       for (const message of frames.messages) {
         const event = eventOf(message)
-        // A peer that sends its whole table causes thousands of events which only say that it is alive. One is enough.
+        // Coalesce events that only reset the hold timer. A full table would cause thousands.
         const bare = event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
         const again = bare && events.at(-1)?.kind === event.kind
         if (!again) events.push(event)
@@ -135,25 +140,25 @@ function carry(
       }
       if (frames.fault !== undefined) return last([...events, { kind: "fault", fault: frames.fault }])
       if (events.length === 0) return
-      unheard++
-      if (unheard === mostUnheard) tcp.pause?.()
+      pendingChunks++
+      if (pendingChunks === maxPendingChunks) tcp.pause?.()
       on.events(events)
     },
     drained() {
       stopSendHold()
-      if (!deaf) on.drained()
+      if (!ignoresInput) on.drained()
     },
     closed(error) {
-      over = true
+      isClosed = true
       stopSendHold()
       stopLinger()
-      if (!deaf) last([omitUndefined({ kind: "tcp-closed", error: error && explain(error, open) })])
+      if (!ignoresInput) last([omitUndefined({ kind: "tcp-closed", error: error && explain(error, open) })])
       on.gone()
     },
   })
 
   function last(events: readonly Event[]): void {
-    deaf = true
+    ignoresInput = true
     on.events(events)
   }
 
@@ -171,7 +176,7 @@ function carry(
     return tcp.local === undefined ? undefined : parseIp(tcp.local.address)
   }
 
-  /** As MetalLB has it: an IPv4 address of the same interface. */
+  /** Selects an IPv4 address of the interface as the BGP Identifier of an IPv6 session, as MetalLB does. */
   function identifierOf(): { readonly identifier?: Ip } {
     const ips = (tcp.interfaceAddresses ?? []).map((text) => parseIp(text))
     const identifier = ips.find((ip) => ip !== undefined && familyOf(ip) === "ipv4")
@@ -181,7 +186,7 @@ function carry(
   function put(bytes: Uint8Array): boolean {
     counters.sent.count(bytes)
     const hasRoom = tcp.send(bytes)
-    if (!hasRoom && !over)
+    if (!hasRoom && !isClosed)
       cancelSendHold ??= environment.timers.after(sendHoldMinutes * 60_000, () =>
         fail(`the peer has not read what was sent for ${sendHoldMinutes} minutes (Send Hold Timer Expired)`),
       )
@@ -217,20 +222,20 @@ function carry(
     },
     send: (message) => put(encode(message, { fourOctet })),
     write: put,
-    heard() {
-      if (unheard === mostUnheard) tcp.resume?.()
-      unheard = Math.max(0, unheard - 1)
+    acknowledge() {
+      if (pendingChunks === maxPendingChunks) tcp.resume?.()
+      pendingChunks = Math.max(0, pendingChunks - 1)
     },
     finish() {
-      deaf = true
-      if (over) return
+      ignoresInput = true
+      if (isClosed) return
       tcp.resume?.()
       if (!open) return tcp.destroy()
       tcp.end()
       stopLinger = environment.timers.after(lingerMs, () => tcp.destroy())
     },
     destroy() {
-      deaf = true
+      ignoresInput = true
       stopLinger()
       tcp.destroy()
     },

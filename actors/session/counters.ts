@@ -1,12 +1,12 @@
 import { messageType } from "../../protocols/bgp/iana.ts"
 import type { MessageCounts } from "./messages.ts"
 
-/** Counts messages by type, in place, over all connections of one life of a session's actor. */
-export class Counter {
+/** Counts BGP messages by type, across all connections since the peer actor started. */
+export class MessageCounter {
   readonly #byType = new Map<number, number>()
   #total = 0
 
-  /** A whole message; its type is in the header. */
+  /** Counts an encoded message by the type in its header. */
   count(message: Uint8Array): void {
     const type = message[18] ?? 0
     this.#byType.set(type, (this.#byType.get(type) ?? 0) + 1)
@@ -26,9 +26,12 @@ export class Counter {
   }
 }
 
-export interface Counters {
-  readonly sent: Counter
-  readonly received: Counter
+export interface MessageCounters {
+  readonly sent: MessageCounter
+  readonly received: MessageCounter
 }
 
-export const newCounters = (): Counters => ({ sent: new Counter(), received: new Counter() })
+export const createMessageCounters = (): MessageCounters => ({
+  sent: new MessageCounter(),
+  received: new MessageCounter(),
+})

@@ -2,8 +2,8 @@ import { encode } from "../../protocols/bgp/packet.ts"
 import type { Notification } from "../../protocols/bgp/notification.ts"
 import type { Endpoint, NetworkError, TcpConnection, TcpHandlers, Environment } from "../../supervision/environment.ts"
 
-/** A connection that a listener has accepted. It keeps what arrives until a session takes it. */
-export interface Incoming {
+/** An accepted connection. It buffers input until a session adopts it. */
+export interface InboundConnection {
   readonly remote: Endpoint
   /** Call this once. The connection is open already, so `opened` is not called. */
   take(on: TcpHandlers): TcpConnection
@@ -11,35 +11,35 @@ export interface Incoming {
   refuse(notification?: Notification): void
 }
 
-/** More than any OPEN. */
-const longestKept = 8_192
+/** Buffer limit, larger than any OPEN. */
+const maxBufferedBytes = 8_192
 const takenWithinMs = 5_000
-/** As for our last words on any connection. */
+/** Time for the peer to read the NOTIFICATION before the socket is destroyed. */
 const lingerMs = 1_000
 
 export function receiveConnection(
   environment: Environment,
   tcp: TcpConnection,
-  hand: (incoming: Incoming) => void,
+  onOpen: (incoming: InboundConnection) => void,
 ): TcpHandlers {
-  let taker: TcpHandlers | undefined
-  let kept: Uint8Array[] = []
+  let handlers: TcpHandlers | undefined
+  let buffered: Uint8Array[] = []
   let over: { readonly error?: NetworkError } | undefined
   const stopWaiting = environment.timers.after(takenWithinMs, () => tcp.destroy())
 
   function flush(): void {
-    const waiting = kept
-    kept = []
-    for (const bytes of waiting) taker?.data(bytes)
-    if (over !== undefined) taker?.closed(over.error)
+    const waiting = buffered
+    buffered = []
+    for (const bytes of waiting) handlers?.data(bytes)
+    if (over !== undefined) handlers?.closed(over.error)
   }
 
-  const incoming: Incoming = {
+  const incoming: InboundConnection = {
     remote: tcp.remote,
     take(on) {
       stopWaiting()
-      taker = on
-      if (kept.length > 0 || over !== undefined) environment.immediate(flush)
+      handlers = on
+      if (buffered.length > 0 || over !== undefined) environment.immediate(flush)
       return tcp
     },
     refuse(notification) {
@@ -51,17 +51,17 @@ export function receiveConnection(
     },
   }
   return {
-    opened: () => hand(incoming),
+    opened: () => onOpen(incoming),
     data(bytes) {
-      if (taker !== undefined && kept.length === 0) return taker.data(bytes)
-      kept.push(bytes)
-      if (kept.reduce((sum, { length }) => sum + length, 0) > longestKept) tcp.destroy()
+      if (handlers !== undefined && buffered.length === 0) return handlers.data(bytes)
+      buffered.push(bytes)
+      if (buffered.reduce((sum, { length }) => sum + length, 0) > maxBufferedBytes) tcp.destroy()
     },
-    drained: () => taker?.drained?.(),
+    drained: () => handlers?.drained?.(),
     closed(error) {
       stopWaiting()
       over = error === undefined ? {} : { error }
-      if (taker !== undefined && kept.length === 0) taker.closed(error)
+      if (handlers !== undefined && buffered.length === 0) handlers.closed(error)
     },
   }
 }

@@ -14,35 +14,29 @@ import type { KernelRoute, KernelRule, RoutingChange } from "../../supervision/e
 export const importProtocol = 179
 /** Priority of the rules: after those of most CNIs, before the main table (32766). */
 export const rulePriority = 17_900
-/**
- * Priority of rules for `sources`. They come before the others, and look into the main table first, except for its
- * default route.
- */
+/** Priority of the rules for `sources`. They consult the main table first, without its default route. */
 const mainFirstPriority = 17_899
 const mainTable = 254
-/** Of the routes, within their table. */
+/** Metric of imported routes. */
 const metric = 20
-/** Ways to one prefix that are used together. */
-const mostNextHops = 16
+/** Maximum number of ECMP next hops per prefix. */
+const maxNextHops = 16
 /** The kernel tries the rules one after another for each packet, so there is a limit. */
-export const mostRules = 1_024
+export const maxRoutingRules = 1_024
 
-/** What was taken from one peer. */
+/** The routes imported from one peer. */
 export interface PeerImports {
   readonly peer: string
   readonly table: number
   readonly external: boolean
   readonly peerRouterId: Ip
-  /** Where link-local next hops are. */
+  /** Interface for link-local next hops. */
   readonly device?: string
   readonly routes: readonly InRoute[]
 }
 
-/**
- * The service addresses that the peer knows from this node. Replies from these addresses use the routes taken from that
- * peer.
- */
-export interface Announced {
+/** The prefixes advertised to a peer. Replies from these addresses use the routes imported from that peer. */
+export interface PolicySources {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
@@ -52,9 +46,9 @@ export interface Announced {
 }
 
 type NextHop = KernelRoute["nextHops"][number]
-export type Reach = (nextHop: string, device: string | undefined) => Result<NextHop, string>
+export type NextHopResolver = (nextHop: string, device: string | undefined) => Result<NextHop, string>
 
-/** By key. */
+/** Routes by `routeKey`, and rules by `ruleKey`. */
 export interface KernelState {
   readonly routes: ReadonlyMap<string, KernelRoute>
   readonly rules: ReadonlyMap<string, KernelRule>
@@ -62,9 +56,9 @@ export interface KernelState {
 
 export interface KernelPlan extends KernelState {
   readonly unreachable: number
-  /** Why the first of them is. */
+  /** The error for the first unreachable next hop. */
   readonly because?: string
-  /** Rules beyond the limit. */
+  /** Number of rules that exceed the limit. */
   readonly rulesLeft: number
 }
 
@@ -73,7 +67,11 @@ export const ruleKey = ({ from, table, priority, suppressPrefixLength }: KernelR
   `${table} ${from} ${priority} ${suppressPrefixLength ?? ""}`
 
 /** For each prefix and table, the best route whose next hop can be reached (RFC 4271 §9.1.2, §9.1.2.1). */
-export function planKernel(imports: readonly PeerImports[], announced: readonly Announced[], reach: Reach): KernelPlan {
+export function planKernel(
+  imports: readonly PeerImports[],
+  announced: readonly PolicySources[],
+  reach: NextHopResolver,
+): KernelPlan {
   const candidates = new Map<string, { readonly table: number; readonly prefix: string; readonly by: Candidate[] }>()
   const hops = new Map<Candidate, NextHop>()
   let unreachable = 0
@@ -106,14 +104,14 @@ export function planKernel(imports: readonly PeerImports[], announced: readonly 
 const hopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} ${interfaceIndex}`
 
 const distinct = (hops: readonly NextHop[]): readonly NextHop[] =>
-  [...new Map(hops.map((hop) => [hopKey(hop), hop])).values()].slice(0, mostNextHops)
+  [...new Map(hops.map((hop) => [hopKey(hop), hop])).values()].slice(0, maxNextHops)
 
 /** The fewest rules that cover these addresses and no others. */
-function planRules(announced: readonly Announced[]): Pick<KernelPlan, "rules" | "rulesLeft"> {
+function planRules(announced: readonly PolicySources[]): Pick<KernelPlan, "rules" | "rulesLeft"> {
   const rules = new Map<string, KernelRule>()
   let rulesLeft = 0
   const add = (rule: KernelRule): void => {
-    if (rules.size < mostRules) rules.set(ruleKey(rule), rule)
+    if (rules.size < maxRoutingRules) rules.set(ruleKey(rule), rule)
     else rulesLeft++
   }
   for (const [table, ofTable] of Map.groupBy(announced, (one) => one.table)) {
@@ -134,7 +132,7 @@ const covered = (texts: readonly string[]): readonly string[] =>
   )
 
 /** Adds new routes and rules before it removes old ones, so that there is a route at every moment. */
-export function changesBetween(now: KernelState, wanted: KernelState): readonly RoutingChange[] {
+export function diffKernelState(now: KernelState, wanted: KernelState): readonly RoutingChange[] {
   const changes: RoutingChange[] = []
   for (const [key, route] of wanted.routes) {
     const known = now.routes.get(key)
@@ -146,7 +144,7 @@ export function changesBetween(now: KernelState, wanted: KernelState): readonly 
   return changes
 }
 
-/** The kernel may list them in another order. */
+/** Compares next hops regardless of order. */
 const sameHops = (a: KernelRoute, b: KernelRoute): boolean =>
   a.nextHops.length === b.nextHops.length &&
   new Set(a.nextHops.map(hopKey)).symmetricDifference(new Set(b.nextHops.map(hopKey))).size === 0

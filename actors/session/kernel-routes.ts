@@ -5,30 +5,30 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KernelRoute, KernelRule, RoutingChange, RoutingPort } from "../../supervision/environment.ts"
 import {
-  type Announced,
-  changesBetween,
+  type PolicySources,
+  diffKernelState,
   type KernelPlan,
-  mostRules,
+  maxRoutingRules,
   type PeerImports,
   planKernel,
-  type Reach,
+  type NextHopResolver,
   routeKey,
   ruleKey,
 } from "./kernel-plan.ts"
 import type { KernelReport } from "./messages.ts"
 
 export interface KernelRoutesConfig {
-  readonly parent: ActorRef<KernelNews>
+  readonly parent: ActorRef<KernelNotice>
 }
 
-export interface KernelNews {
+export interface KernelNotice {
   readonly kind: "kernel"
   readonly report: KernelReport
 }
 
 export type KernelRoutesMessage =
-  /** All that should be, always the whole of it. */
-  | { readonly kind: "desired"; readonly imports: readonly PeerImports[]; readonly announced: readonly Announced[] }
+  /** Sets the complete desired state. */
+  | { readonly kind: "desired"; readonly imports: readonly PeerImports[]; readonly announced: readonly PolicySources[] }
   | { readonly kind: "reconcile" }
   | { readonly kind: "more" }
   | { readonly kind: "verify" }
@@ -38,7 +38,7 @@ interface KernelRoutesState {
   readonly config: KernelRoutesConfig
   /** The routes and rules of Troupe that the kernel has, as far as is known. Undefined: they could not be read. */
   installed: { readonly routes: Map<string, KernelRoute>; readonly rules: Map<string, KernelRule> } | undefined
-  desired: { readonly imports: readonly PeerImports[]; readonly announced: readonly Announced[] } | undefined
+  desired: { readonly imports: readonly PeerImports[]; readonly announced: readonly PolicySources[] } | undefined
   plan: KernelPlan | undefined
   pending: RoutingChange[]
   failed: number
@@ -50,20 +50,14 @@ interface KernelRoutesState {
 
 type KernelContext = Context<KernelRoutesMessage>
 
-/** UPDATEs come in bursts, so the kernel is changed this much later. */
-const gatherMs = 20
-/** The most changes in one turn, a few milliseconds. Then the sessions have their turn. */
-const changesPerTurn = 512
-/**
- * When an interface goes down, the kernel removes its routes without telling anybody. So the routes are compared again
- * and again.
- */
+/** Debounce delay, because UPDATEs arrive in bursts. */
+const debounceMs = 20
+/** Batch size, a few milliseconds of work. Sessions run between batches. */
+const changesPerBatch = 512
+/** Resync interval. The kernel removes the routes of an interface that goes down without a notification. */
 const verifyEveryMs = 3_000
 
-/**
- * Keeps the kernel's routes and rules as they should be: the routes taken from peers, and the rules that lead replies
- * from service addresses to them. At its start it compares them with what the process before it has left in the kernel.
- */
+/** Reconciles imported routes and their policy rules with the kernel, including those that a previous process left. */
 export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, KernelRoutesMessage> = {
   kind: "kernel-routes",
   start(config, context) {
@@ -93,24 +87,24 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
         reconcile(state, context)
         return state
       case "more":
-        work(state, context)
+        applyBatch(state, context)
         return state
       case "verify":
         verify(state, context)
         return state
     }
   },
-  /** Removes all routes and rules, since nobody looks after them any more. */
+  /** Removes all routes and rules, because they would become stale. */
   stop({ installed }, { environment }) {
     if (installed === undefined) return
-    environment.routing?.apply(changesBetween(installed, { routes: new Map(), rules: new Map() }))
+    environment.routing?.apply(diffKernelState(installed, { routes: new Map(), rules: new Map() }))
   },
 }
 
 function read(state: KernelRoutesState, { environment, log }: KernelContext): void {
   const ours = environment.routing?.ours()
   if (ours === undefined) return
-  if (!ours.ok) return complain(state, ours.error.message, log)
+  if (!ours.ok) return recordError(state, ours.error.message, log)
   const { routes, rules } = ours.value
   state.installed = {
     routes: new Map(routes.map((route) => [routeKey(route), route])),
@@ -121,10 +115,10 @@ function read(state: KernelRoutesState, { environment, log }: KernelContext): vo
 function reconcileSoon(state: KernelRoutesState, context: KernelContext): void {
   if (state.due) return
   state.due = true
-  context.timers.set("reconcile", gatherMs, { kind: "reconcile" })
+  context.timers.set("reconcile", debounceMs, { kind: "reconcile" })
 }
 
-/** Compares the kernel's routes with those wanted, and repairs them even if nothing new was wanted. */
+/** Rereads the kernel's state and repairs differences. */
 function verify(state: KernelRoutesState, context: KernelContext): void {
   const { plan, installed } = state
   const idle = plan === undefined || plan.routes.size + plan.rules.size + plan.unreachable === 0
@@ -141,22 +135,22 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   const { routing } = context.environment
   const { desired, installed } = state
   if (routing === undefined || desired === undefined || installed === undefined) return
-  const plan = planKernel(desired.imports, desired.announced, reachBy(routing))
+  const plan = planKernel(desired.imports, desired.announced, createResolver(routing))
   state.plan = plan
   state.failed = 0
   state.error = undefined
-  state.pending = [...changesBetween(installed, plan)].reverse()
-  if (plan.because !== undefined) complain(state, plan.because, context.log)
+  state.pending = [...diffKernelState(installed, plan)].reverse()
+  if (plan.because !== undefined) recordError(state, plan.because, context.log)
   if (plan.rulesLeft > 0) {
-    const error = `${plan.rulesLeft} service addresses have no rule: there are at most ${mostRules}; announce aggregates`
-    complain(state, error, context.log)
+    const error = `${plan.rulesLeft} service addresses have no rule: there are at most ${maxRoutingRules}; announce aggregates`
+    recordError(state, error, context.log)
   }
-  work(state, context)
+  applyBatch(state, context)
 }
 
-/** Every next hop is looked up once. */
-function reachBy(routing: RoutingPort): Reach {
-  const known = new Map<string, ReturnType<Reach>>()
+/** Returns a resolver that caches each next hop. */
+function createResolver(routing: RoutingPort): NextHopResolver {
+  const known = new Map<string, ReturnType<NextHopResolver>>()
   return (nextHop, device) => {
     const linkLocal = /^fe[89ab]/.test(nextHop)
     const key = linkLocal ? `${nextHop}%${device}` : nextHop
@@ -171,20 +165,20 @@ function reachBy(routing: RoutingPort): Reach {
   }
 }
 
-function work(state: KernelRoutesState, context: KernelContext): void {
+function applyBatch(state: KernelRoutesState, context: KernelContext): void {
   const { routing } = context.environment
   const { installed, pending } = state
   if (routing === undefined || installed === undefined) return
-  const some = pending.splice(-changesPerTurn).reverse()
+  const some = pending.splice(-changesPerBatch).reverse()
   for (const [i, outcome] of routing.apply(some).entries()) {
     const change = some[i]
     if (change === undefined) continue
     if (outcome.ok) {
       state.changed++
-      note(installed, change)
+      recordChange(installed, change)
     } else {
       state.failed++
-      complain(state, outcome.error.message, context.log)
+      recordError(state, outcome.error.message, context.log)
     }
   }
   if (pending.length > 0) return context.timers.set("more", 0, { kind: "more" })
@@ -197,7 +191,7 @@ function work(state: KernelRoutesState, context: KernelContext): void {
   report(state, context)
 }
 
-function note(installed: NonNullable<KernelRoutesState["installed"]>, change: RoutingChange): void {
+function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, change: RoutingChange): void {
   switch (change.kind) {
     case "set-route":
       installed.routes.set(routeKey(change.route), change.route)
@@ -214,12 +208,12 @@ function note(installed: NonNullable<KernelRoutesState["installed"]>, change: Ro
 }
 
 /** Keeps the first error of a pass, and logs it once. Nothing is logged if no route is wanted. */
-function complain(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
+function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return
   state.error = error
   const { imports = [], announced = [] } = state.desired ?? {}
   if (imports.length + announced.length === 0) return
-  if (state.reported?.error !== error) log.error("cannot bring imported routes into force", { op: "import", error })
+  if (state.reported?.error !== error) log.error("failed to install imported routes", { op: "import", error })
 }
 
 function report(state: KernelRoutesState, context: KernelContext): void {

@@ -3,7 +3,7 @@ import { familyOf, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
-import { type Incoming, receiveConnection } from "./incoming.ts"
+import { type InboundConnection, receiveConnection } from "./incoming.ts"
 import type { ListenerReport } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
 import type { PeerMessage } from "./peer-state.ts"
@@ -12,17 +12,17 @@ import type { PeerMessage } from "./peer-state.ts"
  *          admit                      incoming, listening
  *   bgp ──────────► listener ────────────────────────────► peer
  *       ◄──────────    ▲
- *        listener      └── TCP: whoever knocks
+ *        listener      └── TCP: inbound connections
  */
 
 /** One listening socket for all peers of one family, port and VRF that may connect to this node. */
 export interface ListenerConfig {
   readonly id: string
   readonly at: Pick<TcpListenOptions, "address" | "port" | "device">
-  readonly parent: ActorRef<ListenerNews>
+  readonly parent: ActorRef<ListenerNotice>
 }
 
-export interface ListenerNews {
+export interface ListenerNotice {
   readonly kind: "listener"
   readonly id: string
   readonly report: ListenerReport
@@ -40,7 +40,11 @@ export interface Admission {
 export type ListenerMessage =
   /** All peers that may connect, always the whole set. */
   | { readonly kind: "admit"; readonly admissions: readonly Admission[] }
-  | { readonly kind: "knock"; readonly incoming: Incoming; readonly secure: (minimumTtl: number) => string | undefined }
+  | {
+      readonly kind: "accepted"
+      readonly incoming: InboundConnection
+      readonly secure: (minimumTtl: number) => string | undefined
+    }
   | { readonly kind: "failed"; readonly error: string }
   | { readonly kind: "again" }
   | { readonly kind: "check-device" }
@@ -51,20 +55,20 @@ interface ListenerState {
   /** The ifindex that the socket is bound to. A recreated VRF has the same name and another index. */
   readonly deviceIndex?: number | undefined
   readonly error?: string
-  /** By address. */
+  /** Allowed peers by address. */
   readonly admitted: ReadonlyMap<string, Admission>
   /** Peers whose key the socket has. */
   readonly keyed: ReadonlySet<string>
   readonly accepted: number
   readonly refused: number
-  readonly saidRefusedMs: number
+  readonly refusalLoggedMs: number
 }
 
-/** A port that is taken may be free a little later. */
+/** Retry delay after a failure to listen. */
 const retryMs = 3_000
 const refusalEveryMs = 10_000
 /** With this TTL even the first packet passes TTL security of the peer (RFC 5082). */
-const largestTtl = 255
+const maxTtl = 255
 
 export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage> = {
   kind: "bgp-listener",
@@ -77,7 +81,7 @@ export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage
         keyed: new Set(),
         accepted: 0,
         refused: 0,
-        saidRefusedMs: Number.NEGATIVE_INFINITY,
+        refusalLoggedMs: Number.NEGATIVE_INFINITY,
       },
       context,
     )
@@ -87,8 +91,8 @@ export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage
     switch (message.kind) {
       case "admit":
         return report(admit(state, message.admissions, context), context)
-      case "knock":
-        return report(knock(state, message, context), context)
+      case "accepted":
+        return report(onAccept(state, message, context), context)
       case "failed":
         return report(state.listener === undefined ? state : { ...state, error: message.error }, context)
       case "again":
@@ -116,7 +120,7 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
   const { at } = state.config
   const options = {
     ...at,
-    ...(environment.network.tcpListening === true ? { ttl: largestTtl } : {}),
+    ...(environment.network.tcpListening === true ? { ttl: maxTtl } : {}),
     ...(at.address === "::" && environment.network.tcpListening === true ? { onlyIpv6: true as const } : {}),
   }
   const deviceIndex = deviceIndexOf(state, context)
@@ -124,7 +128,7 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
     connection: (tcp) =>
       receiveConnection(environment, tcp, (incoming) =>
         context.send(self, {
-          kind: "knock",
+          kind: "accepted",
           incoming,
           secure(minimumTtl) {
             const done = tcp.setMinimumTtl?.(minimumTtl)
@@ -137,22 +141,20 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
   })
   const { error: _, listener: _old, ...rest } = state
   if (opened.ok) {
-    context.log.info("listening for BGP peers", { op: "listen", ...where(state) })
+    context.log.info("listening for BGP peers", { op: "listen", ...logFields(state) })
     return { ...rest, listener: opened.value, deviceIndex, keyed: new Set() }
   }
   const error = describeNetworkError(opened.error)
-  if (error !== state.error) context.log.error("cannot listen for BGP peers", { op: "listen", ...where(state), error })
+  if (error !== state.error)
+    context.log.error("cannot listen for BGP peers", { op: "listen", ...logFields(state), error })
   context.timers.set("again", retryMs, { kind: "again" })
   return { ...rest, error }
 }
 
-const where = ({ config: { at } }: ListenerState): Readonly<Record<string, unknown>> =>
+const logFields = ({ config: { at } }: ListenerState): Readonly<Record<string, unknown>> =>
   omitUndefined({ address: at.address, port: at.port, vrf: at.device })
 
-/**
- * Gives the socket the key of each peer before that peer may connect. So no connection is unsigned where it should be
- * signed.
- */
+/** Installs each peer's key on the socket before admitting the peer, so that no connection is accepted unsigned. */
 function admit(
   state: ListenerState,
   admissions: readonly Admission[],
@@ -161,13 +163,13 @@ function admit(
   const { listener } = state
   const admitted = new Map<string, Admission>()
   const keyed = new Set<string>()
-  const tell = ({ ref }: Admission, error: string | undefined): void =>
+  const notify = ({ ref }: Admission, error: string | undefined): void =>
     context.send(ref, omitUndefined({ kind: "listening", error }))
   for (const admission of admissions) {
     const { address, key, name } = admission
     const other = admitted.get(address)
     if (other !== undefined) {
-      tell(admission, `peer ${other.name} waits for ${address} on the same port: connections cannot be told apart`)
+      notify(admission, `peer ${other.name} waits for ${address} on the same port: connections cannot be told apart`)
       continue
     }
     const wanted = key.md5Password !== undefined || key.authentication !== undefined
@@ -175,16 +177,16 @@ function admit(
     if (set?.ok === true && wanted) keyed.add(address)
     const unsigned = listener !== undefined && wanted && set?.ok !== true
     const error = set?.ok === false ? set.error.message : "connections cannot be signed here"
-    tell(admission, unsigned ? `${name}: ${error}` : state.error)
+    notify(admission, unsigned ? `${name}: ${error}` : state.error)
     if (!unsigned) admitted.set(address, admission)
   }
   for (const address of state.keyed) if (!admitted.has(address)) listener?.setKey?.(address, {})
   return { ...state, admitted, keyed }
 }
 
-function knock(
+function onAccept(
   state: ListenerState,
-  { incoming, secure }: Extract<ListenerMessage, { kind: "knock" }>,
+  { incoming, secure }: Extract<ListenerMessage, { kind: "accepted" }>,
   context: Context<ListenerMessage>,
 ): ListenerState {
   const { address } = incoming.remote
@@ -197,20 +199,20 @@ function knock(
   return { ...state, accepted: state.accepted + 1 }
 }
 
-/** Closes the connection without a message: a stranger learns nothing. */
+/** Closes the connection without a NOTIFICATION, which reveals nothing to an unknown host. */
 function refuse(
   state: ListenerState,
-  incoming: Incoming,
+  incoming: InboundConnection,
   error: string,
   { environment, log }: Context<ListenerMessage>,
 ): ListenerState {
   incoming.refuse()
   const refused = state.refused + 1
   const nowMs = environment.clock.monotonicMs()
-  if (nowMs - state.saidRefusedMs < refusalEveryMs) return { ...state, refused }
+  if (nowMs - state.refusalLoggedMs < refusalEveryMs) return { ...state, refused }
   const from = incoming.remote.address
-  log.warn("BGP connection refused", { op: "accept", from, ...where(state), refused, error })
-  return { ...state, refused, saidRefusedMs: nowMs }
+  log.warn("BGP connection refused", { op: "accept", from, ...logFields(state), refused, error })
+  return { ...state, refused, refusalLoggedMs: nowMs }
 }
 
 function report(state: ListenerState, context: Context<ListenerMessage>): ListenerState {
@@ -232,7 +234,7 @@ function report(state: ListenerState, context: Context<ListenerMessage>): Listen
   return state
 }
 
-/** `::` for those with an IPv6 address. */
+/** Returns the wildcard address of the same family, or undefined if `address` is not an IP address. */
 export const wildcardFor = (address: string): "0.0.0.0" | "::" | undefined => {
   const ip = parseIp(address)
   if (ip === undefined) return undefined

@@ -4,24 +4,24 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { type Admission, listenerActor, type ListenerConfig, type ListenerMessage, wildcardFor } from "./listener.ts"
 import type { DesiredPeer, ListenerReport } from "./messages.ts"
 import type { PeerMessage } from "./peer-state.ts"
-import { minimumTtlOf } from "./transport.ts"
+import { minimumTtlForHops } from "./transport.ts"
 
 export interface ListenerEntry {
   readonly ref: ActorRef<ListenerMessage>
   readonly admissions: readonly Admission[]
   readonly report?: ListenerReport
 }
-/** By what they listen on. */
+/** Listener actors by ID: `listener:FAMILY:PORT[:VRF]`. */
 export type Listeners = ReadonlyMap<string, ListenerEntry>
 
-type Wanted = Pick<ListenerConfig, "id" | "at"> & { readonly admissions: Admission[] }
+type DesiredListener = Pick<ListenerConfig, "id" | "at"> & { readonly admissions: Admission[] }
 
 /** One listening socket for each family, port and VRF that a peer may connect to; without such a peer there is none. */
-function wanted(
+function desiredListeners(
   peers: readonly DesiredPeer[],
   refOf: (name: string) => ActorRef<PeerMessage> | undefined,
-): ReadonlyMap<string, Wanted> {
-  const byId = new Map<string, Wanted>()
+): ReadonlyMap<string, DesiredListener> {
+  const byId = new Map<string, DesiredListener>()
   for (const { name, session } of peers) {
     const { listenPort, address, vrf, password, authentication, ttlSecurityHops } = session
     const wildcard = wildcardFor(address)
@@ -30,29 +30,29 @@ function wanted(
     const id = ["listener", wildcard === "::" ? "ipv6" : "ipv4", listenPort, ...(vrf === undefined ? [] : [vrf])].join(
       ":",
     )
-    const at: Wanted["at"] = omitUndefined({ address: wildcard, port: listenPort, device: vrf })
+    const at: DesiredListener["at"] = omitUndefined({ address: wildcard, port: listenPort, device: vrf })
     const known = byId.get(id) ?? { id, at, admissions: [] }
     byId.set(id, known)
     known.admissions.push({
       name,
       address,
       key: omitUndefined({ md5Password: password, authentication }),
-      ...(ttlSecurityHops === undefined ? {} : { minimumTtl: minimumTtlOf(ttlSecurityHops) }),
+      ...(ttlSecurityHops === undefined ? {} : { minimumTtl: minimumTtlForHops(ttlSecurityHops) }),
       ref,
     })
   }
   return byId
 }
 
-/** Opens and closes listeners so that they fit the peers, and tells each which peers may connect. */
-export function tendListeners<M>(
+/** Starts and stops listeners to match the peers, and sends each its allowed peers. */
+export function reconcileListeners<M>(
   listeners: Listeners,
   peers: readonly DesiredPeer[],
   refOf: (name: string) => ActorRef<PeerMessage> | undefined,
   context: Context<M>,
   started: (id: string) => M,
 ): Listeners {
-  const wants = wanted(peers, refOf)
+  const wants = desiredListeners(peers, refOf)
   const next = new Map<string, ListenerEntry>()
   for (const [id, { ref }] of listeners) if (!wants.has(id)) context.stop(ref)
   for (const [id, { at, admissions }] of wants) {
@@ -60,7 +60,7 @@ export function tendListeners<M>(
     const parent = context.self as ActorRef<never>
     const ref =
       known?.ref ?? context.spawn({ id, actor: listenerActor, config: { id, at, parent }, started: () => started(id) })
-    // A new listener is told when it has started.
+    // A new listener gets its peers after it has started.
     if (known !== undefined) context.send(ref, { kind: "admit", admissions })
     next.set(id, { ...known, ref, admissions })
   }

@@ -5,14 +5,14 @@ import { describeWhy } from "../../protocols/bgp/why.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { DesiredPeer } from "./messages.ts"
 
-/** The lines operators of MetalLB search for, with its keys. */
+/** Returns MetalLB's log fields for a peer. */
 const keys = ({ session }: DesiredPeer): Record<string, unknown> => ({
   peer: session.address,
   localASN: session.myASN,
   peerASN: session.peerASN,
 })
 
-export function logChange(log: Log, peer: DesiredPeer, change: Extract<Effect, { kind: "state-changed" }>): void {
+export function logStateChange(log: Log, peer: DesiredPeer, change: Extract<Effect, { kind: "state-changed" }>): void {
   const { from, to, why } = change
   if (to === "established") return log.info("BGP session established", { event: "sessionUp", ...keys(peer) })
   if (why === undefined) return
@@ -26,11 +26,11 @@ export function logChange(log: Log, peer: DesiredPeer, change: Extract<Effect, {
     log.error("failed to connect to peer", { op: "connect", ...keys(peer), error })
 }
 
-/** Routes were still to be written when the session ended; they go out with the next one. */
+/** Logs that a session ended with pending UPDATEs. The next session sends them. */
 export const logUnsent = (log: Log, peer: DesiredPeer, error: string): void =>
   log.error("failed to send BGP update", { op: "sendUpdate", ...keys(peer), error })
 
-/** More than these are only counted. */
+/** Maximum number of refused prefixes that are logged individually. */
 const refusalsLogged = 10
 
 export function logRefused(log: Log, peer: DesiredPeer, before: readonly Refusal[], now: readonly Refusal[]): void {
@@ -45,6 +45,6 @@ export function logRefused(log: Log, peer: DesiredPeer, before: readonly Refusal
   }
 }
 
-/** In the words of FRR's maximum-prefix. */
-export const logSurplus = (log: Log, peer: DesiredPeer, maximum: number): void =>
+/** Logs that a peer exceeded its prefix limit. */
+export const logPrefixLimit = (log: Log, peer: DesiredPeer, maximum: number): void =>
   log.warn("BGP peer announces more routes than are imported", { op: "import", ...keys(peer), maximum })

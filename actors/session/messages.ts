@@ -6,17 +6,17 @@ import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpAuthentication } from "../../supervision/environment.ts"
 
-/** What the BGP thread hears. */
+/** Commands for a BGP backend. */
 export type BgpCommand =
   | PeersUpdate
   /** Sets all peers with all their routes at once, where BGP runs without a speaker. A peer that is not listed is closed. */
   | { readonly kind: "peers"; readonly peers: readonly DesiredPeer[] }
-  /** How the paths stand that BFD watches, by peer, always all of them. A peer without BFD is not in it. */
-  | { readonly kind: "paths"; readonly paths: Paths }
+  /** Sets the BFD state of all peers that use BFD. */
+  | { readonly kind: "paths"; readonly paths: BfdPathStates }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpReport> }
-  /** What one peer has from us. Answered by whoever knows: an unknown peer has nothing. */
+  /** Requests the routes of one peer. The report is empty for an unknown peer. */
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
-  /** Orderly end: NOTIFICATION Cease/Administrative Shutdown to each peer, then the answer. */
+  /** Closes all sessions, then replies. Sends Cease/Administrative Shutdown unless graceful restart keeps the routes. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 /** Updates the peers, and the routes by prefix. A peer that is not in the header is closed. `PeerTable` applies it. */
@@ -30,31 +30,33 @@ export type PeerList = readonly Omit<DesiredPeer, "routes">[]
 /** The distinct routes that Services have for one prefix, in the order of the Services' keys. */
 export type PrefixRoutes = readonly AdvertisedRoute[]
 
+/** A BGP session to run, with its routes. */
 export interface DesiredPeer {
   /** Name of the BGPPeer object. */
   readonly name: string
   readonly session: SessionSettings
-  /** What the peer should have from us. A prefix in several groups: communities united, all else from the first. */
-  readonly routes: readonly RouteGroup[]
   /**
-   * This node is drained: what is no longer among the routes is made the last choice first (RFC 8326), and withdrawn a
-   * moment later. Absent: at once.
+   * Routes to advertise. A prefix in several groups gets the union of their communities, and other attributes from the
+   * first.
    */
+  readonly routes: readonly RouteGroup[]
+  /** The node is drained. Removed routes are first advertised with GRACEFUL_SHUTDOWN (RFC 8326), and then withdrawn. */
   readonly drained?: true
-  /** What FRR is told beyond `session`, where FRR speaks BGP. */
+  /** Additional settings for the FRR backends. */
   readonly frr?: PeerForFrr
 }
 
-export type Paths = Readonly<Record<string, PathReport>>
+/** BFD state by peer name. */
+export type BfdPathStates = Readonly<Record<string, BfdPathState>>
 
-export interface PathReport {
-  /** How often the path was lost so far. More than before: the session goes down. The first and a smaller one are noted. */
+export interface BfdPathState {
+  /** Number of BFD path failures. An increase closes the BGP session. */
   readonly losses: number
-  /** The path was found good: who waits to connect need not wait longer. */
+  /** BFD is Up. A change to true skips the connect back-off. */
   readonly up: boolean
 }
 
-/** What the BGPPeer says, with its secrets as text. Reaches no log and no error. */
+/** The settings of a BGPPeer, with secrets in plain text. Never log them. */
 export interface SessionSettings extends Omit<PeerSession, "password" | "authentication"> {
   readonly password?: string
   readonly authentication?: TcpAuthentication
@@ -62,38 +64,38 @@ export interface SessionSettings extends Omit<PeerSession, "password" | "authent
   readonly fallbackRouterId?: string
 }
 
-/** Routes that differ in their prefix only. Ten thousand prefixes in one group cross a thread in a tenth of the time. */
+/** Prefixes that share their path attributes. Grouping makes messages between threads much cheaper. */
 export interface RouteGroup {
   readonly localPref: number
   /** Sorted, `65000:1`. */
   readonly communities: readonly string[]
   /** MULTI_EXIT_DISC (RFC 4271 §5.1.4); absent: none. */
   readonly med?: number
-  /** How often our AS number stands in the AS path beyond once; means nothing to an internal peer. */
+  /** Number of times to prepend the local ASN. Ignored for iBGP. */
   readonly prepend?: number
   /** Canonical CIDR text. */
   readonly prefixes: readonly string[]
 }
 
-/** All sessions, after each change and at most every 100 ms. */
+/** The state of all BGP sessions. Sent after each change, at most every 100 ms. */
 export interface BgpReport {
   readonly kind: "bgp-report"
   readonly sessions: readonly SessionReport[]
-  /** Absent: nobody listens. */
+  /** Absent if there is no listening socket. */
   readonly listeners?: readonly ListenerReport[]
-  /** Absent: this thread has nothing to do with the kernel's routing. */
+  /** Absent if this backend does not manage kernel routes. */
   readonly kernel?: KernelReport
-  /** Why FRR does not do what it is told, in words. Absent: it does, or the sessions are our own. */
+  /** The reason why FRR has not applied its configuration, if any. */
   readonly problem?: string
 }
 
-/** What was taken from one peer. */
+/** Route import counters of one peer. */
 export interface ImportReport {
   readonly accepted: number
   readonly maximum: number
-  /** There were more: some are left out. */
+  /** The peer exceeded `maximum`, and some routes were dropped. */
   readonly surplus: boolean
-  /** Announcements that were not taken, by reason; within one life of the session's actor. */
+  /** Rejected routes by reason, since the peer actor started. */
   readonly rejected: Readonly<Record<Rejection, number>>
 }
 
@@ -113,74 +115,75 @@ export interface ListenerReport {
   readonly address: string
   readonly port: number
   readonly vrf?: string
-  /** How many may connect. */
+  /** Number of peers that may connect. */
   readonly peers: number
-  /** Connections handed to a peer's session, and those of nobody that is known; within one life of the listener's actor. */
+  /** Connections accepted and refused since the listener actor started. */
   readonly accepted: number
   readonly refused: number
-  /** Why it does not listen. */
+  /** The socket's error, if any. */
   readonly error?: string
 }
 
+/** The state of one BGP session. */
 export interface SessionReport {
   readonly name: string
   readonly address: string
   readonly port: number
-  /** As configured. */
+  /** The configured ASN. */
   readonly myASN: number
   readonly peerASN: SessionSettings["peerASN"]
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
   /** Unix milliseconds of the last change of `state`. */
   readonly sinceMs: number
-  /** Unix milliseconds when it was established last and no longer. Absent: never within one life of its actor. */
+  /** Unix milliseconds when the session last left Established. Absent if it has not since the actor started. */
   readonly lostMs?: number
-  /** Unix milliseconds when this node was given another password or other keys for it. Absent: likewise. */
+  /** Unix milliseconds of the last change of the password or key. Absent if there was none since the actor started. */
   readonly passwordChangedMs?: number
-  /** Why it is not established, or why it last went down, in words. */
+  /** Human-readable reason for the last failure. */
   readonly lastError?: string
   readonly prefixesWanted: number
   readonly prefixesSent: number
   readonly updatesSent: number
-  /** Within one life of the session's actor, over all its connections. Absent: another program speaks, and does not say. */
+  /** Message counts since the peer actor started. Absent if the FRR backend does not provide them. */
   readonly messages?: { readonly sent: MessageCounts; readonly received: MessageCounts }
-  /** How often the session came up, and was lost again, within one life of its actor. */
+  /** Transitions into and out of Established since the peer actor started. */
   readonly ups: number
   readonly downs: number
-  /** What the OPENs of the present or the last connection offered, ours and the peer's. */
+  /** Capabilities sent and received in the most recent OPEN messages. */
   readonly offered?: readonly CapabilityReport[]
   readonly received?: readonly CapabilityReport[]
-  /** What both sides agreed on; while the session is established. */
-  readonly agreed?: Agreed
+  /** Negotiated parameters. Present while the session is established. */
+  readonly agreed?: NegotiatedReport
   readonly transport: TransportReport
-  /** Only where routes are taken from the peer. */
+  /** Present if route import is configured. */
   readonly imported?: ImportReport
-  /** Where another program watches the path by BFD too. */
+  /** BFD state. Present only if FRR runs BFD. */
   readonly bfd?: "up" | "down" | "init" | "admin-down"
-  /** The last NOTIFICATION either way, also that of a session that is up again. */
+  /** The last NOTIFICATION sent or received. It is kept after the session recovers. */
   readonly lastNotification?: LastNotification
 }
 
+/** Numbers of BGP messages by type. */
 export interface MessageCounts {
   readonly opens: number
   readonly updates: number
   readonly notifications: number
   readonly keepalives: number
   readonly routeRefreshes: number
-  /** Of any type. */
   readonly total: number
 }
 
-/** One capability of an OPEN: its code, and what it says in words. */
+/** The code and description of a capability in an OPEN. */
 export interface CapabilityReport {
   readonly code: number
   readonly text: string
 }
 
-/** How the peer is reached. Holds no key. */
+/** The TCP parameters of a session, without keys. */
 export interface TransportReport {
-  /** Of the present connection; absent while there is none. */
+  /** Absent while there is no connection. */
   readonly local?: Endpoint
-  /** Of an unnumbered peer the address that the present connection goes to; without one, the name of the interface. */
+  /** For an unnumbered peer, the discovered address, or the interface name before discovery. */
   readonly remote: Endpoint
   /** TCP MD5 (RFC 2385) or TCP-AO (RFC 5925). */
   readonly authentication: "none" | "md5" | "ao"
@@ -195,30 +198,31 @@ interface Endpoint {
   readonly port: number
 }
 
-/** All routes of one session, by what they say. */
+/** The routes of one session, grouped by path attributes. */
 export interface RoutesReport {
   readonly kind: "routes-report"
-  /** By which address each family is reached; while the session is established. */
+  /** Next hop by family. Empty unless the session is established. */
   readonly nextHops: Partial<Readonly<Record<Family, string>>>
   readonly groups: readonly SentGroup[]
-  /** Not said to this peer, and why. */
+  /** Prefixes that cannot be advertised to this peer, with the reason. */
   readonly refused: readonly { readonly prefix: string; readonly because: string }[]
 }
 
 export interface SentGroup extends Omit<RouteGroup, "prefixes"> {
-  /** What the peer has. */
+  /** Prefixes that were sent. */
   readonly sent: readonly string[]
-  /** What is still to be sent. */
+  /** Prefixes that are pending. */
   readonly waiting: readonly string[]
 }
 
-export interface Agreed {
+/** The parameters negotiated in the OPEN messages. */
+export interface NegotiatedReport {
   readonly peerASN: number
   /** Dotted quad. */
   readonly peerRouterId: string
   /** 0: neither hold timer nor keepalives. */
   readonly holdSeconds: number
-  /** Between KEEPALIVEs, before the jitter; 0: none. */
+  /** Keepalive interval without jitter. 0 disables KEEPALIVEs. */
   readonly keepaliveSeconds: number
   readonly families: readonly Family[]
   readonly fourOctetAs: boolean
@@ -227,7 +231,7 @@ export interface Agreed {
   readonly extendedNextHop: boolean
   readonly routeRefresh: "no" | "plain" | "enhanced"
   readonly gracefulRestart: boolean
-  /** How long the peer may keep our routes, and whether over NOTIFICATIONs too (RFC 8538). */
+  /** Graceful restart time, and whether it also applies after a NOTIFICATION (RFC 8538). */
   readonly restart?: { readonly seconds: number; readonly notifications: boolean }
 }
 

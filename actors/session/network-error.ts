@@ -1,6 +1,6 @@
 import type { NetworkError } from "../../supervision/environment.ts"
 
-/** As `strerror` has them. They replace Node's text, which is for these codes `connect ECONNREFUSED 192.0.2.1:179`. */
+/** Texts of `strerror`. Node's own message only repeats the code: `connect ECONNREFUSED 192.0.2.1:179`. */
 const words: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
   ECONNRESET: "connection reset by peer",
@@ -8,7 +8,7 @@ const words: Readonly<Record<string, string>> = {
   ENETUNREACH: "network is unreachable",
 }
 
-/** In words, with the code by which one can search for it. */
+/** Formats an error with its code: `connection refused (ECONNREFUSED)`. */
 export function describeNetworkError({ code, message }: NetworkError): string {
   const text = message.includes(code) ? (words[code] ?? message) : message
   return text.includes(code) ? text : `${text} (${code})`

@@ -3,30 +3,30 @@ import type { NextHop } from "../../protocols/bgp/rib-out.ts"
 import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
 import { prefixAround } from "../../protocols/prefix.ts"
 import type { SessionSettings } from "./messages.ts"
-import { familiesOf } from "./offer.ts"
+import { sessionFamilies } from "./offer.ts"
 
 interface Facts {
   /** Our address on the connection. */
   readonly local: Ip
   readonly peer: string
-  /** All addresses of the interface that has it. */
+  /** All addresses of the interface that has the local address. */
   readonly interfaceAddresses: readonly string[]
-  /** What the peer is configured for. */
+  /** Configured address families. */
   readonly families: readonly Family[]
   readonly negotiated: Pick<Negotiated, "families" | "extendedNextHop">
 }
 
-/** By which next hop each family goes to the peer (RFC 4271 §5.1.3, RFC 4760 §3, RFC 2545 §3, RFC 8950 §3). */
-export function nextHopsFor(facts: Facts): Readonly<Record<Family, NextHop>> {
+/** Selects the next hop for each family (RFC 4271 §5.1.3, RFC 4760 §3, RFC 2545 §3, RFC 8950 §3). */
+export function selectNextHops(facts: Facts): Readonly<Record<Family, NextHop>> {
   return { ipv4: nextHopOf("ipv4", facts), ipv6: nextHopOf("ipv6", facts) }
 }
 
-/** Whether a next hop is an address that only the interface tells: one of the other family than the connection. */
-export const needsInterface = (settings: SessionSettings, local: Ip): boolean =>
-  familiesOf(settings).some((family) => family !== familyOf(local))
+/** Returns true if a family differs from the connection's, so that its next hop must come from the interface. */
+export const needsInterfaceAddress = (settings: SessionSettings, local: Ip): boolean =>
+  sessionFamilies(settings).some((family) => family !== familyOf(local))
 
-/** A next hop stays as long as the interface has its address. Without a better one it stays, too. */
-export function replaces(next: NextHop, before: NextHop, interfaceAddresses: readonly string[]): boolean {
+/** Returns true if `next` is usable, and the previous next hop was unreachable or is gone from the interface. */
+export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAddresses: readonly string[]): boolean {
   if (next.kind !== "reachable" || before.kind === "unwanted") return false
   if (before.kind === "unreachable") return true
   return before.nextHop !== next.nextHop && !interfaceAddresses.includes(before.nextHop)
@@ -42,7 +42,7 @@ function nextHopOf(family: Family, facts: Facts): NextHop {
   return family === "ipv4" ? ipv4Hop(facts) : ipv6Hop(facts)
 }
 
-/** An IPv4 address of ours wherever there is one: each router understands it. */
+/** Prefers an IPv4 next hop, which every router supports. */
 function ipv4Hop(facts: Facts): NextHop {
   const { local, negotiated } = facts
   if (familyOf(local) === "ipv4") return { kind: "reachable", nextHop: local }
@@ -64,13 +64,13 @@ function ipv6Hop(facts: Facts): NextHop {
     if (isLinkLocal(local)) return { kind: "reachable", nextHop: local, linkLocal: local }
     return { kind: "unreachable", because: "no global IPv6 address on the interface for the next hop" }
   }
-  return link !== undefined && onLink(local, peer)
+  return link !== undefined && isOnLink(local, peer)
     ? { kind: "reachable", nextHop: global, linkLocal: link }
     : { kind: "reachable", nextHop: global }
 }
 
-/** Links have 64 bits of prefix (RFC 4291 §2.5.1); a router elsewhere could do nothing with an address of this link. */
-function onLink(local: Ip, peer: string): boolean {
+/** Returns true if the peer is link-local or in the same /64 (RFC 4291 §2.5.1). */
+function isOnLink(local: Ip, peer: string): boolean {
   const ip = parseIp(peer.split("%")[0] ?? "")
   if (isLinkLocal(local) || ip === undefined) return isLinkLocal(local)
   return (
@@ -80,7 +80,7 @@ function onLink(local: Ip, peer: string): boolean {
 
 const isLinkLocal = (ip: Ip): boolean => (familyOf(ip) === "ipv6" ? /^fe[89ab]/.test(ip) : ip.startsWith("169.254."))
 
-/** Loopback addresses are nobody's next hop. */
+/** Returns the interface's addresses, without loopback addresses. */
 const addresses = ({ interfaceAddresses }: Facts): readonly Ip[] =>
   interfaceAddresses
     .map((text) => parseIp(text.split("%")[0] ?? ""))

@@ -2,18 +2,19 @@ import type { SessionOffer } from "../../protocols/bgp/session.ts"
 import { type Family, familyOf, parseIp } from "../../protocols/ip.ts"
 import type { SessionSettings } from "./messages.ts"
 
-/** An interface in place of an address means IPv6: its peer is found by its link-local address. */
+/** Returns the family of the TCP connection. Unnumbered sessions use IPv6. */
 const transportOf = ({ address }: SessionSettings): Family => {
   const ip = parseIp(address)
   return ip === undefined ? "ipv6" : familyOf(ip)
 }
 
-/** Whose routes the peer should get. */
-export const familiesOf = (settings: SessionSettings): readonly Family[] => settings.families ?? [transportOf(settings)]
+/** Returns the address families to advertise to the peer. */
+export const sessionFamilies = (settings: SessionSettings): readonly Family[] =>
+  settings.families ?? [transportOf(settings)]
 
-/** What our OPEN offers this peer. */
-export function offerFor(settings: SessionSettings): SessionOffer {
-  const families = familiesOf(settings)
+/** Returns the capabilities for the OPEN to this peer. */
+export function selectCapabilities(settings: SessionSettings): SessionOffer {
+  const families = sessionFamilies(settings)
   const { gracefulRestart } = settings
   return {
     families,

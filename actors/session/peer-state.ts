@@ -5,27 +5,34 @@ import type { Family } from "../../protocols/ip.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpTarget } from "../../supervision/environment.ts"
-import type { Announcing } from "./announcing.ts"
-import type { Connection } from "./connection.ts"
-import type { Counters } from "./counters.ts"
-import type { Importing } from "./importing.ts"
-import type { Incoming } from "./incoming.ts"
+import type { AdjRibOut } from "./adj-rib-out.ts"
+import type { BgpConnection } from "./connection.ts"
+import type { MessageCounters } from "./counters.ts"
+import type { ImportState } from "./import-state.ts"
+import type { InboundConnection } from "./incoming.ts"
 import type { PeerImports } from "./kernel-plan.ts"
-import type { DesiredPeer, LastNotification, PathReport, RouteGroup, RoutesReport, SessionReport } from "./messages.ts"
-import type { Opens } from "./report.ts"
+import type {
+  DesiredPeer,
+  LastNotification,
+  BfdPathState,
+  RouteGroup,
+  RoutesReport,
+  SessionReport,
+} from "./messages.ts"
+import type { OpenCapabilities } from "./report.ts"
 import type { SecondSession, SecondTimerMessage } from "./second-session.ts"
-import type { RetryWaits } from "./settings.ts"
+import type { ConnectBackoff } from "./settings.ts"
 
 export interface PeerConfig {
   readonly name: string
-  readonly parent: ActorRef<PeerNews>
-  readonly retry: RetryWaits
+  readonly parent: ActorRef<PeerNotice>
+  readonly retry: ConnectBackoff
   /** When a node is drained, its routes are sent with GRACEFUL_SHUTDOWN for this time before they are withdrawn. */
   readonly drainMs: number
 }
 
-/** What a peer tells its parent. */
-export type PeerNews =
+/** Messages from a peer actor to its parent. */
+export type PeerNotice =
   | { readonly kind: "session"; readonly report: SessionReport }
   /** After `close`: nothing is open any more. */
   | { readonly kind: "closed"; readonly name: string }
@@ -33,59 +40,59 @@ export type PeerNews =
   | { readonly kind: "imports"; readonly name: string; readonly imports?: PeerImports }
 
 export type PeerCommand =
-  /** Everything that this peer should be told. Also sent after `close` if the peer is wanted again. */
+  /** Sets the settings and routes. After `close`, it starts the session again. */
   | { readonly kind: "desired"; readonly peer: DesiredPeer }
   /** Closes the connection without a NOTIFICATION, so that the peer keeps the routes (RFC 4724 §4.2). */
   | { readonly kind: "close-for-restart" }
-  /** `drainMs`: an established peer is told to use other routes first, and has this time for it (RFC 8326). */
+  /** Advertises the routes with GRACEFUL_SHUTDOWN for `drainMs` (RFC 8326), then sends the NOTIFICATION. */
   | { readonly kind: "close"; readonly notification: Notification; readonly drainMs: number }
-  /** What BFD says about the path to the peer. */
-  | { readonly kind: "path"; readonly path: PathReport }
+  /** The peer's BFD state. */
+  | { readonly kind: "path"; readonly path: BfdPathState }
   | { readonly kind: "routes"; readonly replyTo: ActorRef<RoutesReport> }
 
 export type PeerMessage =
   | PeerCommand
   | SecondTimerMessage
   /** The peer has connected to us. */
-  | { readonly kind: "incoming"; readonly incoming: Incoming }
+  | { readonly kind: "incoming"; readonly incoming: InboundConnection }
   /** Whether the peer can connect to this node. `error`: why it cannot. */
   | { readonly kind: "listening"; readonly error?: string }
   | { readonly kind: "timer"; readonly timer: Timer }
-  | { readonly kind: "heard"; readonly connection: number; readonly events: readonly Event[] }
+  | { readonly kind: "received"; readonly connection: number; readonly events: readonly Event[] }
   | { readonly kind: "gone"; readonly connection: number }
   | { readonly kind: "drained"; readonly connection: number }
-  /** There is room for more routes in the socket's buffer. */
+  /** Sends the next batch of UPDATEs. */
   | { readonly kind: "pump" }
   /** The addresses of the interface may have changed. */
   | { readonly kind: "next-hops" }
-  /** The peer has asked for its routes too often, and gets them now. */
-  | { readonly kind: "say-again"; readonly family: Family }
+  /** Performs a route refresh that the rate limit delayed. */
+  | { readonly kind: "route-refresh"; readonly family: Family }
   /** The time for `close` with `drainMs` is over. */
   | { readonly kind: "drained-out"; readonly notification: Notification }
   | { readonly kind: "graceful-shutdown-over" }
-  /** What was taken from the peer has changed. */
-  | { readonly kind: "tell-imports" }
+  /** The imported routes have changed. */
+  | { readonly kind: "publish-imports" }
   /** Routes of the peer that were left out may fit now. */
-  | { readonly kind: "ask-again" }
+  | { readonly kind: "request-refresh" }
 
 export interface PeerState {
   readonly config: PeerConfig
   readonly desired?: DesiredPeer
   readonly target?: TcpTarget
-  readonly path?: PathReport
-  /** Absent: no session is wanted yet, or its settings cannot work. */
+  readonly path?: BfdPathState
+  /** Absent before the first `desired` message, or if the settings are invalid. */
   readonly session?: Session
   /** The connection of the session, by its number in `open`. */
   readonly connection?: number
-  /** The peer has opened that connection. */
+  /** The session's connection is inbound. */
   readonly byPeer?: boolean
-  /** A second connection, until it is clear which one stays. */
+  /** A colliding connection, until the collision is resolved. */
   readonly second?: SecondSession
   /** All open connections, including those that only wait for their last message to leave. */
-  readonly open: ReadonlyMap<number, Connection>
+  readonly open: ReadonlyMap<number, BgpConnection>
   readonly connections: number
-  readonly announcing?: Announcing
-  readonly importing?: Importing
+  readonly ribOut?: AdjRibOut
+  readonly importing?: ImportState
   /** Counts routes that were refused, over all sessions with this peer. Changed in place. */
   readonly rejected: Rejected
   /** Withdrawn soon; sent with GRACEFUL_SHUTDOWN first (RFC 8326 §4). */
@@ -95,7 +102,7 @@ export interface PeerState {
   readonly lostMs?: number
   readonly passwordChangedMs?: number
   readonly lastError?: string
-  /** Why the peer cannot connect to us. */
+  /** The listener's error, if the peer cannot connect. */
   readonly listenError?: string
   /**
    * The last NOTIFICATION since the session was up, in either direction. It explains the refused connections that
@@ -104,15 +111,15 @@ export interface PeerState {
   readonly cause?: string
   readonly updatesSent: number
   /** Changed in place. */
-  readonly counters: Counters
+  readonly counters: MessageCounters
   readonly ups: number
   readonly downs: number
-  readonly opens: Opens
+  readonly opens: OpenCapabilities
   readonly lastNotification?: LastNotification
   readonly reported?: SessionReport
 }
 
 export type PeerContext = Context<PeerMessage>
 
-export const connectionOf = (state: PeerState): Connection | undefined =>
+export const connectionOf = (state: PeerState): BgpConnection | undefined =>
   state.connection === undefined ? undefined : state.open.get(state.connection)

@@ -4,18 +4,18 @@ import { cease, type Notification } from "../../protocols/bgp/notification.ts"
 import { nothingRejected } from "../../protocols/bgp/rib-in.ts"
 import { newSession } from "../../protocols/bgp/session.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import { newCounters } from "./counters.ts"
+import { createMessageCounters } from "./counters.ts"
 import type { DesiredPeer } from "./messages.ts"
-import { offerFor } from "./offer.ts"
-import { eventsOfPath } from "./path.ts"
-import { announce, lookForNextHops, sayAgain, write } from "./peer-effects.ts"
-import { askAgain, tellImports } from "./peer-imports.ts"
+import { selectCapabilities } from "./offer.ts"
+import { eventsForBfdChange } from "./path.ts"
+import { advertiseRoutes, recheckNextHops, handleRouteRefresh, flushUpdates } from "./peer-effects.ts"
+import { requestRouteRefresh, publishImports } from "./peer-imports.ts"
 import { connectionOf, type PeerConfig, type PeerContext, type PeerMessage, type PeerState } from "./peer-state.ts"
-import { reportOf } from "./report.ts"
-import { routesReport } from "./routes-report.ts"
-import { gracefulShutdownRoutes, leaving } from "./routes.ts"
-import { planOf, sameKeys, sameRouter, sameSettings } from "./settings.ts"
-import { advance, advanceSecond, receive } from "./collision.ts"
+import { buildSessionReport } from "./report.ts"
+import { buildRoutesReport } from "./routes-report.ts"
+import { gracefulShutdownRoutes, findDrainingRoutes } from "./routes.ts"
+import { resolveBgpSession, hasSameKeys, isSameRouter, hasSameSettings } from "./settings.ts"
+import { dispatchEvent, dispatchSecondEvent, onInboundConnection } from "./collision.ts"
 
 /*
  *           desired, close                       events of the session
@@ -33,7 +33,7 @@ export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
     closing: false,
     sinceMs: context.environment.clock.wallMs(),
     updatesSent: 0,
-    counters: newCounters(),
+    counters: createMessageCounters(),
     ups: 0,
     downs: 0,
     opens: {},
@@ -49,96 +49,96 @@ export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
 function handle(state: PeerState, message: PeerMessage, context: PeerContext): PeerState {
   switch (message.kind) {
     case "desired":
-      return desire(state, message.peer, context)
+      return configure(state, message.peer, context)
     case "close":
       return close({ ...state, closing: true }, message.notification, message.drainMs, context)
     case "close-for-restart":
-      return closedIfDone(advance({ ...state, closing: true }, { kind: "stop" }, context), context)
+      return notifyIfClosed(dispatchEvent({ ...state, closing: true }, { kind: "stop" }, context), context)
     case "path":
-      return eventsOfPath(state.path, message.path, state.session).reduce<PeerState>(
-        (next, event) => advance(next, event, context),
+      return eventsForBfdChange(state.path, message.path, state.session).reduce<PeerState>(
+        (next, event) => dispatchEvent(next, event, context),
         { ...state, path: message.path },
       )
     case "routes":
-      context.send(message.replyTo, routesReport(state.desired, state.announcing))
+      context.send(message.replyTo, buildRoutesReport(state.desired, state.ribOut))
       return state
     case "drained-out":
-      return state.closing ? closedIfDone(stopSession(state, message.notification, context), context) : state
+      return state.closing ? notifyIfClosed(stopSession(state, message.notification, context), context) : state
     case "graceful-shutdown-over": {
       const { gracefulShutdownRoutes: _, ...rest } = state
-      return announce(rest, context)
+      return advertiseRoutes(rest, context)
     }
-    case "tell-imports":
-      return tellImports(state, context)
-    case "say-again":
-      state.announcing?.saidAgain.delete(message.family)
-      return sayAgain(state, message.family, context)
+    case "publish-imports":
+      return publishImports(state, context)
+    case "route-refresh":
+      state.ribOut?.lastRefresh.delete(message.family)
+      return handleRouteRefresh(state, message.family, context)
     case "next-hops":
-      return lookForNextHops(state, context)
-    case "ask-again":
-      return askAgain(state)
+      return recheckNextHops(state, context)
+    case "request-refresh":
+      return requestRouteRefresh(state)
     case "incoming":
-      return receive(state, message.incoming, context)
+      return onInboundConnection(state, message.incoming, context)
     case "listening":
-      return heardOfListener(state, message.error)
+      return onListenerStatus(state, message.error)
     case "second-timer":
-      return advanceSecond(state, { kind: `${message.timer}-timer` }, context)
+      return dispatchSecondEvent(state, { kind: `${message.timer}-timer` }, context)
     case "timer":
-      return advance(state, { kind: `${message.timer}-timer` }, context)
-    case "heard":
-      state.open.get(message.connection)?.heard()
+      return dispatchEvent(state, { kind: `${message.timer}-timer` }, context)
+    case "received":
+      state.open.get(message.connection)?.acknowledge()
       return message.events.reduce(
         // An event may end the connection. Then the events after it are ignored, even if they came in the same bytes.
         (next, event) =>
           next.connection === message.connection
-            ? advance(next, event, context)
+            ? dispatchEvent(next, event, context)
             : next.second?.connection === message.connection
-              ? advanceSecond(next, event, context)
+              ? dispatchSecondEvent(next, event, context)
               : next,
         state,
       )
     case "gone": {
       const open = new Map(state.open)
       open.delete(message.connection)
-      return closedIfDone({ ...state, open }, context)
+      return notifyIfClosed({ ...state, open }, context)
     }
     case "drained":
-      if (state.announcing === undefined || state.connection !== message.connection) return state
-      return write({ ...state, announcing: { ...state.announcing, blocked: false } }, context)
+      if (state.ribOut === undefined || state.connection !== message.connection) return state
+      return flushUpdates({ ...state, ribOut: { ...state.ribOut, blocked: false } }, context)
     case "pump":
-      return write(state, context)
+      return flushUpdates(state, context)
   }
 }
 
-function desire(state: PeerState, peer: DesiredPeer, context: PeerContext): PeerState {
+function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): PeerState {
   context.timers.cancel("drain")
   const before = state.closing ? undefined : state.desired
-  const isRekeyed = before !== undefined && !sameKeys(before.session, peer.session)
+  const isRekeyed = before !== undefined && !hasSameKeys(before.session, peer.session)
   const next: PeerState = {
     ...state,
     desired: peer,
     closing: false,
     ...(isRekeyed && { passwordChangedMs: context.environment.clock.wallMs() }),
   }
-  if (before !== undefined && sameSettings(before.session, peer.session))
-    return announce(withGracefulShutdown(next, before, context), context)
-  const plan = planOf(peer.session, state.config.retry, context.environment.network)
-  const { session, target: _target, ...stopped } = stopSession(next, cease(goodbyeFor(before, peer)), context)
+  if (before !== undefined && hasSameSettings(before.session, peer.session))
+    return advertiseRoutes(withGracefulShutdown(next, before, context), context)
+  const plan = resolveBgpSession(peer.session, state.config.retry, context.environment.network)
+  const { session, target: _target, ...stopped } = stopSession(next, cease(ceaseSubcodeFor(before, peer)), context)
   if (!plan.ok) return { ...stopped, lastError: plan.error }
   const fresh: PeerState = {
     ...stopped,
     session: {
-      ...newSession({ ...plan.value.session, offer: offerFor(peer.session) }),
+      ...newSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
       known: session?.known ?? false,
     },
     target: plan.value.target,
   }
-  return advance(fresh, { kind: "start" }, context)
+  return dispatchEvent(fresh, { kind: "start" }, context)
 }
 
 /** A peer with another address is another router. The old router must not keep the routes and wait for this node to come back. */
-const goodbyeFor = (before: DesiredPeer | undefined, { session }: DesiredPeer): number =>
-  before === undefined || sameRouter(before.session, session)
+const ceaseSubcodeFor = (before: DesiredPeer | undefined, { session }: DesiredPeer): number =>
+  before === undefined || isSameRouter(before.session, session)
     ? ceaseSubcode.otherConfigurationChange
     : ceaseSubcode.peerDeconfigured
 
@@ -148,10 +148,10 @@ const goodbyeFor = (before: DesiredPeer | undefined, { session }: DesiredPeer): 
  */
 function withGracefulShutdown(state: PeerState, before: DesiredPeer, context: PeerContext): PeerState {
   const { gracefulShutdownRoutes: known, ...rest } = state
-  const { desired, announcing, config } = state
+  const { desired, ribOut, config } = state
   const gone =
-    desired?.drained === true && announcing !== undefined && config.drainMs > 0
-      ? leaving([...before.routes, ...(known ?? [])], desired.routes)
+    desired?.drained === true && ribOut !== undefined && config.drainMs > 0
+      ? findDrainingRoutes([...before.routes, ...(known ?? [])], desired.routes)
       : []
   if (gone.length === 0) {
     context.timers.cancel("graceful-shutdown")
@@ -161,28 +161,34 @@ function withGracefulShutdown(state: PeerState, before: DesiredPeer, context: Pe
   return { ...rest, gracefulShutdownRoutes: gone }
 }
 
-/** RFC 8326 §4: the routes first become the worst there are, so that the peer takes others while these still work. */
+/**
+ * Closes the session. Routes first get the lowest preference for `drainMs`, so that the peer selects others (RFC 8326
+ * §4).
+ */
 function close(state: PeerState, notification: Notification, drainMs: number, context: PeerContext): PeerState {
-  const { announcing, desired } = state
-  if (drainMs === 0 || desired === undefined || announcing === undefined || announcing.sent.size === 0) {
-    return closedIfDone(stopSession(state, notification, context), context)
+  const { ribOut, desired } = state
+  if (drainMs === 0 || desired === undefined || ribOut === undefined || ribOut.sent.size === 0) {
+    return notifyIfClosed(stopSession(state, notification, context), context)
   }
   context.timers.set("drain", drainMs, { kind: "drained-out", notification })
-  return announce({ ...state, desired: { ...desired, routes: desired.routes.map(gracefulShutdownRoutes) } }, context)
+  return advertiseRoutes(
+    { ...state, desired: { ...desired, routes: desired.routes.map(gracefulShutdownRoutes) } },
+    context,
+  )
 }
 
 const stopSession = (state: PeerState, notification: Notification, context: PeerContext): PeerState =>
-  advance(state, { kind: "stop", notification }, context)
+  dispatchEvent(state, { kind: "stop", notification }, context)
 
-function closedIfDone(state: PeerState, context: PeerContext): PeerState {
+function notifyIfClosed(state: PeerState, context: PeerContext): PeerState {
   if (state.closing && state.open.size === 0) {
     context.send(state.config.parent, { kind: "closed", name: state.config.name })
   }
   return state
 }
 
-/** The error matters only to a session that waits for its peer. One that is up ignores it. */
-function heardOfListener(state: PeerState, error: string | undefined): PeerState {
+/** Records the listener's error. It is reported only while the session is not established. */
+function onListenerStatus(state: PeerState, error: string | undefined): PeerState {
   if (error !== undefined) return { ...state, listenError: error }
   const { listenError: _, ...rest } = state
   return rest
@@ -196,7 +202,7 @@ function report(state: PeerState, context: PeerContext): PeerState {
   const ends = { local: connection?.localEnd, remote: connection?.remoteEnd }
   const waiting = state.session?.state !== "established" && state.listenError !== undefined
   const trouble = waiting ? { lastError: state.listenError } : {}
-  const next = reportOf({ ...state, ...trouble, desired, name: config.name, ...ends })
+  const next = buildSessionReport({ ...state, ...trouble, desired, name: config.name, ...ends })
   if (isDeepStrictEqual(next, reported)) return state
   context.send(config.parent, { kind: "session", report: next })
   return { ...state, reported: next }

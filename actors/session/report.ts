@@ -5,9 +5,9 @@ import type { Open } from "../../protocols/bgp/open.ts"
 import { keepaliveSecondsOf, type Session } from "../../protocols/bgp/session.ts"
 import type { Why } from "../../protocols/bgp/why.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Announcing } from "./announcing.ts"
-import type { Counters } from "./counters.ts"
-import { type Importing, importReport } from "./importing.ts"
+import type { AdjRibOut } from "./adj-rib-out.ts"
+import type { MessageCounters } from "./counters.ts"
+import { type ImportState, importReport } from "./import-state.ts"
 import type { Endpoint } from "../../supervision/environment.ts"
 import type {
   CapabilityReport,
@@ -17,9 +17,9 @@ import type {
   SessionSettings,
   TransportReport,
 } from "./messages.ts"
-import { countFor } from "./routes.ts"
+import { countPrefixes } from "./routes.ts"
 
-interface Told {
+interface ReportInput {
   readonly name: string
   readonly desired: DesiredPeer
   readonly session?: Session
@@ -27,25 +27,25 @@ interface Told {
   readonly lostMs?: number
   readonly passwordChangedMs?: number
   readonly lastError?: string
-  readonly announcing?: Announcing
+  readonly ribOut?: AdjRibOut
   readonly updatesSent: number
-  readonly counters: Counters
+  readonly counters: MessageCounters
   readonly lastNotification?: LastNotification
   readonly ups: number
   readonly downs: number
-  readonly opens: Opens
-  readonly importing?: Importing
+  readonly opens: OpenCapabilities
+  readonly importing?: ImportState
   readonly rejected: Rejected
   /** Both ends of the session's connection. */
   readonly local?: Endpoint | undefined
   readonly remote?: Endpoint | undefined
 }
 
-/** What the OPENs of the present connection said, or of the last one. Put into words only once. */
-export type Opens = Pick<SessionReport, "offered" | "received">
+/** The capabilities of the most recent OPEN messages, formatted once. */
+export type OpenCapabilities = Pick<SessionReport, "offered" | "received">
 
-/** How a session stands, for people and metrics. Contains no password. */
-export function reportOf({ name, desired, announcing, session, counters, ...told }: Told): SessionReport {
+/** Builds the report for status output and metrics. It contains no password. */
+export function buildSessionReport({ name, desired, ribOut, session, counters, ...input }: ReportInput): SessionReport {
   return omitUndefined({
     name,
     address: desired.session.address,
@@ -53,38 +53,38 @@ export function reportOf({ name, desired, announcing, session, counters, ...told
     myASN: desired.session.myASN,
     peerASN: desired.session.peerASN,
     state: session?.state ?? "idle",
-    sinceMs: told.sinceMs,
-    lostMs: told.lostMs,
-    passwordChangedMs: told.passwordChangedMs,
-    lastError: told.lastError,
+    sinceMs: input.sinceMs,
+    lostMs: input.lostMs,
+    passwordChangedMs: input.passwordChangedMs,
+    lastError: input.lastError,
     // Before anything is announced, a prefix that is in several groups is counted several times.
-    prefixesWanted: announcing?.wanted ?? countFor(desired.session, desired.routes),
-    prefixesSent: announcing?.sent.size ?? 0,
-    updatesSent: told.updatesSent,
+    prefixesWanted: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
+    prefixesSent: ribOut?.sent.size ?? 0,
+    updatesSent: input.updatesSent,
     messages: { sent: counters.sent.counts, received: counters.received.counts },
-    ups: told.ups,
-    downs: told.downs,
-    ...told.opens,
+    ups: input.ups,
+    downs: input.downs,
+    ...input.opens,
     ...agreedIn(session),
-    transport: transportOf(desired.session, told.local, told.remote),
-    ...importedIn(desired.session, told.importing, told.rejected),
-    lastNotification: told.lastNotification,
+    transport: transportOf(desired.session, input.local, input.remote),
+    ...importedIn(desired.session, input.importing, input.rejected),
+    lastNotification: input.lastNotification,
   })
 }
 
 function importedIn(
   { import: settings }: SessionSettings,
-  importing: Importing | undefined,
+  importing: ImportState | undefined,
   rejected: Rejected,
 ): Pick<SessionReport, "imported"> {
   return settings === undefined ? {} : { imported: importReport(settings, importing, rejected) }
 }
 
-/** An OPEN has room for two thousand capabilities. Real routers send less than twenty. */
-const mostCapabilities = 64
+/** An OPEN can hold two thousand capabilities. Real routers send fewer than twenty. */
+const maxCapabilities = 64
 
 export const capabilitiesIn = ({ capabilities }: Open): readonly CapabilityReport[] =>
-  capabilities.slice(0, mostCapabilities).map((one) => ({ code: capabilityCodeOf(one), text: describeCapability(one) }))
+  capabilities.slice(0, maxCapabilities).map((one) => ({ code: capabilityCodeOf(one), text: describeCapability(one) }))
 
 function transportOf(
   settings: SessionSettings,

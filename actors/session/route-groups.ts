@@ -5,10 +5,8 @@ import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 type Attributes = Omit<RouteGroup, "prefixes">
 
 /**
- * The routes of one peer: those of all announced Services that go to it, each prefix once. Where several Services or
- * advertisements make the same prefix, it carries the communities of all of them, the local preference of the first, and
- * the lowest MED and shortest prepend that any of them states; it goes when the last of them goes. Prefixes that share
- * these are one group, everything in order, so that the same routes are the same value.
+ * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged: the union
+ * of the communities, the first LOCAL_PREF, the lowest MED and the shortest prepend.
  */
 export function routesOfSession(peer: string, advertised: Iterable<AdvertisedRoute>): readonly RouteGroup[] {
   const byPrefix = new Map<string, Attributes>()
@@ -16,7 +14,7 @@ export function routesOfSession(peer: string, advertised: Iterable<AdvertisedRou
     const { prefix, peers } = route
     if (peers.length > 0 && !peers.includes(peer)) continue
     const known = byPrefix.get(prefix)
-    byPrefix.set(prefix, known === undefined ? route : united(known, route))
+    byPrefix.set(prefix, known === undefined ? route : mergeAttributes(known, route))
   }
   const groups = new Map<string, Attributes & { readonly prefixes: string[] }>()
   for (const [prefix, route] of byPrefix) {
@@ -64,8 +62,8 @@ const attributes = (
   ...(prepend !== undefined && { prepend }),
 })
 
-/** Several Services of one address may be selected by advertisements that never meet: what counts must not hang on their names. */
-function united(first: Attributes, second: Attributes): Attributes {
+/** Merges two routes for one prefix. MED, prepend and communities do not depend on the order of the Services. */
+function mergeAttributes(first: Attributes, second: Attributes): Attributes {
   const med = lowest(first.med, second.med)
   const prepend = lowest(first.prepend, second.prepend)
   const known = second.communities.every((community) => first.communities.includes(community))
@@ -79,7 +77,7 @@ function united(first: Attributes, second: Attributes): Attributes {
 const lowest = (a: number | undefined, b: number | undefined): number | undefined =>
   a === undefined || b === undefined ? (a ?? b) : Math.min(a, b)
 
-/** As `communities` of an advertisement are sorted. */
+/** Orders communities numerically, as in an advertisement. */
 function byNumbers(a: string, b: string): number {
   const [left, right] = [a.split(":").map(Number), b.split(":").map(Number)]
   const different = left.findIndex((part, i) => part !== right[i])

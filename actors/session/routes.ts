@@ -3,16 +3,16 @@ import { extendedLength, maximumLength } from "../../protocols/bgp/packet.ts"
 import type { RouteContext } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { RouteGroup, SessionSettings } from "./messages.ts"
-import { nextHopsFor } from "./next-hops.ts"
-import { familiesOf } from "./offer.ts"
+import { selectNextHops } from "./next-hops.ts"
+import { sessionFamilies } from "./offer.ts"
 
 interface Ends {
   readonly local: Ip
   readonly interfaceAddresses: readonly string[]
 }
 
-/** What routes depend on, on a session that has just been established. */
-export const contextFor = (
+/** Returns the session parameters that are needed to encode UPDATEs. */
+export const buildRouteContext = (
   settings: SessionSettings,
   { local, interfaceAddresses }: Ends,
   negotiated: Negotiated,
@@ -21,11 +21,11 @@ export const contextFor = (
   peerASN: negotiated.peerASN,
   fourOctet: negotiated.fourOctet,
   limit: negotiated.extendedMessage ? extendedLength : maximumLength,
-  nextHops: nextHopsFor({
+  nextHops: selectNextHops({
     local,
     peer: settings.address,
     interfaceAddresses,
-    families: familiesOf(settings),
+    families: sessionFamilies(settings),
     negotiated,
   }),
 })
@@ -33,10 +33,7 @@ export const contextFor = (
 /** RFC 8326 §3. */
 const gracefulShutdown = "65535:0"
 
-/**
- * The same route, made the worst there is: an internal peer sees that by the local preference, an external one by the
- * community.
- */
+/** Gives routes the lowest preference: LOCAL_PREF 0 for iBGP, and the GRACEFUL_SHUTDOWN community for eBGP. */
 export const gracefulShutdownRoutes = (group: RouteGroup): RouteGroup => ({
   ...group,
   localPref: 0,
@@ -44,7 +41,10 @@ export const gracefulShutdownRoutes = (group: RouteGroup): RouteGroup => ({
 })
 
 /** The routes that were announced before and are no longer wanted, with GRACEFUL_SHUTDOWN. */
-export function leaving(before: readonly RouteGroup[], wanted: readonly RouteGroup[]): readonly RouteGroup[] {
+export function findDrainingRoutes(
+  before: readonly RouteGroup[],
+  wanted: readonly RouteGroup[],
+): readonly RouteGroup[] {
   const stay = new Set(wanted.flatMap(({ prefixes }) => prefixes))
   return before.flatMap((group) => {
     const prefixes = group.prefixes.filter((prefix) => !stay.has(prefix))
@@ -52,9 +52,9 @@ export function leaving(before: readonly RouteGroup[], wanted: readonly RouteGro
   })
 }
 
-/** Prefixes of the families that the peer is configured for. */
-export function countFor(settings: SessionSettings, routes: readonly RouteGroup[]): number {
-  const families = familiesOf(settings)
+/** Counts the prefixes in the peer's address families. */
+export function countPrefixes(settings: SessionSettings, routes: readonly RouteGroup[]): number {
+  const families = sessionFamilies(settings)
   const all = routes.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
   if (families.length === 2) return all
   const ipv6 = families.includes("ipv6")

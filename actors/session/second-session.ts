@@ -7,7 +7,7 @@ import {
   step,
 } from "../../protocols/bgp/session.ts"
 import type { Context } from "../../supervision/actor.ts"
-import type { Connection } from "./connection.ts"
+import type { BgpConnection } from "./connection.ts"
 
 /**
  * The session over a connection that the peer has opened while this node was connecting, too. It exists until RFC 4271
@@ -15,7 +15,7 @@ import type { Connection } from "./connection.ts"
  */
 export interface SecondSession {
   readonly session: Session
-  /** Its number among the peer's connections. */
+  /** The connection's key in `PeerState.open`. */
   readonly connection: number
 }
 
@@ -23,36 +23,36 @@ export type SecondTimer = "hold" | "keepalive"
 
 const names: Readonly<Record<SecondTimer, string>> = { hold: "second-hold", keepalive: "second-keepalive" }
 
-/** What the timers of the second session send to the peer's actor. */
+/** A timer of the second session has expired. */
 export interface SecondTimerMessage {
   readonly kind: "second-timer"
   readonly timer: SecondTimer
 }
 
-/** The session waits for its connection, and the first event brings it. */
-export const newSecond = (config: SessionConfig, known: boolean, connection: number): SecondSession => ({
+/** Creates a second session in the Active state. */
+export const createSecondSession = (config: SessionConfig, known: boolean, connection: number): SecondSession => ({
   session: { ...newSession({ ...config, passive: true }), started: true, known, state: "active" },
   connection,
 })
 
-/** Undefined: the connection is closed, and the second session with it. */
-export function stepSecond(
+/** Passes an event to the second session. Returns undefined if that closes it. */
+export function stepSecondSession(
   { session: before, connection: number }: SecondSession,
   event: Event,
-  connection: Connection | undefined,
+  connection: BgpConnection | undefined,
   context: Context<SecondTimerMessage>,
 ): SecondSession | undefined {
   const [session, effects] = step(before, event, context.environment.random.u32())
-  let over = false
-  for (const effect of effects) over = perform(effect, connection, context) || over
-  return over ? undefined : { session, connection: number }
+  let isClosed = false
+  for (const effect of effects) isClosed = perform(effect, connection, context) || isClosed
+  return isClosed ? undefined : { session, connection: number }
 }
 
 /**
  * Returns true if the second session is over. It does not connect again, and announces no route before it is the only
  * session.
  */
-function perform(effect: Effect, connection: Connection | undefined, context: Context<SecondTimerMessage>): boolean {
+function perform(effect: Effect, connection: BgpConnection | undefined, context: Context<SecondTimerMessage>): boolean {
   switch (effect.kind) {
     case "send":
       connection?.send(effect.message)
@@ -68,7 +68,7 @@ function perform(effect: Effect, connection: Connection | undefined, context: Co
       return false
     }
     case "cancel-timers":
-      forgetTimers(context)
+      cancelSecondTimers(context)
       return false
     case "connect":
     case "refresh":
@@ -77,6 +77,6 @@ function perform(effect: Effect, connection: Connection | undefined, context: Co
   }
 }
 
-export function forgetTimers({ timers }: Context<SecondTimerMessage>): void {
+export function cancelSecondTimers({ timers }: Context<SecondTimerMessage>): void {
   for (const name of Object.values(names)) timers.cancel(name)
 }

@@ -5,27 +5,31 @@ import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Network, TcpTarget } from "../../supervision/environment.ts"
 import type { SessionSettings } from "./messages.ts"
-import { targetOf } from "./transport.ts"
+import { resolveTcpTarget } from "./transport.ts"
 
-export type RetryWaits = SessionConfig["retry"]
-/** MetalLB's: at once, then 1, 2, 4 … 120 seconds. */
-export const defaultRetry: RetryWaits = { firstMs: 1_000, maxMs: 120_000 }
+export type ConnectBackoff = SessionConfig["retry"]
+/** MetalLB's connect back-off: 0, 1, 2, 4 … 120 seconds. */
+export const defaultRetry: ConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
 
 /** After failures, a passive session refuses its peer for this time at most. */
-const longestShutMs = 8_000
+const maxPassiveIdleMs = 8_000
 
-export interface Plan {
+export interface ResolvedBgpSession {
   readonly session: SessionConfig
   readonly target: TcpTarget
 }
 
-/** What the settings mean for the session and its connection, or why they cannot work. The error contains no secret. */
-export function planOf(settings: SessionSettings, retry: RetryWaits, network: Network): Result<Plan, string> {
+/** Validates the settings, and converts them for the state machine and the socket. The error contains no secret. */
+export function resolveBgpSession(
+  settings: SessionSettings,
+  retry: ConnectBackoff,
+  network: Network,
+): Result<ResolvedBgpSession, string> {
   const { myASN, peerASN, holdSeconds, keepaliveSeconds, connectSeconds, routerId, fallbackRouterId } = settings
-  const target = targetOf(settings, network)
+  const target = resolveTcpTarget(settings, network)
   if (!target.ok) return target
-  if (routerId !== undefined && !isIpv4(routerId)) return err(`router id "${routerId}" is no dotted quad`)
-  // RFC 4271 §8.2.1.4: ConnectRetryTime, always the same.
+  if (routerId !== undefined && !isIpv4(routerId)) return err(`router id "${routerId}" is not an IPv4 address`)
+  // A fixed ConnectRetryTime (RFC 4271 §8.2.1.4).
   const connectMs = connectSeconds === undefined ? undefined : connectSeconds * 1000
   const passive = settings.passive === true
   return ok({
@@ -35,7 +39,7 @@ export function planOf(settings: SessionSettings, retry: RetryWaits, network: Ne
       holdSeconds,
       // A passive session does not connect by itself. So its peer is not refused for long.
       retry: passive
-        ? { firstMs: retry.firstMs, maxMs: Math.min(retry.maxMs, longestShutMs) }
+        ? { firstMs: retry.firstMs, maxMs: Math.min(retry.maxMs, maxPassiveIdleMs) }
         : connectMs === undefined
           ? retry
           : { firstMs: connectMs, maxMs: connectMs },
@@ -53,11 +57,11 @@ function isIpv4(text: string): boolean {
   return ip !== undefined && ip === text && familyOf(ip) === "ipv4"
 }
 
-export const sameSettings = (a: SessionSettings, b: SessionSettings): boolean => isDeepStrictEqual(a, b)
+export const hasSameSettings = (a: SessionSettings, b: SessionSettings): boolean => isDeepStrictEqual(a, b)
 
-export const sameRouter = (a: SessionSettings, b: SessionSettings): boolean =>
+export const isSameRouter = (a: SessionSettings, b: SessionSettings): boolean =>
   a.address === b.address && a.interface === b.interface && a.vrf === b.vrf
 
-/** What both sign their packets with. */
-export const sameKeys = (a: SessionSettings, b: SessionSettings): boolean =>
+/** Returns true if the TCP MD5 passwords and TCP-AO keys are equal. */
+export const hasSameKeys = (a: SessionSettings, b: SessionSettings): boolean =>
   a.password === b.password && isDeepStrictEqual(a.authentication, b.authentication)

@@ -4,18 +4,17 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { Network, TcpTarget } from "../../supervision/environment.ts"
 import type { SessionSettings } from "./messages.ts"
 
-/** The longest time for one attempt to connect. It is the same as MetalLB's. */
+/** Timeout of one connection attempt, as in MetalLB. */
 const connectTimeoutMs = 10_000
-/** The most that TCP_MD5SIG takes. */
-const longestPasswordOctets = 80
-const largestTtl = 255
+/** TCP_MD5SIG_MAXKEYLEN. */
+const maxPasswordOctets = 80
+const maxTtl = 255
 
 /**
- * How to reach the peer, or why these settings cannot work. The error contains no secret. An external peer may be more
- * than one hop away: MetalLB's native session uses the system's TTL whatever `ebgpMultiHop` says, and existing peers
- * depend on it. To keep distant hosts out, use TTL security (RFC 5082 §3).
+ * Validates the transport settings and returns the socket options. The error contains no secret. Without TTL security
+ * (RFC 5082 §3), the system's TTL is used regardless of `ebgpMultiHop`, as in MetalLB's native mode.
  */
-export function targetOf(settings: SessionSettings, network: Network): Result<TcpTarget, string> {
+export function resolveTcpTarget(settings: SessionSettings, network: Network): Result<TcpTarget, string> {
   const { address, port, sourceAddress, interface: device, vrf, password, authentication, ttlSecurityHops } = settings
   const unnumbered = isUnnumbered(settings)
   const family = familyIn(address)
@@ -29,27 +28,25 @@ export function targetOf(settings: SessionSettings, network: Network): Result<Tc
   if (password !== undefined && network.tcpMd5 !== true) {
     return err("a TCP MD5 password (RFC 2385) is configured, but TCP MD5 signatures are not available here")
   }
-  if (password !== undefined && new TextEncoder().encode(password).length > longestPasswordOctets) {
-    return err(`the password has more than ${longestPasswordOctets} octets, which TCP MD5 does not take on Linux`)
+  if (password !== undefined && new TextEncoder().encode(password).length > maxPasswordOctets) {
+    return err(`the password has more than ${maxPasswordOctets} octets, which TCP MD5 does not take on Linux`)
   }
   if (password !== undefined && authentication !== undefined) {
-    return err(
-      "a TCP MD5 password (RFC 2385) and a TCP-AO key (RFC 5925) are configured: one connection has one of them",
-    )
+    return err("a TCP MD5 password (RFC 2385) and a TCP-AO key (RFC 5925) are configured: use only one of them")
   }
   if (authentication !== undefined && network.tcpAo !== true) {
     return err(
       "a TCP-AO key (RFC 5925) is configured, but this kernel has no TCP-AO: it needs Linux 6.7 or later with CONFIG_TCP_AO",
     )
   }
-  if (authentication !== undefined && new TextEncoder().encode(authentication.key).length > longestPasswordOctets) {
-    return err(`the TCP-AO key has more than ${longestPasswordOctets} octets, which Linux does not take`)
+  if (authentication !== undefined && new TextEncoder().encode(authentication.key).length > maxPasswordOctets) {
+    return err(`the TCP-AO key has more than ${maxPasswordOctets} octets, which Linux does not take`)
   }
-  if (ttlSecurityHops !== undefined && !(ttlSecurityHops >= 1 && ttlSecurityHops < largestTtl)) {
-    return err(`TTL security within ${ttlSecurityHops} hops means nothing; 1 to ${largestTtl - 1} do`)
+  if (ttlSecurityHops !== undefined && !(ttlSecurityHops >= 1 && ttlSecurityHops < maxTtl)) {
+    return err(`TTL security within ${ttlSecurityHops} hops means nothing; 1 to ${maxTtl - 1} do`)
   }
   if (settings.listenPort !== undefined && unnumbered) {
-    return err("a peer without an address cannot be waited for: nobody could tell who connects")
+    return err("an unnumbered peer cannot use a listen port, because inbound connections are matched by address")
   }
   if (settings.passive === true && settings.listenPort === undefined) {
     return err("the session is passive, and there is no port to wait on")
@@ -69,18 +66,18 @@ export function targetOf(settings: SessionSettings, network: Network): Result<Tc
       authentication,
       // If there is an interface, it is in its VRF already.
       device: bound,
-      ttl: ttlSecurityHops === undefined ? undefined : largestTtl,
-      minimumTtl: ttlSecurityHops === undefined ? undefined : minimumTtlOf(ttlSecurityHops),
+      ttl: ttlSecurityHops === undefined ? undefined : maxTtl,
+      minimumTtl: ttlSecurityHops === undefined ? undefined : minimumTtlForHops(ttlSecurityHops),
     }),
   )
 }
 
-/** The peer has no address: it is the router on the link of the interface, whoever that is. */
+/** Returns true if the peer is configured by interface instead of address. */
 export const isUnnumbered = ({ address, interface: device }: SessionSettings): boolean =>
   device !== undefined && address === device
 
-/** RFC 5082 §3. */
-export const minimumTtlOf = (hops: number): number => largestTtl + 1 - hops
+/** Returns the lowest TTL to accept from a peer that is `hops` away (RFC 5082 §3). */
+export const minimumTtlForHops = (hops: number): number => maxTtl + 1 - hops
 
 function familyIn(text: string): "ipv4" | "ipv6" | undefined {
   const ip = parseIp(text)

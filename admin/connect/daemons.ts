@@ -8,7 +8,7 @@ import { debugSocket, labDirectory, labTitle } from "./local-labs.ts"
 import { type DaemonPod, selectDaemonPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { DebugEndpoint, TokenSource } from "./debug-client.ts"
-import { list } from "../manifests/cluster.ts"
+import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster, withCluster } from "./cluster.ts"
 import { defaultTroupeNamespace } from "./troupe-namespace.ts"
 
@@ -91,7 +91,7 @@ async function clusterDaemons(
   { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonOptions,
 ): Promise<FoundDaemons> {
   const where = `namespace ${namespace} of ${cluster.context || cluster.server}`
-  const listed = await list(cluster, pods(namespace, ""))
+  const listed = await listCollection(cluster, pods(namespace, ""))
   if ("failure" in listed) throw new UserError(`cannot list the Pods of ${where}: ${listed.failure}`)
   const all = selectDaemonPods(listed.objects)
   if (all.length === 0)

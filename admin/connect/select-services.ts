@@ -5,7 +5,7 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { services } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { list } from "../manifests/cluster.ts"
+import { listCollection } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"
 
 /** kubectl's -n, -A and -l. */
@@ -81,7 +81,7 @@ export async function fetchServices(
   const namespace =
     (name === undefined ? undefined : exactKey(name, scope, defaultNamespace)?.split("/")[0]) ?? scope.namespace
   const path = namespace === undefined ? services.path : `/api/v1/namespaces/${encodeURIComponent(namespace)}/services`
-  const listed = await list(cluster, { ...services, path })
+  const listed = await listCollection(cluster, { ...services, path })
   if ("failure" in listed) throw new UserError(`cannot list services: ${listed.failure}`)
   return selectServices(listed.objects, name, scope, defaultNamespace)
 }

@@ -10,7 +10,7 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
 import { type ObjectSet } from "../manifests/objects.ts"
-import { type SaidSession, saidIn } from "../manifests/said.ts"
+import { type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
 import { predictAnnouncements, compileActiveConfiguration } from "../planning/announcements.ts"
 import { collectLiveState } from "../planning/live-state.ts"
@@ -54,7 +54,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const poolFaults = allocation.start(facts.services.values(), facts.configuration)
   const force = compileActiveConfiguration(facts, home)
   const told = collectLiveState(statuses)
-  const { sessions } = saidIn(objects.values())
+  const { sessions } = readReportedStatus(objects.values())
   const speakers = readySpeakers(facts.speakers, objects)
   const disruptions = disruptionsIn(gathered.histories ?? [])
   const ofKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
@@ -166,7 +166,7 @@ const keyOf = (object: JsonObject): ServiceKey => {
 function sessionsOf(
   { bgp }: ServiceAnnouncers,
   statuses: readonly SpeakerStatus[],
-  written: readonly SaidSession[],
+  written: readonly ReportedSession[],
 ): readonly NodeSession[] {
   const pairs = new Set(bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node}\n${peer}`)))
   return [...pairs].flatMap((pair): readonly NodeSession[] => {

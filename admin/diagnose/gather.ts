@@ -9,10 +9,10 @@ import type { ClusterSelection } from "../connect/cluster.ts"
 import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { fetchHistories } from "../history.ts"
-import { list, listObjects } from "../manifests/cluster.ts"
+import { listCollection, listObjects } from "../manifests/cluster.ts"
 import { loadBalancerClassIn } from "../manifests/load-balancer-class.ts"
 import { idOf, objectSet } from "../manifests/objects.ts"
-import { saidCollections } from "../manifests/said.ts"
+import { reportedStatusCollections } from "../manifests/reported-status.ts"
 import { readStatuses } from "../status/read.ts"
 import type { ClusterState } from "./diagnosis-index.ts"
 
@@ -48,7 +48,7 @@ export async function gather(
   { home, lbClass, client, service }: GatherRequest,
 ): Promise<GatheredCluster> {
   const [listed, found, misplaced] = await Promise.all([
-    listObjects(cluster, home, "everything", saidCollections(home)),
+    listObjects(cluster, home, "everything", reportedStatusCollections(home)),
     findDaemons(cluster, place, { troupeNamespace: home }).catch(noDaemons),
     misplacedResources(cluster, home),
   ])
@@ -102,7 +102,7 @@ function noDaemons(thrown: unknown): FoundDaemons {
 /** Lists configuration resources outside Troupe's namespace, as far as the user may list them. */
 async function misplacedResources(cluster: Cluster, home: string) {
   const lists = Object.values(configurationCollections(home)).map((collection) =>
-    list(cluster, { ...collection, path: collection.path.replace(`/namespaces/${home}/`, "/") }),
+    listCollection(cluster, { ...collection, path: collection.path.replace(`/namespaces/${home}/`, "/") }),
   )
   return (await Promise.all(lists))
     .flatMap((listed) => ("objects" in listed ? listed.objects : []))

@@ -4,39 +4,44 @@ import { validateAgainstSchema } from "../../api-server/schema/validate.ts"
 import type { Schema } from "../../api-server/definition.ts"
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { definitions } from "../../kubernetes/resources/definitions.ts"
-import { idOf, isOurs, metallbGroup } from "./objects.ts"
+import { idOf, isMetalLBResource, metallbGroup } from "./objects.ts"
 
-export interface ObjectFault {
+export interface ObjectError {
   /** `spec.addresses[0]`; empty for the object itself. */
   readonly path: string
   readonly text: string
 }
 
 export interface ObjectCheck {
-  readonly faults: readonly ObjectFault[]
-  readonly warnings: readonly ObjectFault[]
-  /** Its values are those of its kind: it can be read as a part of the configuration. */
+  readonly errors: readonly ObjectError[]
+  readonly warnings: readonly ObjectError[]
+  /** The object matches its schema, and can be compiled. */
   readonly readable: boolean
 }
 
-const fine: ObjectCheck = { faults: [], warnings: [], readable: true }
-const only = (path: string, text: string): ObjectCheck => ({ faults: [{ path, text }], warnings: [], readable: false })
+const passed: ObjectCheck = { errors: [], warnings: [], readable: true }
+const failWith = (path: string, text: string): ObjectCheck => ({
+  errors: [{ path, text }],
+  warnings: [],
+  readable: false,
+})
 
 /**
- * What an API server has against one object, by itself: its schema, fields that the schema does not know (kubectl refuses
- * them), its CEL rules. Only kinds of `metallb.io` are looked at.
+ * Validates a `metallb.io` object as the API server would: name, schema, unknown fields and CEL rules. Other objects
+ * pass.
  */
 export function checkObject(object: JsonObject): ObjectCheck {
-  if (!isOurs(object)) return fine
+  if (!isMetalLBResource(object)) return passed
   const { apiVersion, kind } = object
   const found = definitions.find(({ spec }) => spec.names.kind === kind)
-  if (found === undefined) return only("kind", `no kind ${textOf(kind)} in ${metallbGroup}${removed(textOf(kind))}`)
+  if (found === undefined)
+    return failWith("kind", `no kind ${textOf(kind)} in ${metallbGroup}${removedKindHint(textOf(kind))}`)
   const version = found.spec.versions.find(({ name }) => `${metallbGroup}/${name}` === apiVersion)
   if (version === undefined) {
     const known = found.spec.versions.map(({ name }) => `${metallbGroup}/${name}`).join(", ")
-    return only("apiVersion", `${textOf(kind)} has no version ${textOf(apiVersion)}; it has ${known}`)
+    return failWith("apiVersion", `${textOf(kind)} has no version ${textOf(apiVersion)}; it has ${known}`)
   }
-  // An API server drops the status of what is applied: only its owner writes it.
+  // The API server ignores the status of an applied object.
   const { metadata: _, status: __, ...body } = object
   const schema = version.schema.openAPIV3Schema as Schema
   const unknown: string[] = []
@@ -45,8 +50,8 @@ export function checkObject(object: JsonObject): ObjectCheck {
   const broken = invalid.length > 0 ? invalid : checkRules(schema, body, undefined, "")
   const deprecation = version.deprecationWarning
   return {
-    faults: [
-      ...nameFaults(object),
+    errors: [
+      ...validateName(object),
       ...unknown.map((path) => ({ path, text: `unknown field "${path}"` })),
       ...broken.map(({ field = "", message }) => ({ path: field, text: message })),
     ],
@@ -56,8 +61,8 @@ export function checkObject(object: JsonObject): ObjectCheck {
 }
 
 /** Returns the error for a MetalLB resource outside the installation's namespace, with the webhook's text. */
-export const checkNamespace = (object: JsonObject, installNamespace: string): readonly ObjectFault[] =>
-  isOurs(object) && idOf(object, installNamespace).namespace !== installNamespace
+export const checkNamespace = (object: JsonObject, installNamespace: string): readonly ObjectError[] =>
+  isMetalLBResource(object) && idOf(object, installNamespace).namespace !== installNamespace
     ? [
         {
           path: "metadata.namespace",
@@ -66,11 +71,11 @@ export const checkNamespace = (object: JsonObject, installNamespace: string): re
       ]
     : []
 
-const removed = (kind: string): string =>
+const removedKindHint = (kind: string): string =>
   kind === "AddressPool" ? ": it became IPAddressPool, with advertisements of their own" : ""
 
-/** RFC 1123 subdomain, as Kubernetes wants it. */
-function nameFaults(object: JsonObject): ObjectFault[] {
+/** Checks that the name is an RFC 1123 subdomain. */
+function validateName(object: JsonObject): ObjectError[] {
   const name = textOf(objectAt(object, "metadata")["name"])
   if (name === "") return [{ path: "metadata.name", text: "Required value: name or generateName is required" }]
   const label = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"

@@ -1,136 +1,155 @@
 import { compile } from "../../config/compile.ts"
 import type { ConfigurationFacts, NodeFacts } from "../../config/facts.ts"
-import type { ConfigurationFault } from "../../config/fault.ts"
-import { type Mode, modeNotes } from "../../config/modes.ts"
+import type { ValidationError } from "../../config/validation-error.ts"
+import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import { objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { checkNamespace, checkObject } from "./check-object.ts"
 import { clusterFacts } from "./facts.ts"
-import { idOf, idText, isOurs, keyOfId, type ObjectId } from "./objects.ts"
-import type { Manifest, Parsed } from "./parse.ts"
-import type { Unrendered } from "./unrendered.ts"
-import { doubts } from "./doubts.ts"
+import { idOf, formatObjectId, isMetalLBResource, keyOfId, type ObjectId } from "./objects.ts"
+import type { Manifest, ParsedManifests } from "./parse.ts"
+import type { UnrenderedDocument } from "./unrendered.ts"
+import { findConfigurationWarnings } from "./warnings.ts"
 
-export interface Finding {
+/** An error or warning of `troupe config check`. */
+export interface ManifestFinding {
   readonly severity: "error" | "warning"
-  /** Absent: the object is the cluster's. */
+  /** Absent for an object from the cluster. */
   readonly file?: string
   readonly line?: number
   /** `IPAddressPool metallb-system/blue`. */
   readonly object?: string
   readonly field?: string
-  /** The rule in words; MetalLB's where it has any. */
+  /** The message. It is MetalLB's text if MetalLB has the same rule. */
   readonly text: string
 }
 
-export interface CheckReport {
+/** The result of `troupe config check`. */
+export interface ManifestReport {
   readonly valid: boolean
-  readonly mode: Mode
+  readonly mode: BgpMode
   /** How many resources of `metallb.io` were checked. */
   readonly resources: number
   /** How many patches and objects with variables could not be checked fully. */
   readonly unrendered: number
   /** In the order of files and lines. */
-  readonly findings: readonly Finding[]
+  readonly findings: readonly ManifestFinding[]
 }
 
-export interface CheckOptions {
-  readonly mode: Mode
-  /** Where the resources live. */
-  readonly home: string
-  /** Secrets and everything else that resources may name is among the objects. */
+export interface ManifestCheckOptions {
+  readonly mode: BgpMode
+  /** The namespace of the installation. */
+  readonly installNamespace: string
+  /** The objects include all Secrets and other objects that resources can reference. */
   readonly complete: boolean
   /** Documents that were left out. References may lead to them, so missing objects are not reported. */
-  readonly unrendered?: readonly Unrendered[]
+  readonly unrendered?: readonly UnrenderedDocument[]
 }
 
-/** A resource and where it was written down; what comes from the cluster has no file. */
-export type Checked = Omit<Manifest, "file"> & { readonly file?: string }
+/** An object with its source location. Objects from the cluster have no file. */
+export type LocatedObject = Omit<Manifest, "file"> & { readonly file?: string }
 
 /**
- * Everything that is wrong: files that are no manifests, objects that an API server would refuse, and the configuration
- * as a whole, as the daemons would read it.
+ * Validates each object as the API server would, and the whole configuration as the daemons would. The report includes
+ * the parse errors.
  */
 export function checkManifests(
-  manifests: readonly Checked[],
-  faults: Parsed["faults"],
-  { mode, home, complete, unrendered = [] }: CheckOptions,
-): CheckReport {
-  const findings: Finding[] = faults.map((fault) => ({ severity: "error", ...fault }))
+  manifests: readonly LocatedObject[],
+  errors: ParsedManifests["errors"],
+  { mode, installNamespace, complete, unrendered = [] }: ManifestCheckOptions,
+): ManifestReport {
+  const findings: ManifestFinding[] = errors.map((error) => ({ severity: "error", ...error }))
   for (const { errors, ...warning } of unrendered)
     findings.push(
       { severity: "warning", ...warning },
-      ...errors.map((error): Finding => ({ severity: "error", ...error })),
+      ...errors.map((error): ManifestFinding => ({ severity: "error", ...error })),
     )
   const isPartial = unrendered.length > 0
-  const known = new Map<string, Checked>()
+  const known = new Map<string, LocatedObject>()
   for (const manifest of manifests) {
-    const id = idOf(manifest.object, home)
-    const { faults, warnings, readable } = checkObject(manifest.object)
-    for (const { path, text } of faults) findings.push(finding("error", manifest, home, path, text))
-    for (const { path, text } of warnings) findings.push(finding("warning", manifest, home, path, text))
-    const ours = isOurs(manifest.object)
-    for (const { path, text } of checkNamespace(manifest.object, home))
-      findings.push(finding("error", manifest, home, path, text))
+    const id = idOf(manifest.object, installNamespace)
+    const { errors, warnings, readable } = checkObject(manifest.object)
+    for (const { path, text } of errors) findings.push(finding("error", manifest, installNamespace, path, text))
+    for (const { path, text } of warnings) findings.push(finding("warning", manifest, installNamespace, path, text))
+    const ours = isMetalLBResource(manifest.object)
+    for (const { path, text } of checkNamespace(manifest.object, installNamespace))
+      findings.push(finding("error", manifest, installNamespace, path, text))
     const before = known.get(keyOfId(id))
     if (before !== undefined && ours) {
       const where = before.file === undefined ? "" : `, first at ${before.file}:${before.lineOf("")}`
-      findings.push(finding("error", manifest, home, "", `defined twice${where}`))
+      findings.push(finding("error", manifest, installNamespace, "", `defined twice${where}`))
     }
     if (readable) known.set(keyOfId(id), manifest)
   }
-  const facts = clusterFacts(new Map([...known].map(([key, { object }]) => [key, object])), home, true).configuration
+  const facts = clusterFacts(
+    new Map([...known].map(([key, { object }]) => [key, object])),
+    installNamespace,
+    true,
+  ).configuration
   const at = (id: ObjectId) => known.get(keyOfId(id))
-  for (const fault of configurationFaults(facts, mode, home))
-    if (!(isPartial && fault.transient)) findings.push(ofConfiguration(fault, at, home, complete))
-  for (const doubt of [...(isPartial ? [] : doubts(facts)), ...modeNotes(mode, facts)]) {
-    const manifest = at({ ...doubt.object, namespace: home })
-    findings.push(finding("warning", manifest, home, doubt.field, doubt.text, doubt.object, specPath(doubt.field)))
+  for (const error of compileErrors(facts, mode, installNamespace))
+    if (!(isPartial && error.transient)) findings.push(ofConfiguration(error, at, installNamespace, complete))
+  for (const warning of [...(isPartial ? [] : findConfigurationWarnings(facts)), ...findModeWarnings(mode, facts)]) {
+    const manifest = at({ ...warning.object, namespace: installNamespace })
+    findings.push(
+      finding(
+        "warning",
+        manifest,
+        installNamespace,
+        warning.field,
+        warning.text,
+        warning.object,
+        specPath(warning.field),
+      ),
+    )
   }
   for (const manifest of manifests)
     if (isOldConfiguration(manifest)) {
-      const text = "MetalLB's configuration before 0.13, which nobody reads any more: see troupe migrate configmap"
-      findings.push(finding("warning", manifest, home, "", text))
-    } else if (isTextForFrr(manifest, home) && mode !== "frr")
-      findings.push(finding("warning", manifest, home, "data.extras", "configuration for FRR: it does nothing here"))
+      const text =
+        "MetalLB's configuration before 0.13, which is no longer read. Convert it with troupe migrate configmap"
+      findings.push(finding("warning", manifest, installNamespace, "", text))
+    } else if (isBgpExtras(manifest, installNamespace) && mode !== "frr")
+      findings.push(
+        finding("warning", manifest, installNamespace, "data.extras", "configuration for FRR: it does nothing here"),
+      )
   return {
     valid: findings.every(({ severity }) => severity === "warning"),
     mode,
-    resources: manifests.filter(({ object }) => isOurs(object)).length,
+    resources: manifests.filter(({ object }) => isMetalLBResource(object)).length,
     unrendered: unrendered.length,
     findings: findings.toSorted(inFileOrder),
   }
 }
 
 function ofConfiguration(
-  fault: ConfigurationFault,
-  at: (id: ObjectId) => Checked | undefined,
-  home: string,
+  error: ValidationError,
+  at: (id: ObjectId) => LocatedObject | undefined,
+  installNamespace: string,
   complete: boolean,
-): Finding {
-  const { object, field, text, transient = false, other } = fault
+): ManifestFinding {
+  const { object, field, text, transient = false, other } = error
   const missing = transient && !complete
-  const hint = missing ? "\nit is not among what was checked: with --kubeconfig the cluster is asked too" : ""
-  // Passwords are seldom kept beside the resources.
+  const hint = missing ? "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects." : ""
+  // Secrets are seldom stored with the manifests.
   const ofSecret = field === "passwordSecret" || field === "metadata.annotations"
   const severity = missing && ofSecret ? "warning" : "error"
-  const blamed = at({ ...object, namespace: home })
+  const blamed = at({ ...object, namespace: installNamespace })
   if (other === undefined)
-    return finding(severity, blamed, home, field ?? "", `${text}${hint}`, object, specPath(field))
-  // Two that exclude each other. The one in a file is told first: that is the one that somebody is writing.
-  const second = at({ kind: object.kind, namespace: home, name: other })
+    return finding(severity, blamed, installNamespace, field ?? "", `${text}${hint}`, object, specPath(field))
+  // Report a conflict on the object that is in a file, because the user is editing that one.
+  const second = at({ kind: object.kind, namespace: installNamespace, name: other })
   const [first, rest] = blamed?.file === undefined && second?.file !== undefined ? [second, blamed] : [blamed, second]
-  const named = rest === undefined ? { ...object, name: other } : idOf(rest.object, home)
+  const named = rest === undefined ? { ...object, name: other } : idOf(rest.object, installNamespace)
   const where = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.lineOf(specPath(field))}`
-  const both = `${text}\nthe other one is ${idText({ ...named, namespace: home })}, ${where}`
-  return finding(severity, first, home, field ?? "", both, object, specPath(field))
+  const both = `${text}\nthe other one is ${formatObjectId({ ...named, namespace: installNamespace })}, ${where}`
+  return finding(severity, first, installNamespace, field ?? "", both, object, specPath(field))
 }
 
 /**
- * Files seldom hold Nodes. Without one no two advertisements meet, so rules about nodes are asked a second time with a
- * node that has no labels.
+ * Compiles the configuration. Without Nodes, conflicts between advertisements stay hidden, so it compiles again with
+ * one unlabeled node.
  */
-function configurationFaults(facts: ConfigurationFacts, mode: Mode, namespace: string): readonly ConfigurationFault[] {
+function compileErrors(facts: ConfigurationFacts, mode: BgpMode, namespace: string): readonly ValidationError[] {
   const nodes: readonly NodeFacts[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
   const first = compile(facts, { mode, namespace })
   const second = facts.nodes.length > 0 ? first : compile({ ...facts, nodes }, { mode, namespace })
@@ -152,39 +171,39 @@ const specPath = (field: string | undefined): string =>
         : `spec.${field}`
 
 function finding(
-  severity: Finding["severity"],
-  manifest: Checked | undefined,
-  home: string,
+  severity: ManifestFinding["severity"],
+  manifest: LocatedObject | undefined,
+  installNamespace: string,
   field: string,
   text: string,
   named?: { readonly kind: string; readonly name: string },
   path = field,
-): Finding {
-  const id = manifest ? idOf(manifest.object, home) : named && { ...named, namespace: home }
+): ManifestFinding {
+  const id = manifest ? idOf(manifest.object, installNamespace) : named && { ...named, namespace: installNamespace }
   const file = manifest?.file
   return omitUndefined({
     severity,
     file,
     line: file === undefined ? undefined : (manifest?.lineOf(path) ?? 1),
-    object: id && idText(id),
+    object: id && formatObjectId(id),
     field: field === "" ? undefined : path,
     text,
   })
 }
 
-function isOldConfiguration({ object }: Checked): boolean {
+function isOldConfiguration({ object }: LocatedObject): boolean {
   const config = textOf(objectAt(object, "data")["config"])
   return object["kind"] === "ConfigMap" && /^[ \t]*address-pools:/m.test(config)
 }
 
-/** MetalLB's speaker in FRR mode adds it to what it makes of the resources. */
-function isTextForFrr({ object }: Checked, home: string): boolean {
-  const { kind, namespace, name } = idOf(object, home)
-  if (kind !== "ConfigMap" || name !== "bgpextras" || namespace !== home) return false
+/** Returns true for a non-empty ConfigMap `bgpextras`, which only FRR mode reads. */
+function isBgpExtras({ object }: LocatedObject, installNamespace: string): boolean {
+  const { kind, namespace, name } = idOf(object, installNamespace)
+  if (kind !== "ConfigMap" || name !== "bgpextras" || namespace !== installNamespace) return false
   return textOf(objectAt(object, "data")["extras"]).trim() !== ""
 }
 
-function inFileOrder(a: Finding, b: Finding): number {
+function inFileOrder(a: ManifestFinding, b: ManifestFinding): number {
   const [one = "", other = ""] = [a.file, b.file]
   return one === other ? (a.line ?? 0) - (b.line ?? 0) : one < other ? -1 : 1
 }

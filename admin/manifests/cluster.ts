@@ -15,14 +15,14 @@ import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
 
 export interface ClusterObjects {
-  /** The one that kubectl would take for an object without a namespace. */
+  /** The default namespace of the kubeconfig's context. */
   readonly namespace: string
   readonly objects: readonly JsonObject[]
-  /** What could not be listed and is not needed for everything. */
+  /** Errors from listing optional collections. */
   readonly warnings: readonly string[]
 }
 
-/** From Kubernetes 1.33 on: which families Services can have. */
+/** Shows the cluster's IP families, since Kubernetes 1.33. */
 const serviceCidrs: Collection = {
   path: "/apis/networking.k8s.io/v1/servicecidrs",
   resource: "servicecidrs",
@@ -34,37 +34,41 @@ const pageSize = 500
 const maxPages = 400
 
 /**
- * Lists everything that decisions are made on, once; nothing is written. A UserError when something essential fails.
- * `more`: what else would be good to have.
+ * Connects and lists the objects that decisions depend on. `more` adds optional collections.
+ * @throws {UserError} if the connection or an essential list fails.
  */
 export const readCluster = (
   options: ClusterOptions,
-  home: string,
+  installNamespace: string,
   parts: "everything" | "configuration",
   more: readonly Collection[] = [],
-): Promise<ClusterObjects> => withCluster(options, (cluster) => listObjects(cluster, home, parts, more))
+): Promise<ClusterObjects> => withCluster(options, (cluster) => listObjects(cluster, installNamespace, parts, more))
 
-/** What decisions are made on. Without what is only useful, most can still be said. */
-export function collectionsFor(home: string, parts: "everything" | "configuration") {
-  const resources = Object.values(configurationCollections(home))
+/** Returns the essential and the optional collections that decisions depend on. */
+export function collectionsFor(installNamespace: string, parts: "everything" | "configuration") {
+  const resources = Object.values(configurationCollections(installNamespace))
   return parts === "everything"
     ? {
         essential: [services, endpointSlices, nodes, namespaces, ...resources],
-        useful: [pods(home, ""), serviceCidrs, controllerConfigMaps(home)],
+        useful: [pods(installNamespace, ""), serviceCidrs, controllerConfigMaps(installNamespace)],
       }
-    : { essential: [nodes, namespaces, ...resources], useful: [secrets(home)] }
+    : { essential: [nodes, namespaces, ...resources], useful: [secrets(installNamespace)] }
 }
 
-/** The same where there is a connection already. */
+/**
+ * Works like `readCluster` on an existing connection.
+ * @throws {UserError} if an essential list fails.
+ */
 export async function listObjects(
   cluster: Cluster,
-  home: string,
+  installNamespace: string,
   parts: "everything" | "configuration",
   more: readonly Collection[] = [],
 ): Promise<ClusterObjects> {
-  const { essential, useful: usual } = collectionsFor(home, parts)
+  const { essential, useful: usual } = collectionsFor(installNamespace, parts)
   const useful = [...usual, ...more]
-  const all = (collections: readonly Collection[]) => Promise.all(collections.map((one) => list(cluster, one)))
+  const all = (collections: readonly Collection[]) =>
+    Promise.all(collections.map((one) => listCollection(cluster, one)))
   const [needed, others] = await Promise.all([all(essential), all(useful)])
   const failed = needed.filter((found) => "failure" in found)
   const forbidden = failed.filter(({ failure }) => failure.startsWith("forbidden"))
@@ -82,16 +86,16 @@ export async function listObjects(
   return { namespace: cluster.namespace ?? "default", objects, warnings }
 }
 
-export type Listed =
+export type CollectionListing =
   | { readonly objects: readonly JsonObject[] }
   | { readonly resource: string; readonly failure: string }
 
-/** All of a collection. `exact`: whole numbers that a number cannot hold come as BigInt. */
-export async function list(
+/** Lists all pages of a collection. A kind that is not installed is empty. With `exact`, unsafe integers become BigInt. */
+export async function listCollection(
   cluster: Pick<Cluster, "request">,
   { path, resource, kind, apiVersion, labelSelector, fieldSelector }: Collection,
   exact = false,
-): Promise<Listed> {
+): Promise<CollectionListing> {
   const objects: JsonObject[] = []
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {

@@ -4,18 +4,21 @@ import type { ObjectSet } from "./objects.ts"
 export type ClusterFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | "IPv6", "IPv4" | "IPv6"]
 
 /**
- * The families of the cluster's Services, the primary one first: its ServiceCIDRs say it, or its nodes' Pod networks, or
- * else the cluster IPs that there are. `certain`: not just that no Service shows a second one.
+ * Infers the cluster's IP families, primary first, from ServiceCIDRs, Pod CIDRs and cluster IPs. `certain` is false if
+ * single-stack is only assumed.
  */
-export function familiesOf(objects: ObjectSet): { readonly families: ClusterFamilies; readonly certain: boolean } {
+export function inferClusterFamilies(objects: ObjectSet): {
+  readonly families: ClusterFamilies
+  readonly certain: boolean
+} {
   const all = [...objects.values()]
   const of = (wanted: string) => all.filter(({ kind }) => kind === wanted)
   const services = of("Service")
   const own = services.find((service) => textOf(objectAt(service, "metadata")["name"]) === "kubernetes")
   const ranges = of("ServiceCIDR").flatMap((object) => textsOf(objectAt(object, "spec")["cidrs"]))
   const networks = of("Node").flatMap((object) => textsOf(objectAt(object, "spec")["podCIDRs"]))
-  const said = [...[own, ...services].map((service) => clusterIPs(service)[0] ?? ""), ...ranges, ...networks]
-  const primary = said.map(familyOf).find((family) => family !== undefined) ?? "IPv4"
+  const candidates = [...[own, ...services].map((service) => clusterIPs(service)[0] ?? ""), ...ranges, ...networks]
+  const primary = candidates.map(familyOf).find((family) => family !== undefined) ?? "IPv4"
   const other = primary === "IPv4" ? "IPv6" : "IPv4"
   const shown = [...services.flatMap(clusterIPs), ...ranges, ...(ranges.length > 0 ? [] : networks)]
   const both = shown.some((text) => familyOf(text) === other)
@@ -29,27 +32,27 @@ const clusterIPs = (service: JsonObject | undefined): readonly string[] => {
 }
 const familyOf = (ip: string) => (ip.includes(":") ? "IPv6" : ip.includes(".") ? "IPv4" : undefined)
 
-/** In place of cluster IPs that only a server can give: their family is all that matters here. */
+/** Stand-ins for cluster IPs. Only their family matters. */
 const placeholder = { IPv4: "0.0.0.0", IPv6: "::" } as const
 
 /**
- * What an API server adds to a Service that matters for its addresses; it ends a status that has lost its type. Families
- * that an update does not name stay as they were.
+ * Applies the API server's defaults that affect a Service's addresses, and clears the load balancer status of other
+ * types. Omitted IP families are taken from `before`.
  */
-export function completeService(service: JsonObject, families: ClusterFamilies, before?: JsonObject): JsonObject {
+export function applyServiceDefaults(service: JsonObject, families: ClusterFamilies, before?: JsonObject): JsonObject {
   const { ipFamilyPolicy, ipFamilies: familiesBefore } = objectAt(before, "spec")
   const spec = { ipFamilyPolicy, ipFamilies: familiesBefore, ...objectAt(service, "spec") } as JsonObject
   const type = textOf(spec["type"]) || "ClusterIP"
   const status = type === "LoadBalancer" ? service["status"] : { ...objectAt(service, "status"), loadBalancer: {} }
-  const given = clusterIPs(service)
-  if (type === "ExternalName" || given.includes("None")) return { ...service, spec: { ...spec, type }, status }
+  const existingIPs = clusterIPs(service)
+  if (type === "ExternalName" || existingIPs.includes("None")) return { ...service, spec: { ...spec, type }, status }
   const policy = textOf(spec["ipFamilyPolicy"]) || "SingleStack"
   const named = textsOf(spec["ipFamilies"])
-  const [first = families[0]] = named.length > 0 ? named : given.flatMap((ip) => familyOf(ip) ?? [])
+  const [first = families[0]] = named.length > 0 ? named : existingIPs.flatMap((ip) => familyOf(ip) ?? [])
   const second = named[1] ?? (first === "IPv4" ? "IPv6" : "IPv4")
   const two = policy === "RequireDualStack" || (policy === "PreferDualStack" && families.length === 2)
   const ipFamilies = two ? [first, second] : [first]
-  const ips = ipFamilies.map((family) => given.find((ip) => familyOf(ip) === family) ?? ipOf(family))
+  const ips = ipFamilies.map((family) => existingIPs.find((ip) => familyOf(ip) === family) ?? ipOf(family))
   return {
     ...service,
     spec: {

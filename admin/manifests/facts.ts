@@ -18,9 +18,9 @@ import { serviceFacts } from "../../kubernetes/client/facts/service.ts"
 import { type JsonObject, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
 import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
 import { ignoresExcludeLabel } from "./load-balancer-class.ts"
-import { idOf, isOurs, type ObjectId, type ObjectSet } from "./objects.ts"
+import { idOf, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"
 
-/** Everything a decision is made on, read once. */
+/** A snapshot of all inputs to allocation and announcement decisions. */
 export interface ClusterFacts {
   readonly services: ReadonlyMap<ServiceKey, ServiceFacts>
   readonly endpoints: ReadonlyMap<ServiceKey, EndpointFacts>
@@ -30,12 +30,12 @@ export interface ClusterFacts {
   readonly speakers: ReadonlySet<string> | "off"
   /** The speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean
-  /** Resources that their schema refuses: nobody reads them. */
+  /** Resources that fail schema validation, and are ignored. */
   readonly unreadable: readonly { readonly id: ObjectId; readonly text: string }[]
 }
 
-/** Objects in our words, by the translators that the daemons use. */
-export function clusterFacts(objects: ObjectSet, home: string, withSecrets = false): ClusterFacts {
+/** Converts API objects to facts, with the same code as the daemons. */
+export function clusterFacts(objects: ObjectSet, installNamespace: string, withSecrets = false): ClusterFacts {
   const services = new Map<ServiceKey, ServiceFacts>()
   const endpoints = new Map<ServiceKey, Endpoint[]>()
   const nodes = new Map<string, NodeFacts>()
@@ -44,20 +44,20 @@ export function clusterFacts(objects: ObjectSet, home: string, withSecrets = fal
   const speakers = new Set<string>()
   const secret = keepSecret()
   for (const object of objects.values()) {
-    const { kind, namespace, name } = idOf(object, home)
+    const { kind, namespace, name } = idOf(object, installNamespace)
     const whole = { ...object, metadata: { ...objectAt(object, "metadata"), namespace } }
-    if (isOurs(object)) continue
+    if (isMetalLBResource(object)) continue
     if (kind === "Service") services.set(`${namespace}/${name}`, serviceFacts(whole))
     else if (kind === "EndpointSlice") {
       const slice = sliceFacts(whole)
       if (slice) endpoints.set(slice.service, [...(endpoints.get(slice.service) ?? []), ...slice.endpoints])
     } else if (kind === "Node") nodes.set(name, nodeFacts(object))
     else if (kind === "Namespace") namespaces.push(namespaceFacts(object))
-    else if (kind === "Secret" && namespace === home) secrets.push(secret(encoded(object)))
-    else if (kind === "Pod" && namespace === home && isSpeaker(object))
+    else if (kind === "Secret" && namespace === installNamespace) secrets.push(secret(encoded(object)))
+    else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
       speakers.add(textOf(objectAt(object, "spec")["nodeName"]))
   }
-  const { configuration, unreadable } = resources(objects, home)
+  const { configuration, unreadable } = resources(objects, installNamespace)
   return {
     services,
     endpoints: new Map([...endpoints].map(([key, all]) => [key, { key, endpoints: all }])),
@@ -69,22 +69,22 @@ export function clusterFacts(objects: ObjectSet, home: string, withSecrets = fal
       namespaces,
     },
     speakers: speakers.size === 0 ? "off" : speakers,
-    ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), home),
+    ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), installNamespace),
     unreadable,
   }
 }
 
 type Resources = Omit<ConfigurationFacts, "nodes" | "namespaces" | "passwordSecrets">
 
-function resources(objects: ObjectSet, home: string) {
+function resources(objects: ObjectSet, installNamespace: string) {
   const unreadable: { readonly id: ObjectId; readonly text: string }[] = []
   const found: Record<string, ResourceFacts[]> = {}
-  for (const [list, { kind }] of Object.entries(configurationCollections(home))) {
+  for (const [list, { kind }] of Object.entries(configurationCollections(installNamespace))) {
     const all: ResourceFacts[] = []
     found[list] = all
     for (const object of objects.values()) {
-      const id = idOf(object, home)
-      if (!isOurs(object) || id.kind !== kind || id.namespace !== home) continue
+      const id = idOf(object, installNamespace)
+      if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
       const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
       const facts = resourceFacts(current, kind)
       if (facts.ok) all.push(facts.value)
@@ -95,14 +95,14 @@ function resources(objects: ObjectSet, home: string) {
   return { configuration: found as unknown as Resources, unreadable }
 }
 
-/** As in manifests and in the chart. */
+/** Returns true for a Pod with an IP address and the speaker label of the manifests or the chart. */
 function isSpeaker(pod: JsonObject): boolean {
   const labels = textMap(objectAt(pod, "metadata")["labels"])
   const component = labels["app.kubernetes.io/component"] ?? labels["component"]
   return component === "speaker" && textOf(objectAt(pod, "status")["podIP"]) !== ""
 }
 
-/** A manifest may say `stringData`; a server never does. */
+/** Moves a password from `stringData` to `data`, as the API server does. */
 function encoded(secret: JsonObject): JsonObject {
   const { password } = objectAt(secret, "stringData")
   if (typeof password !== "string" && password !== null) return secret

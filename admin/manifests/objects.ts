@@ -1,9 +1,9 @@
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
 
-/** Which object it is, whatever its version says. */
+/** Identifies an object regardless of its API version. */
 export interface ObjectId {
   readonly kind: string
-  /** Empty for what has none. */
+  /** Empty for cluster-scoped kinds. */
   readonly namespace: string
   readonly name: string
 }
@@ -11,35 +11,43 @@ export interface ObjectId {
 const clusterScoped = new Set(["Node", "Namespace", "ServiceCIDR"])
 export const metallbGroup = "metallb.io"
 
-/** `home`: where resources without a namespace are meant to be; Services are in `default`, as for kubectl. */
-export function idOf(object: JsonObject, home: string): ObjectId {
+/**
+ * Returns an object's ID. The namespace defaults to `installNamespace` for MetalLB resources and Secrets, and to
+ * `default` otherwise.
+ */
+export function idOf(object: JsonObject, installNamespace: string): ObjectId {
   const metadata = objectAt(object, "metadata")
   const kind = textOf(object["kind"])
-  const given = textOf(metadata["namespace"])
-  const fallback = isOurs(object) || kind === "Secret" ? home : "default"
-  return { kind, namespace: clusterScoped.has(kind) ? "" : given || fallback, name: textOf(metadata["name"]) }
+  const declared = textOf(metadata["namespace"])
+  const fallback = isMetalLBResource(object) || kind === "Secret" ? installNamespace : "default"
+  return { kind, namespace: clusterScoped.has(kind) ? "" : declared || fallback, name: textOf(metadata["name"]) }
 }
 
+/** Returns the key of an object in an `ObjectSet`. */
 export const keyOfId = ({ kind, namespace, name }: ObjectId): string => `${kind} ${namespace}/${name}`
 
-export const idText = ({ kind, namespace, name }: ObjectId): string =>
+/** Formats an ID for output: `IPAddressPool metallb-system/blue`. */
+export const formatObjectId = ({ kind, namespace, name }: ObjectId): string =>
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`
 
+/** Returns the API group, which is empty for the core group. */
 export const groupOf = ({ apiVersion }: JsonObject): string => {
   const [group = "", version] = textOf(apiVersion).split("/")
   return version === undefined ? "" : group
 }
 
-export const isOurs = (object: JsonObject): boolean => groupOf(object) === metallbGroup
+/** Returns true for an object of the group `metallb.io`. */
+export const isMetalLBResource = (object: JsonObject): boolean => groupOf(object) === metallbGroup
 
 /** The objects of a cluster, by `keyOfId`. */
 export type ObjectSet = ReadonlyMap<string, JsonObject>
 
-export const objectSet = (objects: Iterable<JsonObject>, home: string): ObjectSet =>
-  new Map([...objects].map((object) => [keyOfId(idOf(object, home)), object]))
+/** Indexes objects by `keyOfId`. The last of two duplicates wins. */
+export const objectSet = (objects: Iterable<JsonObject>, installNamespace: string): ObjectSet =>
+  new Map([...objects].map((object) => [keyOfId(idOf(object, installNamespace)), object]))
 
 /** Returns the namespace of the MetalLB resources, or undefined if none has one. Among several, metallb-system wins. */
 export function namespaceOfResources(objects: readonly JsonObject[]): string | undefined {
-  const namespaces = objects.filter(isOurs).map((object) => idOf(object, "").namespace)
+  const namespaces = objects.filter(isMetalLBResource).map((object) => idOf(object, "").namespace)
   return namespaces.includes("metallb-system") ? "metallb-system" : namespaces.find((name) => name !== "")
 }

@@ -11,29 +11,29 @@ import {
 } from "yaml"
 import { isObject, type JsonObject } from "../../kubernetes/client/json.ts"
 
-/** A file, or standard input, as it was read. */
-export interface Source {
+/** The content of a file or of standard input. */
+export interface ManifestSource {
   readonly name: string
   readonly text: string
 }
 
-/** One object of a file. Items of a List stand for themselves. */
+/** One object of a file. Each item of a List is a separate manifest. */
 export interface Manifest {
   readonly file: string
   readonly object: JsonObject
-  /** The line of a field, `spec.addresses[0]`; of the nearest one above it when it is not there. */
+  /** Returns the line of a field such as `spec.addresses[0]`, or of its closest existing parent. */
   readonly lineOf: (path: string) => number
 }
 
-export interface FileFault {
+export interface FileError {
   readonly file: string
   readonly line: number
   readonly text: string
 }
 
-export interface Parsed {
+export interface ParsedManifests {
   readonly manifests: readonly Manifest[]
-  readonly faults: readonly FileFault[]
+  readonly errors: readonly FileError[]
 }
 
 /** The message for a patch, which is not an object by itself. */
@@ -42,46 +42,50 @@ export const patchText =
 
 const maxObjects = 100_000
 
-/** YAML documents, JSON, and Lists of either. Pure and total: what cannot be read is a fault with its line. */
-export function parseManifests(sources: readonly Source[]): Parsed {
+/** Parses YAML or JSON documents and flattens Lists. Returns errors with their line. Never throws. */
+export function parseManifests(sources: readonly ManifestSource[]): ParsedManifests {
   const manifests: Manifest[] = []
-  const faults: FileFault[] = []
-  for (const source of sources) parseSource(source, manifests, faults)
-  return { manifests, faults }
+  const errors: FileError[] = []
+  for (const source of sources) parseSource(source, manifests, errors)
+  return { manifests, errors }
 }
 
 type Lines = (path: string) => number
 
-function parseSource({ name: file, text }: Source, manifests: Manifest[], faults: FileFault[]): void {
+function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[], errors: FileError[]): void {
   const add = (value: unknown, lineOf: Lines) => {
-    if (isJsonPatch(value)) faults.push({ file, line: lineOf(""), text: patchText })
+    if (isJsonPatch(value)) errors.push({ file, line: lineOf(""), text: patchText })
     else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
       manifests.push({
         file,
         object: { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", ...value },
         lineOf,
       })
-    else if (manifests.length < maxObjects) addObject(file, value, lineOf, manifests, faults)
-    else if (manifests.length === maxObjects && faults.at(-1)?.file !== file)
-      faults.push({ file, line: lineOf(""), text: `more than ${maxObjects} objects: the rest is not read` })
+    else if (manifests.length < maxObjects) addObject(file, value, lineOf, manifests, errors)
+    else if (manifests.length === maxObjects && errors.at(-1)?.file !== file)
+      errors.push({ file, line: lineOf(""), text: `more than ${maxObjects} objects: the rest is not read` })
   }
-  // What a server gives is JSON, and may be large: the YAML parser, which knows lines, is asked only when one is needed.
+  // Large JSON dumps are parsed natively. The slower YAML parser runs only when a line number is needed.
   const json = jsonOf(text)
   if (json !== undefined) {
     let lines: Lines | undefined
     return add(json, (path) => (lines ??= linesOfJson(text))(path))
   }
   const counter = new LineCounter()
-  // Without the excerpt of the source, which may hold a password.
+  // Omit source excerpts from errors, because they may contain a password.
   const documents = parseAllDocuments(text, { lineCounter: counter, prettyErrors: false, merge: true, customTags })
   // `[${RANGE}]` is not YAML before its substitution. `[$(RANGE)]` is, and still reads as a variable.
   const withoutBraces = text.replaceAll(/\$\{(\w[^{}\n]{0,200})\}/g, (_, inner: string) => `$(${inner})`)
   if (withoutBraces !== text && documents.some(({ errors }) => errors.length > 0))
-    return parseSource({ name: file, text: withoutBraces }, manifests, faults)
+    return parseSource({ name: file, text: withoutBraces }, manifests, errors)
   for (const document of Array.isArray(documents) ? documents : []) {
-    const [mistake] = document.errors
-    if (mistake) {
-      faults.push({ file, line: counter.linePos(mistake.pos[0]).line, text: `not YAML: ${sentence(mistake.message)}` })
+    const [syntaxError] = document.errors
+    if (syntaxError) {
+      errors.push({
+        file,
+        line: counter.linePos(syntaxError.pos[0]).line,
+        text: `not YAML: ${firstLine(syntaxError.message)}`,
+      })
       continue
     }
     const lineOf = linesOf(document, counter)
@@ -89,7 +93,7 @@ function parseSource({ name: file, text }: Source, manifests: Manifest[], faults
       const value: unknown = document.toJS({ maxAliasCount: 1000 })
       if (value !== null && value !== undefined) add(value, lineOf)
     } catch {
-      faults.push({ file, line: lineOf(""), text: "aliases that multiply without end" })
+      errors.push({ file, line: lineOf(""), text: "too many YAML aliases" })
     }
   }
 }
@@ -97,7 +101,7 @@ function parseSource({ name: file, text }: Source, manifests: Manifest[], faults
 const isJsonPatch = (value: unknown): boolean =>
   Array.isArray(value) && value.length > 0 && value.every((item) => isObject(item) && "op" in item && "path" in item)
 
-const sentence = (message: string): string => message.split("\n")[0] ?? message
+const firstLine = (message: string): string => message.split("\n")[0] ?? message
 
 function jsonOf(text: string): unknown {
   if (!/^\s*[{[]/.test(text)) return undefined
@@ -108,7 +112,7 @@ function jsonOf(text: string): unknown {
   }
 }
 
-/** kubectl's YAML is 1.1 in one respect that people use: `yes` and `off` are booleans. */
+/** Reads `yes`, `no`, `on` and `off` as booleans, as kubectl does (YAML 1.1). */
 const customTags = (tags: Tags): Tags => [
   {
     tag: "tag:yaml.org,2002:bool",
@@ -119,18 +123,18 @@ const customTags = (tags: Tags): Tags => [
   ...tags,
 ]
 
-function addObject(file: string, value: unknown, lineOf: Lines, manifests: Manifest[], faults: FileFault[]): void {
-  const complain = (text: string) => void faults.push({ file, line: lineOf(""), text })
-  if (!isObject(value)) return complain("a document that is no object")
+function addObject(file: string, value: unknown, lineOf: Lines, manifests: Manifest[], errors: FileError[]): void {
+  const addError = (text: string) => void errors.push({ file, line: lineOf(""), text })
+  if (!isObject(value)) return addError("the document is not an object")
   const { apiVersion, kind, items } = value
-  if (typeof kind !== "string" || kind === "") return complain("an object without kind")
-  if (typeof apiVersion !== "string" || apiVersion === "") return complain(`a ${kind} without apiVersion`)
+  if (typeof kind !== "string" || kind === "") return addError("an object without kind")
+  if (typeof apiVersion !== "string" || apiVersion === "") return addError(`a ${kind} without apiVersion`)
   if (kind.endsWith("List") && Array.isArray(items)) {
     for (const [index, item] of items.entries()) {
-      // A typed list says kind and version once for all.
+      // Items of a typed list inherit its kind and version.
       const whole =
         isObject(item) && kind !== "List" ? { apiVersion, kind: kind.slice(0, -"List".length), ...item } : item
-      addObject(file, whole, (path) => lineOf(`items[${index}]${path === "" ? "" : `.${path}`}`), manifests, faults)
+      addObject(file, whole, (path) => lineOf(`items[${index}]${path === "" ? "" : `.${path}`}`), manifests, errors)
     }
     return
   }
@@ -146,7 +150,7 @@ function linesOf({ contents, range }: Document.Parsed, counter: LineCounter): Li
   return (path) => Math.max(1, counter.linePos(offsetOf(contents, path) ?? range[0]).line)
 }
 
-/** Where the deepest part of the path begins that is written down: the key, where there is one. */
+/** Returns the offset of the deepest existing key on the path. */
 function offsetOf(node: Node | null, path: string): number | undefined {
   if (path === "") return node?.range?.[0]
   if (isSeq(node)) {
@@ -158,7 +162,7 @@ function offsetOf(node: Node | null, path: string): number | undefined {
   if (!isMap(node)) return undefined
   for (const { key, value } of node.items) {
     if (!isScalar(key)) continue
-    // Keys of labels hold dots: take the whole key, then what follows.
+    // Label keys contain dots, so match the whole key instead of splitting the path.
     const name = String(key.value)
     const rest = path.slice(name.length)
     if (!path.startsWith(name) || !/^(?:$|\.|\[)/.test(rest)) continue

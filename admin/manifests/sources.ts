@@ -2,22 +2,22 @@ import fs from "node:fs"
 import path from "node:path"
 import { UserError } from "../../common/user-error.ts"
 import { reasonOf } from "../../common/output.ts"
-import { parseManifests, type Source } from "./parse.ts"
-import { type Classified, classifyManifests } from "./unrendered.ts"
+import { parseManifests, type ManifestSource } from "./parse.ts"
+import { type ClassifiedManifests, classifyManifests } from "./unrendered.ts"
 
 const maxBytes = 64 * 1024 * 1024
 const maxFiles = 10_000
 
 /**
- * Reads files, the manifests of directories as `kubectl -f` does, and `-` for standard input. A UserError names what
- * cannot be read.
+ * Reads files and directories as `kubectl -f` does. `-` is standard input.
+ * @throws {UserError} if a path cannot be read or a size limit is exceeded.
  */
-export async function readSources(paths: readonly string[], recursive: boolean): Promise<Source[]> {
-  const sources: Source[] = []
+export async function readSources(paths: readonly string[], recursive: boolean): Promise<ManifestSource[]> {
+  const sources: ManifestSource[] = []
   let left = maxBytes
-  for (const file of paths.flatMap((given) => filesOf(given, recursive))) {
+  for (const file of paths.flatMap((argument) => filesOf(argument, recursive))) {
     const name = file === "-" ? "standard input" : file
-    const text = file === "-" ? await readStandardInput(left) : said(name, () => fs.readFileSync(file, "utf8"))
+    const text = file === "-" ? await readStandardInput(left) : readOrThrow(name, () => fs.readFileSync(file, "utf8"))
     left -= Buffer.byteLength(text)
     if (left < 0) throw new UserError(`${name}: more than ${maxBytes / 1024 / 1024} MiB of manifests`)
     sources.push({ name, text })
@@ -30,7 +30,7 @@ export async function readSources(paths: readonly string[], recursive: boolean):
  * Reads, parses and classifies manifests. A kustomization in a file's directory or its parent shows whether the file is a patch.
  * @throws {UserError} if a file cannot be read.
  */
-export async function loadManifests(paths: readonly string[], recursive: boolean): Promise<Classified> {
+export async function loadManifests(paths: readonly string[], recursive: boolean): Promise<ClassifiedManifests> {
   const sources = await readSources(paths, recursive)
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
@@ -45,8 +45,8 @@ export async function loadManifests(paths: readonly string[], recursive: boolean
 }
 
 /**
- * Waits for whoever writes: standard input may be a pipe that has nothing yet, and then reading it at once is an error
- * (EAGAIN). Stops soon after `limitBytes`.
+ * Reads standard input as a stream, because a synchronous read of an empty pipe fails with EAGAIN. Stops soon after
+ * `limitBytes`.
  */
 async function readStandardInput(limitBytes: number): Promise<string> {
   const chunks: Buffer[] = []
@@ -63,19 +63,19 @@ async function readStandardInput(limitBytes: number): Promise<string> {
   return Buffer.concat(chunks).toString("utf8")
 }
 
-function filesOf(given: string, recursive: boolean): readonly string[] {
-  if (given === "-") return [given]
-  if (!said(given, () => fs.statSync(given)).isDirectory()) return [given]
-  const inside = said(given, () => fs.readdirSync(given, { withFileTypes: true, recursive }))
+function filesOf(argument: string, recursive: boolean): readonly string[] {
+  if (argument === "-") return [argument]
+  if (!readOrThrow(argument, () => fs.statSync(argument)).isDirectory()) return [argument]
+  const inside = readOrThrow(argument, () => fs.readdirSync(argument, { withFileTypes: true, recursive }))
   const files = inside
     .filter((entry) => entry.isFile() && /\.(?:ya?ml|json)$/i.test(entry.name))
     .map((entry) => path.join(entry.parentPath, entry.name))
     .sort()
-  if (files.length === 0) throw new UserError(`${given}: no .yaml, .yml or .json file in this directory`)
+  if (files.length === 0) throw new UserError(`${argument}: no .yaml, .yml or .json file in this directory`)
   return files
 }
 
-function said<T>(name: string, read: () => T): T {
+function readOrThrow<T>(name: string, read: () => T): T {
   try {
     return read()
   } catch (thrown) {

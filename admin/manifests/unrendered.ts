@@ -1,19 +1,19 @@
 import path from "node:path"
 import { apiGroup } from "../../common/api-group.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
-import { checkObject, type ObjectFault } from "./check-object.ts"
-import { isOurs, metallbGroup, namespaceOfResources } from "./objects.ts"
-import { type FileFault, type Manifest, type Parsed, patchText } from "./parse.ts"
+import { checkObject, type ObjectError } from "./check-object.ts"
+import { isMetalLBResource, metallbGroup, namespaceOfResources } from "./objects.ts"
+import { type FileError, type Manifest, type ParsedManifests, patchText } from "./parse.ts"
 
 /** A document that kustomize or a variable substitution has to process before Kubernetes sees it. `text` says how. */
-export interface Unrendered extends FileFault {
+export interface UnrenderedDocument extends FileError {
   /** Schema errors that rendering cannot repair. */
-  readonly errors: readonly FileFault[]
+  readonly errors: readonly FileError[]
 }
 
 /** Manifests, split into complete objects and input for other tools. */
-export interface Classified extends Parsed {
-  readonly unrendered: readonly Unrendered[]
+export interface ClassifiedManifests extends ParsedManifests {
+  readonly unrendered: readonly UnrenderedDocument[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
 }
@@ -22,28 +22,28 @@ const variablePattern = /\$[{(](\w+)/
 
 /** Separates patches and objects with `${VARIABLE}` from the others. `nearby` are kustomizations from the same directories. */
 export function classifyManifests(
-  { manifests, faults: parseErrors }: Parsed,
+  { manifests, errors: parseErrors }: ParsedManifests,
   nearby: readonly Manifest[] = [],
-): Classified {
+): ClassifiedManifests {
   const kustomizations = [...manifests, ...nearby].filter(isKustomization)
   const patchFiles = new Set(kustomizations.flatMap((one) => listedFiles(one, "patches", "patchesStrategicMerge")))
   const complete: Manifest[] = []
-  const unrendered: Unrendered[] = parseErrors
+  const unrendered: UnrenderedDocument[] = parseErrors
     .filter(({ text }) => text === patchText)
     .map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, lineOf } = manifest
-    const faults = checkObject(object).faults
-    const skip = (field: string, text: string, isRepaired: (fault: ObjectFault) => boolean) => {
-      const errors = faults
-        .filter((fault) => !isRepaired(fault))
-        .map((fault) => ({ file, line: lineOf(fault.path), text: `${fault.path}: ${fault.text}` }))
+    const schemaErrors = checkObject(object).errors
+    const skip = (field: string, text: string, isRepaired: (error: ObjectError) => boolean) => {
+      const errors = schemaErrors
+        .filter((error) => !isRepaired(error))
+        .map((error) => ({ file, line: lineOf(error.path), text: `${error.path}: ${error.text}` }))
       unrendered.push({ file, line: lineOf(field), text, errors })
     }
     const isPatch =
       patchFiles.has(path.resolve(file)) ||
       "$patch" in object ||
-      (/patch/i.test(path.basename(file)) && faults.some(({ text }) => text.startsWith("Required value")))
+      (/patch/i.test(path.basename(file)) && schemaErrors.some(({ text }) => text.startsWith("Required value")))
     const variables = variablesIn(object)
     const [first] = variables
     if (isKustomization(manifest)) {
@@ -51,11 +51,11 @@ export function classifyManifests(
     } else if (isPatch) skip("", patchText, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
     else if (first !== undefined) {
       const text = `The variable \${${first.name}} has no value here. Substitute it, for example with envsubst, and pass the output with \`-f -\`.`
-      skip(first.field, text, (fault) => variables.some(({ field }) => field.startsWith(fault.path)))
+      skip(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
     } else complete.push(withKustomizedNamespace(manifest, kustomizations))
   }
   const namespace = namespaceOfResources(complete.map(({ object }) => object))
-  return { manifests: complete, faults: parseErrors.filter(({ text }) => text !== patchText), unrendered, namespace }
+  return { manifests: complete, errors: parseErrors.filter(({ text }) => text !== patchText), unrendered, namespace }
 }
 
 const isKustomization = ({ object }: Manifest): boolean =>
@@ -80,7 +80,7 @@ function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Ma
 
 /** Finds variables in the fields that the load balancer reads. A password may contain any characters, and is skipped. */
 function variablesIn(object: JsonObject): readonly { readonly field: string; readonly name: string }[] {
-  if (!isOurs(object) && objectAt(object, "spec")["type"] !== "LoadBalancer") return []
+  if (!isMetalLBResource(object) && objectAt(object, "spec")["type"] !== "LoadBalancer") return []
   const { name, namespace, annotations } = objectAt(object, "metadata")
   const prefixes = [apiGroup, metallbGroup, "metallb.universe.tf"]
   const ownAnnotations = Object.entries(objectAt(annotations)).filter(([key]) =>

@@ -5,9 +5,9 @@ import { readAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
 import { decodeProbeConflicts, probeConfigMap } from "../../config/address-probes.ts"
 import { parseRecords, retentionConfigMap } from "../../config/address-records.ts"
-import { compile, poolsAlone } from "../../config/compile.ts"
+import { compile, selectAllocationFacts } from "../../config/compile.ts"
 import type { ConfigurationFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { ConfigurationFault } from "../../config/fault.ts"
+import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
@@ -68,15 +68,15 @@ export class AllocationSimulator {
   }
 
   /** Loads the cluster as a starting controller does. Returns the errors in the pools. */
-  start(services: Iterable<ServiceFacts>, configuration: ConfigurationFacts): readonly ConfigurationFault[] {
+  start(services: Iterable<ServiceFacts>, configuration: ConfigurationFacts): readonly ValidationError[] {
     for (const service of services) this.updateService(service)
     return this.configure(configuration)
   }
 
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
-  configure(configuration: ConfigurationFacts): readonly ConfigurationFault[] {
+  configure(configuration: ConfigurationFacts): readonly ValidationError[] {
     this.#reservations.setKnownUses("configuration", findConfigurationUses(configuration))
-    const compiled = compile(poolsAlone(configuration), { namespace: this.#options.namespace })
+    const compiled = compile(selectAllocationFacts(configuration), { namespace: this.#options.namespace })
     if (!compiled.ok) return compiled.error
     if (!isDeepStrictEqual(this.#pools, compiled.value.pools)) this.#replacePools(compiled.value.pools)
     return []

@@ -11,7 +11,7 @@ import { NameIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compile } from "../../config/compile.ts"
 import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
-import type { ConfigurationFault } from "../../config/fault.ts"
+import type { ValidationError } from "../../config/validation-error.ts"
 import { selectsAny } from "../../config/selector.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
@@ -27,7 +27,7 @@ export interface ActiveConfiguration extends Pick<ClusterFacts, "ignoresExcludeL
   /** The configuration without node filtering. Absent if none is valid. */
   readonly clusterWide?: Snapshot
   /** Errors in the latest resources, for all nodes. */
-  readonly errors: readonly ConfigurationFault[]
+  readonly errors: readonly ValidationError[]
   /** Invalid objects that the snapshots omit, as `Kind name`. Absent if there are none. */
   readonly omitted?: readonly string[]
 }

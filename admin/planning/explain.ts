@@ -16,12 +16,12 @@ import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { ConfigurationFault } from "../../config/fault.ts"
+import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
-import { idText, type ObjectSet } from "../manifests/objects.ts"
-import { type Said, type SaidSession, saidIn } from "../manifests/said.ts"
+import { formatObjectId, type ObjectSet } from "../manifests/objects.ts"
+import { type ReportedStatus, type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
 import { singleLine } from "../../common/plain-text.ts"
 import { annotationWarnings } from "../../diagnosis/annotations.ts"
 import { orderIn } from "../status/layer2.ts"
@@ -91,7 +91,7 @@ export function createExplainer(
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileActiveConfiguration(facts, options.installNamespace)
-  const reported = saidIn(objects.values())
+  const reported = readReportedStatus(objects.values())
   return (key) => {
     const service = facts.services.get(key)
     return service && explainOne(service, { facts, allocation, errors, active, reported }, options)
@@ -101,9 +101,9 @@ export function createExplainer(
 interface ExplainContext {
   readonly facts: ClusterFacts
   readonly allocation: AllocationSimulator
-  readonly errors: readonly ConfigurationFault[]
+  readonly errors: readonly ValidationError[]
   readonly active: ActiveConfiguration
-  readonly reported: Said
+  readonly reported: ReportedStatus
 }
 
 function explainOne(
@@ -133,7 +133,7 @@ function explainOne(
           `the pools are invalid, so the last valid ones stay active: ${object.kind} ${object.name}: ${text}`,
       ),
       ...facts.unreadable.map(
-        ({ id, text }) => `${idText(id)} is ignored because it does not match its schema: ${text}`,
+        ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
       ...(active.omitted === undefined || options.live !== undefined
         ? []
@@ -226,7 +226,7 @@ function explainAnnouncements(
   service: ServiceFacts,
   facts: ClusterFacts,
   active: ActiveConfiguration,
-  reported: Said,
+  reported: ReportedStatus,
   { loadBalancerClass, live }: ExplainOptions,
 ): Explanation["announcements"] {
   const { nodes, speakers, endpoints } = facts
@@ -278,15 +278,15 @@ function explainAnnouncements(
 
 /** Returns the sessions for these routes that are reported as not established. */
 const downSessions = (
-  { sessions }: Said,
+  { sessions }: ReportedStatus,
   node: string,
   routes: readonly { readonly peers: readonly string[] }[],
-): readonly SaidSession[] =>
+): readonly ReportedSession[] =>
   sessions.filter(
     (one) => one.node === node && !isUp(one.state) && routes.some(({ peers }) => peers.includes(one.peer)),
   )
 
-const downText = ({ peer, state, lastError }: SaidSession): string =>
+const downText = ({ peer, state, lastError }: ReportedSession): string =>
   `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
 type Considered = Extract<ServiceVerdict["decision"], { kind: "considered" }>

@@ -1,15 +1,15 @@
 import { describeAllocationReason } from "../../decisions/allocation/reasons.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { ConfigurationFault } from "../../config/fault.ts"
+import type { ValidationError } from "../../config/validation-error.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { applied, sameObject } from "../manifests/apply.ts"
+import { applyManifest, isSameObject } from "../manifests/apply.ts"
 import { checkNamespace, checkObject } from "../manifests/check-object.ts"
-import { type ClusterFamilies, completeService, familiesOf } from "../manifests/complete-service.ts"
+import { type ClusterFamilies, applyServiceDefaults, inferClusterFamilies } from "../manifests/complete-service.ts"
 import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
-import { idOf, idText, isOurs, keyOfId, type ObjectSet } from "../manifests/objects.ts"
+import { idOf, formatObjectId, isMetalLBResource, keyOfId, type ObjectSet } from "../manifests/objects.ts"
 import type { Manifest } from "../manifests/parse.ts"
 import { AllocationSimulator, type SimulatedReconcile } from "./allocation.ts"
 import {
@@ -75,7 +75,7 @@ export function plan(present: ObjectSet, manifests: readonly Manifest[], options
   const applying = applyAll(present, manifests, installNamespace)
   const reconciles: SimulatedReconcile[] = []
   const existingPools = allocation.pools
-  let refused: readonly ConfigurationFault[] = initialErrors
+  let refused: readonly ValidationError[] = initialErrors
   for (const { key, object } of applying.steps) {
     if (object["kind"] === "Service") applyService(allocation, key, object, installNamespace)
     else refused = allocation.configure(applying.configurationAfter(key))
@@ -94,12 +94,12 @@ export function plan(present: ObjectSet, manifests: readonly Manifest[], options
     ...[...after.errors, ...refused]
       .map(({ object, field, text, other }) =>
         omitUndefined<PlanError>({
-          object: idText({ ...object, namespace: installNamespace }),
+          object: formatObjectId({ ...object, namespace: installNamespace }),
           field,
           text:
             other === undefined
               ? text
-              : `${text} of ${idText({ ...object, namespace: installNamespace, name: other })}`,
+              : `${text} of ${formatObjectId({ ...object, namespace: installNamespace, name: other })}`,
         }),
       )
       .filter(({ object, text }, i, all) => all.findIndex((f) => f.object === object && f.text === text) === i),
@@ -126,7 +126,7 @@ export function plan(present: ObjectSet, manifests: readonly Manifest[], options
         ? ["the current configuration is invalid, so the current announcements are unknown"]
         : []),
       ...then.unreadable.map(
-        ({ id, text }) => `${idText(id)} is ignored because it does not match its schema: ${text}`,
+        ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
       ...(now.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
       ...applying.notes,
@@ -147,7 +147,7 @@ interface AppliedManifests {
 }
 
 function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNamespace: string): AppliedManifests {
-  const { families, certain } = familiesOf(present)
+  const { families, certain } = inferClusterFamilies(present)
   const objects = new Map(present)
   const steps: { key: string; object: JsonObject }[] = []
   const changes: ObjectChange[] = []
@@ -157,21 +157,23 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
     const id = idOf(manifest, installNamespace)
     const key = keyOfId(id)
     const existing = objects.get(key)
-    const schemaErrors = [...checkObject(manifest).faults, ...checkNamespace(manifest, installNamespace)]
+    const schemaErrors = [...checkObject(manifest).errors, ...checkNamespace(manifest, installNamespace)]
     for (const { path, text } of schemaErrors)
-      errors.push({ object: idText(id), ...(path !== "" && { field: path }), text })
-    const next = completed(applied(existing, manifest), families, existing)
-    const same = existing !== undefined && sameObject(completed(existing, families), next)
+      errors.push({ object: formatObjectId(id), ...(path !== "" && { field: path }), text })
+    const next = completed(applyManifest(existing, manifest), families, existing)
+    const same = existing !== undefined && isSameObject(completed(existing, families), next)
     const change = schemaErrors.length > 0 ? "refused" : same ? "none" : existing === undefined ? "create" : "change"
-    changes.push({ object: idText(id), change })
+    changes.push({ object: formatObjectId(id), change })
     if (change === "refused" || change === "none") continue
     objects.set(key, next)
     steps.push({ key, object: next })
     if (!certain && objectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
-      notes.push(`${idText(id)}: no Service shows a second IP family, so the cluster is assumed to be single-stack`)
+      notes.push(
+        `${formatObjectId(id)}: no Service shows a second IP family, so the cluster is assumed to be single-stack`,
+      )
   }
   const configures = (object: JsonObject) =>
-    isOurs(object) || object["kind"] === "Node" || object["kind"] === "Namespace"
+    isMetalLBResource(object) || object["kind"] === "Node" || object["kind"] === "Namespace"
   const configurationAfter = (key: string) => {
     const at = new Map([...present].filter(([, object]) => configures(object)))
     for (const step of steps) {
@@ -184,7 +186,7 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
 }
 
 const completed = (object: JsonObject, families: ClusterFamilies, before?: JsonObject): JsonObject =>
-  object["kind"] === "Service" ? completeService(object, families, before) : object
+  object["kind"] === "Service" ? applyServiceDefaults(object, families, before) : object
 
 /** Applies a Service manifest to the simulation and preserves the simulated status. */
 function applyService(

@@ -1,6 +1,6 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { BfdSessionReport } from "../../actors/bfd/messages.ts"
-import type { Agreed, MessageCounts, RoutesReport, SessionReport } from "../../actors/session/messages.ts"
+import type { NegotiatedReport, MessageCounts, RoutesReport, SessionReport } from "../../actors/session/messages.ts"
 import type { Family } from "../../protocols/ip.ts"
 import { elapsed } from "../../common/elapsed.ts"
 import { table } from "./table.ts"
@@ -121,7 +121,7 @@ function lastNotification({ lastNotification }: SessionReport): string[][] {
   return [["last NOTIFICATION", `${direction} ${time(atMs)}: ${text} (code ${code}, subcode ${subcode})`]]
 }
 
-function aboutAgreed(agreed: Agreed): string[][] {
+function aboutAgreed(agreed: NegotiatedReport): string[][] {
   const { holdSeconds, keepaliveSeconds, families, restart } = agreed
   const timers =
     holdSeconds === 0

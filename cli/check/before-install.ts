@@ -1,7 +1,7 @@
 import { isObject, type JsonObject, listOf, numberOf, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
 import { finding, type MigrationFinding } from "../migrate/finding.ts"
-import { installedIn } from "../migrate/installed.ts"
-import { surroundings } from "../migrate/surroundings.ts"
+import { detectInstallation } from "../migrate/installed.ts"
+import { checkEnvironment } from "../migrate/environment.ts"
 
 export interface PreInstallFacts {
   readonly objects: readonly JsonObject[]
@@ -55,7 +55,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
       `no speaker runs there: it is ${textOf(operatingSystem)} on ${textOf(architecture)}`,
     )
   }
-  const installed = installedIn(objects)
+  const installed = detectInstallation(objects)
   if (installed !== undefined)
     yield finding(
       "different",
@@ -63,7 +63,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
       "MetalLB or Troupe is already installed. Check the migration first",
       "troupe migrate check",
     )
-  yield* surroundings(objects)
+  yield* checkEnvironment(objects)
   const daemons = of("DaemonSet").map((one) => textOf(objectAt(one, "metadata")["name"]))
   const definitions = of("CustomResourceDefinition").map((one) => textOf(objectAt(one, "metadata")["name"]))
   const cni = daemons.includes("calico-node")

@@ -4,7 +4,7 @@ import { objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { list } from "../../admin/manifests/cluster.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
 import type { MigrationFinding } from "../migrate/finding.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
@@ -47,7 +47,7 @@ export function checkCommand(options: CheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const [version, lists, denied] = await Promise.all([
       cluster.request({ verb: "get", path: "/version", resource: "version" }),
-      Promise.all(wanted.map((one) => list(cluster, one))),
+      Promise.all(wanted.map((one) => listCollection(cluster, one))),
       Promise.all(created.map(([group, resource]) => isDenied(cluster, group, resource))),
     ])
     if (!version.ok) throw new UserError(version.error.message)

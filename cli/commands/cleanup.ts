@@ -4,8 +4,8 @@ import { type Collection, nodes, services } from "../../kubernetes/client/collec
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { list } from "../../admin/manifests/cluster.ts"
-import { installedIn } from "../migrate/installed.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
+import { detectInstallation } from "../migrate/installed.ts"
 import { complain, print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
@@ -69,7 +69,7 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     apiVersion: "apps/v1",
   }
   const all = async (collection: Collection): Promise<readonly JsonObject[]> => {
-    const found = await list(cluster, collection)
+    const found = await listCollection(cluster, collection)
     if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
     return found.objects
   }
@@ -79,7 +79,7 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     throw new UserError(
       `Troupe's controller ${textOf(objectAt(holder, "spec")["holderIdentity"])} still runs: go back to MetalLB first`,
     )
-  const speakers = installedIn(await all(daemonSets))
+  const speakers = detectInstallation(await all(daemonSets))
   if (speakers?.isTroupe === true)
     throw new UserError(`Troupe's speakers still run in ${speakers.namespace}: go back to MetalLB first`)
   return [

@@ -19,7 +19,7 @@ import { redactObject, redactText } from "../collect/redact.ts"
 import { Scrubber } from "../collect/scrub.ts"
 import { archivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
-import { list } from "../../admin/manifests/cluster.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 import { complain, reasonOf } from "../../common/output.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
@@ -172,7 +172,7 @@ interface ObjectsOfFile {
 async function readObjects(cluster: Cluster, { namespace, errors }: CollectContext): Promise<readonly ObjectsOfFile[]> {
   const lists: ObjectsOfFile[] = []
   for (const wanted of archivedCollections(namespace)) {
-    const found = await list(cluster, wanted, true)
+    const found = await listCollection(cluster, wanted, true)
     if ("failure" in found) errors.push(`objects/${wanted.file}: ${found.failure}`)
     else if (found.objects.length > 0) lists.push({ file: wanted.file, objects: found.objects })
   }

@@ -1,9 +1,14 @@
-import type { Mode } from "../../config/modes.ts"
-import { type Checked, checkManifests, type CheckReport, type Finding } from "../../admin/manifests/check.ts"
+import type { BgpMode } from "../../config/modes.ts"
+import {
+  type LocatedObject,
+  checkManifests,
+  type ManifestReport,
+  type ManifestFinding,
+} from "../../admin/manifests/check.ts"
 import { textOf } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { idOf, isOurs, keyOfId, metallbGroup } from "../../admin/manifests/objects.ts"
+import { idOf, isMetalLBResource, keyOfId, metallbGroup } from "../../admin/manifests/objects.ts"
 import type { Manifest } from "../../admin/manifests/parse.ts"
 import { loadManifests } from "../../admin/manifests/sources.ts"
 import { complain, print } from "../../common/output.ts"
@@ -16,7 +21,7 @@ export interface ConfigCheckOptions extends ClusterOptions {
   readonly filename?: readonly string[]
   readonly recursive?: boolean
   readonly troupeNamespace?: string
-  readonly mode: Mode
+  readonly mode: BgpMode
   readonly output: Output
 }
 
@@ -33,20 +38,20 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
     ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
     : undefined
   const written = new Set(parsed.manifests.map(({ object }) => keyOfId(idOf(object, installNamespace))))
-  const present: readonly Checked[] = (cluster?.objects ?? [])
+  const present: readonly LocatedObject[] = (cluster?.objects ?? [])
     .filter((object) => !written.has(keyOfId(idOf(object, installNamespace))))
     .map((object) => ({ object, lineOf: () => 1 }))
   const complete = cluster !== undefined && cluster.warnings.length === 0
-  const report = checkManifests([...present, ...parsed.manifests], parsed.faults, {
+  const report = checkManifests([...present, ...parsed.manifests], parsed.errors, {
     mode,
-    home: installNamespace,
+    installNamespace,
     complete,
     unrendered,
   })
-  const warnings: readonly Finding[] = (cluster?.warnings ?? []).map((text) => ({ severity: "warning", text }))
+  const warnings: readonly ManifestFinding[] = (cluster?.warnings ?? []).map((text) => ({ severity: "warning", text }))
   const whole = { ...report, findings: [...warnings, ...report.findings] }
   const checked =
-    filename.length === 0 ? report.resources : parsed.manifests.filter(({ object }) => isOurs(object)).length
+    filename.length === 0 ? report.resources : parsed.manifests.filter(({ object }) => isMetalLBResource(object)).length
   if (checked + unrendered.length === 0 && report.valid) {
     for (const one of whole.findings) complain(describeFinding(one))
     throw new UserError(
@@ -67,7 +72,7 @@ function kindsIn(manifests: readonly Manifest[]): string {
   return kinds.length === 0 ? "" : ` (only ${kinds.slice(0, 5).join(", ")}${more})`
 }
 
-function describeReport({ valid, mode, resources, unrendered, findings }: CheckReport): string {
+function describeReport({ valid, mode, resources, unrendered, findings }: ManifestReport): string {
   const errors = findings.filter(({ severity }) => severity === "error").length
   const counted = [counting(errors, "error"), counting(findings.length - errors, "warning")]
   const success =
@@ -79,7 +84,7 @@ function describeReport({ valid, mode, resources, unrendered, findings }: CheckR
 
 const counting = (n: number, what: string): string => `${n} ${what}${n === 1 ? "" : "s"}`
 
-function describeFinding({ severity, file, line, object, field, text }: Finding): string {
+function describeFinding({ severity, file, line, object, field, text }: ManifestFinding): string {
   const where = file === undefined ? "" : `${file}:${line}: `
   const what = [object, field].filter((part) => part !== undefined).join(", ")
   const label = severity === "warning" ? "warning: " : ""

@@ -7,7 +7,7 @@ import { type ClusterState, buildDiagnosisIndex } from "../../admin/diagnose/dia
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
-import { saidCollections } from "../../admin/manifests/said.ts"
+import { reportedStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type Explanation } from "../../admin/planning/explain.ts"
 import { collectLiveState } from "../../admin/planning/live-state.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
@@ -36,7 +36,7 @@ interface SpeakerReport {
 /** Explains the Services that the name and the options select. Returns the exit code. */
 export async function explainServiceCommand(name: string | undefined, options: ExplainCommandOptions): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
-  const present = await readCurrentObjects(options, installNamespace, saidCollections(installNamespace))
+  const present = await readCurrentObjects(options, installNamespace, reportedStatusCollections(installNamespace))
   const keys = selectServices(present.objects.values(), name, options, present.namespace).map(serviceKeyOf)
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
   const all: FullExplanation[] = []

@@ -1,10 +1,10 @@
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import { fetchServices, type ServiceScope, scopeFilter } from "../../admin/connect/select-services.ts"
 import { parseTarget, type ResourceType, unknownType } from "../../admin/connect/target.ts"
-import { list } from "../../admin/manifests/cluster.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 import { objectSet } from "../../admin/manifests/objects.ts"
-import { saidCollections } from "../../admin/manifests/said.ts"
+import { reportedStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { table } from "../../admin/status/table.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { complain, print } from "../../common/output.ts"
@@ -94,7 +94,7 @@ async function read(cluster: Cluster, type: ResourceType, name: string | undefin
   const statuses = [
     pods(installNamespace, ""),
     silentNodeCollection(installNamespace),
-    ...saidCollections(installNamespace),
+    ...reportedStatusCollections(installNamespace),
   ]
   const related = {
     service: statuses,
@@ -104,7 +104,7 @@ async function read(cluster: Cluster, type: ResourceType, name: string | undefin
   }[type]
   const readErrors = new Map<string, string>()
   async function listOne(collection: Collection): Promise<readonly JsonObject[]> {
-    const listed = await list(cluster, collection)
+    const listed = await listCollection(cluster, collection)
     if ("objects" in listed) return listed.objects
     const error = `cannot list ${listed.resource}: ${listed.failure}`
     if (!related.includes(collection)) throw new UserError(error)

@@ -4,10 +4,10 @@ import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { archivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { list } from "../../admin/manifests/cluster.ts"
-import { type MigrationCheck, migrationCheck } from "../migrate/check.ts"
-import { type Fate, fates } from "../migrate/finding.ts"
-import { installedIn } from "../migrate/installed.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
+import { type MigrationCheck, checkMigration } from "../migrate/check.ts"
+import { type Impact, impacts } from "../migrate/finding.ts"
+import { detectInstallation } from "../migrate/installed.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
@@ -31,7 +31,7 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
   return withCluster(options, async (cluster) => {
     const objects: JsonObject[] = []
     const read = async (collections: readonly Collection[]) => {
-      for (const found of await Promise.all(collections.map((one) => list(cluster, one))))
+      for (const found of await Promise.all(collections.map((one) => listCollection(cluster, one))))
         if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
         else objects.push(...found.objects)
     }
@@ -42,7 +42,7 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
       everywhere("apiextensions.k8s.io/v1", "customresourcedefinitions", "CustomResourceDefinition"),
       { ...configMaps("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
     ])
-    const namespace = installedIn(objects)?.namespace ?? options.troupeNamespace
+    const namespace = detectInstallation(objects)?.namespace ?? options.troupeNamespace
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
     await read(archivedCollections(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
@@ -50,18 +50,18 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
       everywhere("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
       metallbCollection(namespace, "addresspools", "AddressPool"),
     ]) {
-      const found = await list(cluster, optional)
+      const found = await listCollection(cluster, optional)
       if ("failure" in found) unreadable.push(`Cannot list ${found.resource}: ${found.failure}`)
       else objects.push(...found.objects)
     }
-    const check = migrationCheck(objects, namespace, pkg.version, unreadable)
+    const check = checkMigration(objects, namespace, pkg.version, unreadable)
     if (isStructured(options.output)) printStructured(options.output, check)
     else print(describeMigration(check))
     return check.ready ? exitCode.fine : exitCode.wrong
   })
 }
 
-const titles: Readonly<Record<Fate, string>> = {
+const titles: Readonly<Record<Impact, string>> = {
   first: "DO THIS FIRST",
   lost: "LOST",
   ignored: "IGNORED",
@@ -72,7 +72,7 @@ const titles: Readonly<Record<Fate, string>> = {
 
 export function describeMigration({ installed, findings, ready, next }: MigrationCheck, width = 80): string {
   const lines = [aboutInstalled(installed)]
-  for (const fate of fates) {
+  for (const fate of impacts) {
     const all = findings.filter((one) => one.fate === fate)
     if (all.length === 0) continue
     lines.push("", titles[fate])

@@ -3,7 +3,7 @@ import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 import { namespaceOfResources, objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
-import { type FileFault, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
+import { type FileError, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
 import { loadManifests, readSources } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
 import type { PlannedRoute } from "../../admin/planning/announcement-change.ts"
@@ -34,7 +34,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
   const { output } = options
   const files = await loadManifests(options.filename, options.recursive ?? false)
   const { manifests, namespace: ofFiles = defaultTroupeNamespace } = files
-  throwFirst([...files.faults, ...files.unrendered])
+  throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0)
     throw new UserError(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
   // The installation's namespace takes precedence, because resources elsewhere would not be read.
@@ -65,13 +65,13 @@ function withNamespace(manifest: Manifest, namespace: string): Manifest {
 }
 
 /** Throws the first error, because a plan of only some files would mislead. */
-function throwFirst([error]: readonly FileFault[]): void {
+function throwFirst([error]: readonly FileError[]): void {
   if (error) throw new UserError(`${error.file}:${error.line}: ${error.text}`)
 }
 
 async function readState(files: readonly string[]): Promise<readonly JsonObject[]> {
-  const { manifests, faults } = parseManifests(await readSources(files, true))
-  throwFirst(faults)
+  const { manifests, errors } = parseManifests(await readSources(files, true))
+  throwFirst(errors)
   return manifests.map(({ object }) => object)
 }
 
@@ -102,14 +102,14 @@ export interface CurrentObjects {
   readonly warnings: readonly string[]
 }
 
-function describePlan({ valid, objects, errors: faults, services, unchanged, notes }: Plan): string {
+function describePlan({ valid, objects, errors, services, unchanged, notes }: Plan): string {
   const sign = { create: "+", change: "~", none: " ", refused: "!" } as const
   const lines = objects.map(
     ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (unchanged)" : ""}`,
   )
-  if (faults.length > 0) {
+  if (errors.length > 0) {
     lines.push("", "Invalid. The last valid configuration stays active.")
-    for (const { object, field, text } of faults)
+    for (const { object, field, text } of errors)
       lines.push(`  ${object}${field === undefined ? "" : `, ${field}`}: ${text.replaceAll("\n", "\n    ")}`)
   }
   for (const service of services) lines.push("", ...describeChange(service))

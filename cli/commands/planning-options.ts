@@ -1,7 +1,7 @@
 import { Option } from "commander"
 import { parseTarget } from "../../admin/connect/target.ts"
 import { UsageError } from "../../common/user-error.ts"
-import { modes } from "../../config/modes.ts"
+import { bgpModes } from "../../config/modes.ts"
 import type { TroupeCommand } from "../command.ts"
 import {
   clusterFlags,
@@ -31,7 +31,7 @@ export function addPlanningCommands(program: TroupeCommand, exit: (code: number)
     .addOption(files("Files, directories, or - (default: the cluster's resources)"))
     .addOption(recursive())
     .addOption(troupeNamespace())
-    .addOption(new Option("--mode <mode>", "BGP implementation").choices(modes).default("native"))
+    .addOption(new Option("--mode <mode>", "BGP implementation").choices(bgpModes).default("native"))
     .addOption(output())
     .notes(`
 Finds invalid YAML, unknown fields, schema and CEL violations, and conflicts between resources. With files and --kubeconfig,

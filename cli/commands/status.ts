@@ -3,7 +3,7 @@ import { sessionStateCollection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchBgpRoutes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { list } from "../../admin/manifests/cluster.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
 import { complain, print } from "../../common/output.ts"
 import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type DaemonOptions, isWholeCluster, withDaemons } from "../../admin/connect/daemons.ts"
@@ -200,7 +200,7 @@ function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions)
   if (options.routes === true)
     throw new UserError("--routes cannot be combined with --objects, because only the speakers know the routes")
   return withCluster(options, async (cluster) => {
-    const listed = await list(cluster, sessionStateCollection(namespace))
+    const listed = await listCollection(cluster, sessionStateCollection(namespace))
     if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
     const states = listed.objects
       .map(sessionStateIn)

@@ -4,14 +4,14 @@ import type { BGPPeerSpec } from "../../config/facts.ts"
 import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
-import { type Fate, finding, type MigrationFinding } from "./finding.ts"
-import { type Installed, isOlderThan } from "./installed.ts"
+import { type Impact, finding, type MigrationFinding } from "./finding.ts"
+import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { Settings } from "./settings.ts"
 import type { Workload } from "./workloads.ts"
 
 /** The cluster as the comparison of behavior needs it. */
 export interface BehaviorInput {
-  readonly installed: Installed
+  readonly installed: DetectedInstallation
   readonly objects: readonly JsonObject[]
   readonly facts: ClusterFacts
   readonly speaker: Workload
@@ -22,7 +22,7 @@ export interface BehaviorInput {
 /** A rule of the installed MetalLB that Troupe does not have. The versions are from MetalLB's release notes. */
 interface BehaviorChange {
   readonly applies: boolean
-  readonly fate: Fate
+  readonly fate: Impact
   readonly kind: string
   /** The objects that the change affects. */
   readonly names: readonly string[]
@@ -38,12 +38,12 @@ export function* behaviorFindings(input: BehaviorInput): Iterable<MigrationFindi
   const settingsAfter = speaker.after ?? speaker.before
   const before = announcements(input, speaker.before, ignoredLabel)
   const after = announcements(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
-  for (const { applies, fate, kind, names, text } of behaviorChanges(
+  for (const { applies, fate: impact, kind, names, text } of behaviorChanges(
     input,
     before,
     ignoredLabel && !ignoresExcludeLabel(settingsAfter),
   ))
-    if (applies && names.length > 0) yield finding(fate, `${kind} ${names.join(", ")}`, text)
+    if (applies && names.length > 0) yield finding(impact, `${kind} ${names.join(", ")}`, text)
   for (const service of before.keys())
     if (!after.has(service)) yield finding("lost", `Service ${service}`, "No node would announce it.")
 }
@@ -57,14 +57,8 @@ function announcements(
   settings: Settings,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, ServiceAnnouncers> {
-  const configuration = compileActiveConfiguration(facts, installed.namespace)
-  const nodes = new Map(
-    [...facts.nodes].map(([name, node]) => {
-      const { [excludeLabel]: _, ...labels } = node.labels
-      return [name, ignoresLabel ? { ...node, labels } : node]
-    }),
-  )
-  const watching = { nodes, speakers: facts.speakers, loadBalancerClass: settings.get("--lb-class") ?? "" }
+  const configuration = compileActiveConfiguration({ ...facts, ignoresExcludeLabel: ignoresLabel }, installed.namespace)
+  const watching = { nodes: facts.nodes, speakers: facts.speakers, loadBalancerClass: settings.get("--lb-class") ?? "" }
   return new Map(
     [...facts.services]
       .map(

@@ -1,42 +1,42 @@
-import type { Mode } from "../../config/modes.ts"
+import type { BgpMode } from "../../config/modes.ts"
 import { type JsonObject, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Checked, checkManifests } from "../../admin/manifests/check.ts"
-import { idOf, idText, isOurs, objectSet } from "../../admin/manifests/objects.ts"
+import { type LocatedObject, checkManifests } from "../../admin/manifests/check.ts"
+import { idOf, formatObjectId, isMetalLBResource, objectSet } from "../../admin/manifests/objects.ts"
 import { plan } from "../../admin/planning/plan.ts"
-import { fates, finding, type MigrationFinding } from "./finding.ts"
-import { type Installed, installedIn } from "./installed.ts"
+import { impacts, finding, type MigrationFinding } from "./finding.ts"
+import { type DetectedInstallation, detectInstallation } from "./installed.ts"
 import { clusterFacts } from "../../admin/manifests/facts.ts"
 import { behaviorFindings } from "./behavior.ts"
 import { deletionFindings } from "./deletions.ts"
 import { ruleFindings, scrapeFindings } from "./monitoring.ts"
 import { limitFindings, podFindings, readWorkloads, settingFindings } from "./workloads.ts"
 import { type Release, releaseIn } from "./release.ts"
-import { surroundings } from "./surroundings.ts"
+import { checkEnvironment } from "./environment.ts"
 import { valueFindings } from "./values.ts"
 
 export interface MigrationCheck {
-  /** Absent: there is none. */
-  readonly installed?: Installed
+  /** Absent if neither MetalLB nor Troupe is installed. */
+  readonly installed?: DetectedInstallation
   readonly findings: readonly MigrationFinding[]
-  /** Something has to be done before, or would be lost. */
+  /** False if an action is required first, or something would be lost. */
   readonly ready: boolean
   /** The next command to run, or instructions in several lines. */
   readonly next: string
 }
 
 /**
- * What becomes of an installed MetalLB, of its configuration and of the Services' addresses when Troupe takes over.
- * `version`: of Troupe. `unreadable`: errors of optional lists. Nothing is asked and nothing written: it is all in the objects.
+ * Compares an installed MetalLB with the result of migrating to Troupe `version`. `unreadable` holds the errors of
+ * optional lists. Performs no I/O.
  */
-export function migrationCheck(
+export function checkMigration(
   objects: readonly JsonObject[],
   namespace: string,
   version: string,
   unreadable: readonly string[] = [],
 ): MigrationCheck {
-  const installed = installedIn(objects)
-  const home = installed?.namespace ?? namespace
+  const installed = detectInstallation(objects)
+  const installNamespace = installed?.namespace ?? namespace
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
   const release = typeof installed?.by === "object" ? releaseIn(objects, installed.by.release) : undefined
   const kept = keptFrr(release)
@@ -44,19 +44,19 @@ export function migrationCheck(
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => finding("unknown", "Cluster", failure)),
-    ...surroundings(objects),
+    ...checkEnvironment(objects),
     ...(installed === undefined ? [] : ofInstallation(installed, release, objects)),
     ...(kept === undefined ? ofFrr(objects, installed) : []),
-    ...ofConfiguration(current, home, kept ?? "native"),
-    ...ofServices(current, home, installed?.loadBalancerClass ?? ""),
+    ...ofConfiguration(current, installNamespace, kept ?? "native"),
+    ...ofServices(current, installNamespace, installed?.loadBalancerClass ?? ""),
   ]
-  const findings = found.toSorted((a, b) => fates.indexOf(a.fate) - fates.indexOf(b.fate))
-  const ready = findings.every(({ fate }) => fate !== "first" && fate !== "lost")
-  return omitUndefined({ installed, findings, ready, next: nextStep(installed, release, home, version) })
+  const findings = found.toSorted((a, b) => impacts.indexOf(a.fate) - impacts.indexOf(b.fate))
+  const ready = findings.every(({ fate: impact }) => impact !== "first" && impact !== "lost")
+  return omitUndefined({ installed, findings, ready, next: nextStep(installed, release, installNamespace, version) })
 }
 
 function* ofInstallation(
-  installed: Installed,
+  installed: DetectedInstallation,
   release: Release | undefined,
   objects: readonly JsonObject[],
 ): Iterable<MigrationFinding> {
@@ -95,7 +95,7 @@ function* ofInstallation(
   yield* ofBgpBackend(installed, kept)
 }
 
-function* ofBgpBackend({ bgp }: Installed, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
+function* ofBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
   if (kept === "frr-k8s") yield finding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
     yield finding("same", "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.")
@@ -110,7 +110,7 @@ function* ofBgpBackend({ bgp }: Installed, kept: KeptFrr | undefined): Iterable<
 
 type KeptFrr = "frr" | "frr-k8s"
 
-/** What speaks BGP after the upgrade, too, because the release says so. What MetalLB's chart has by default is not kept. */
+/** Returns the FRR backend that the release's values keep. Defaults of MetalLB's chart do not carry over. */
 function keptFrr(release: Release | undefined): KeptFrr | undefined {
   const values = release?.values
   if (objectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
@@ -119,8 +119,11 @@ function keptFrr(release: Release | undefined): KeptFrr | undefined {
 
 const frrGroup = "frrk8s.metallb.io"
 
-/** What people have said to FRR beside MetalLB's resources. */
-function* ofFrr(objects: readonly JsonObject[], installed: Installed | undefined): Iterable<MigrationFinding> {
+/** Reports custom FRR configuration that would lose its effect. */
+function* ofFrr(
+  objects: readonly JsonObject[],
+  installed: DetectedInstallation | undefined,
+): Iterable<MigrationFinding> {
   for (const object of objects) {
     const { kind, namespace, name } = idOf(object, "")
     const extras = textOf(objectAt(object, "data")["extras"]).trim()
@@ -128,7 +131,7 @@ function* ofFrr(objects: readonly JsonObject[], installed: Installed | undefined
       yield finding(
         "lost",
         `ConfigMap ${namespace}/${name}`,
-        "FRR configuration that only an FRR beside the speakers reads: the chart has it with speaker.frr.enabled=true. Annotations of the BGPPeer replace most of it: docs/annotations.md",
+        "Only the FRR sidecar reads it. Set speaker.frr.enabled=true to keep that. Annotations of the BGPPeer replace most of it: docs/annotations.md",
       )
   }
   const own = objects.filter(
@@ -138,8 +141,8 @@ function* ofFrr(objects: readonly JsonObject[], installed: Installed | undefined
   for (const object of own)
     yield finding(
       "lost",
-      idText(idOf(object, "")),
-      "nobody reads it while no frr-k8s runs. Annotations of the BGPPeer replace most of it: docs/annotations.md",
+      formatObjectId(idOf(object, "")),
+      "It has no effect without frr-k8s. Annotations of the BGPPeer replace most of it: docs/annotations.md",
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
   if (!isOfChart || own.length === 0) return
@@ -157,16 +160,20 @@ function* ofFrr(objects: readonly JsonObject[], installed: Installed | undefined
     )
 }
 
-/** What our rules refuse, and MetalLB took. */
-function* ofConfiguration(objects: readonly JsonObject[], home: string, mode: Mode): Iterable<MigrationFinding> {
-  const manifests = objects.map((object): Checked => ({ object, lineOf: () => 1 }))
-  const { findings, valid } = checkManifests(manifests, [], { mode, home, complete: true })
+/** Validates the existing configuration with Troupe's rules. */
+function* ofConfiguration(
+  objects: readonly JsonObject[],
+  installNamespace: string,
+  mode: BgpMode,
+): Iterable<MigrationFinding> {
+  const manifests = objects.map((object): LocatedObject => ({ object, lineOf: () => 1 }))
+  const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, complete: true })
   for (const { severity, object = "configuration", field, text } of findings)
     if (severity === "error")
       yield finding("first", object, `not valid: ${field === undefined ? "" : `${field}: `}${text}`)
     else if (object.startsWith("ConfigMap") && field === undefined) yield finding("lost", object, text)
   const counted = Map.groupBy(
-    objects.filter((object) => isOurs(object) && object["kind"] !== undefined && !isReport(object)),
+    objects.filter((object) => isMetalLBResource(object) && object["kind"] !== undefined && !isReport(object)),
     ({ kind }) => textOf(kind),
   )
   const counts = [...counted].map(([kind, all]) => `${all.length} ${kind}${all.length === 1 ? "" : "s"}`).sort()
@@ -174,15 +181,18 @@ function* ofConfiguration(objects: readonly JsonObject[], home: string, mode: Mo
     yield finding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
 }
 
-/** Written by MetalLB itself. */
+/** Returns true for a status kind. */
 const isReport = ({ kind }: JsonObject): boolean => /Stat(us|e)$/.test(textOf(kind))
 
 function* ofServices(
   objects: readonly JsonObject[],
-  home: string,
+  installNamespace: string,
   loadBalancerClass: string,
 ): Iterable<MigrationFinding> {
-  const { services, unchanged } = plan(objectSet(objects, home), [], { installNamespace: home, loadBalancerClass })
+  const { services, unchanged } = plan(objectSet(objects, installNamespace), [], {
+    installNamespace,
+    loadBalancerClass,
+  })
   const moving = services.filter(({ addresses: { before, after } }) => before.join() !== after.join())
   for (const { service, addresses } of moving)
     yield finding(
@@ -196,17 +206,18 @@ function* ofServices(
 }
 
 function nextStep(
-  installed: Installed | undefined,
+  installed: DetectedInstallation | undefined,
   release: Release | undefined,
-  home: string,
+  installNamespace: string,
   version: string,
 ): string {
   const chart = `troupe-${version}.tgz`
-  if (installed === undefined) return `helm install metallb ${chart} --namespace ${home} --create-namespace --wait`
+  if (installed === undefined)
+    return `helm install metallb ${chart} --namespace ${installNamespace} --create-namespace --wait`
   const { by } = installed
   const alias = release?.subchartPath.at(-1)
   if (release !== undefined && alias === undefined)
-    return `helm upgrade ${release.name} ${chart} -n ${home} --reset-then-reuse-values --wait`
+    return `helm upgrade ${release.name} ${chart} -n ${installNamespace} --reset-then-reuse-values --wait`
   if (release !== undefined)
     return [
       `In Chart.yaml of ${release.subchartPath.at(-2) ?? release.chart}, replace MetalLB's dependency with:`,

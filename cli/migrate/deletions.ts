@@ -1,4 +1,4 @@
-import { idOf, idText, isOurs } from "../../admin/manifests/objects.ts"
+import { idOf, formatObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
 import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
 import { definitions } from "../../kubernetes/resources/definitions.ts"
 import { finding, type MigrationFinding } from "./finding.ts"
@@ -52,7 +52,7 @@ export function* deletionFindings(release: Release, liveObjects: readonly JsonOb
   }
   const { added = [], upstream = [] } = Object.groupBy(
     objects.filter((rendered) => !isReplaced(rendered, release)),
-    ({ template, object }) => (upstreamTemplates.test(template) && !isOurs(object) ? "upstream" : "added"),
+    ({ template, object }) => (upstreamTemplates.test(template) && !isMetalLBResource(object) ? "upstream" : "added"),
   )
   const [lost, obsolete] = [added, upstream].map((group) => deletable(group.map(({ object }) => object)))
   if (lost)
@@ -76,4 +76,4 @@ function isReplaced({ template, object }: Release["objects"][number], { values }
 const hasKeepPolicy = (object: JsonObject): boolean =>
   objectAt(object, "metadata", "annotations")["helm.sh/resource-policy"] === "keep"
 
-const describe = (object: JsonObject): string => idText({ ...idOf(object, ""), namespace: "" })
+const describe = (object: JsonObject): string => formatObjectId({ ...idOf(object, ""), namespace: "" })

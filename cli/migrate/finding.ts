@@ -1,21 +1,21 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
- * What becomes of one thing when Troupe takes over. `first`: something is lost or fails unless somebody acts before.
- * `unknown`: it could not be compared. The order is the one in which people read them.
+ * The categories of findings, in output order. `first` requires an action before the migration, and `unknown` could not
+ * be compared.
  */
-export const fates = ["first", "lost", "ignored", "different", "unknown", "same"] as const
-export type Fate = (typeof fates)[number]
+export const impacts = ["first", "lost", "ignored", "different", "unknown", "same"] as const
+export type Impact = (typeof impacts)[number]
 
 export interface MigrationFinding {
-  readonly fate: Fate
+  readonly fate: Impact
   /** `ConfigMap metallb-system/bgpextras`, `value speaker.frr.enabled`. */
   readonly what: string
-  /** Why, in one or two sentences. */
+  /** The explanation, in one or two sentences. */
   readonly text: string
-  /** A command that mends it. */
+  /** A command or Helm option that resolves the finding. */
   readonly command?: string
 }
 
-export const finding = (fate: Fate, what: string, text: string, command?: string): MigrationFinding =>
-  omitUndefined({ fate, what, text, command })
+export const finding = (impact: Impact, what: string, text: string, command?: string): MigrationFinding =>
+  omitUndefined({ fate: impact, what, text, command })

@@ -4,21 +4,21 @@ import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.t
 export const components = ["controller", "speaker"] as const
 export type Component = (typeof components)[number]
 
-/** The load balancer of the kind that Troupe replaces, as its workloads show it. */
-export interface Installed {
+/** An installation of MetalLB or Troupe, as read from its workloads. */
+export interface DetectedInstallation {
   readonly namespace: string
   /** The image's tag. */
   readonly version: string
   /** It is Troupe already. */
   readonly isTroupe: boolean
-  /** `chart`: something else than Helm renders its chart, as Argo CD does. */
+  /** The installation method. `chart` means that a tool such as Argo CD renders the chart without a Helm release. */
   readonly by: "manifests" | "operator" | "chart" | { readonly release: string }
   readonly bgp: "native" | "frr" | "frr-k8s"
   readonly loadBalancerClass: string
 }
 
-/** By the DaemonSet of the speakers, wherever it is. Undefined: there is none. */
-export function installedIn(objects: readonly JsonObject[]): Installed | undefined {
+/** Finds the installation by its speaker DaemonSet, in any namespace. Returns undefined if there is none. */
+export function detectInstallation(objects: readonly JsonObject[]): DetectedInstallation | undefined {
   const speaker = objects.find((object) => daemonContainer(object, "speaker") !== undefined)
   if (speaker === undefined) return undefined
   const container = daemonContainer(speaker, "speaker") ?? {}
@@ -50,12 +50,12 @@ export const daemonContainer = (workload: JsonObject, component: Component): Jso
     : undefined
 
 /** Compares the installed version with one such as `0.14.9`. Returns false if the image's tag is not a version. */
-export function isOlderThan({ version }: Installed, other: string): boolean {
+export function isOlderThan({ version }: DetectedInstallation, other: string): boolean {
   const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
   return number !== undefined && number.localeCompare(other, "en", { numeric: true }) < 0
 }
 
-function bgpOf(speaker: JsonObject, container: JsonObject): Installed["bgp"] {
+function bgpOf(speaker: JsonObject, container: JsonObject): DetectedInstallation["bgp"] {
   const type = listOf(container["env"]).find((one) => objectAt(one)["name"] === "METALLB_BGP_TYPE")
   const value = textOf(objectAt(type)["value"])
   if (value.startsWith("frr-k8s")) return "frr-k8s"

@@ -1,7 +1,7 @@
-import { idOf, idText } from "../../admin/manifests/objects.ts"
+import { idOf, formatObjectId } from "../../admin/manifests/objects.ts"
 import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { finding, type MigrationFinding } from "./finding.ts"
-import { type Installed, isOlderThan } from "./installed.ts"
+import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { Release } from "./release.ts"
 import { effectiveValue } from "./settings.ts"
 import type { Workload } from "./workloads.ts"
@@ -9,7 +9,7 @@ import type { Workload } from "./workloads.ts"
 /** Compares the metrics endpoint and the scrape annotations of a daemon. */
 export function* scrapeFindings(
   workload: Workload,
-  installed: Installed,
+  installed: DetectedInstallation,
   release: Release | undefined,
 ): Iterable<MigrationFinding> {
   const { component, live, before, after } = workload
@@ -65,7 +65,7 @@ export function* ruleFindings(
     objects
       .filter((object) => object["kind"] === "PrometheusRule" && !isOfChart(object))
       .map((object) => [
-        idText(idOf(object, "")),
+        formatObjectId(idOf(object, "")),
         listOf(objectAt(object, "spec")["groups"]).flatMap((group) => listOf(objectAt(group)["rules"])),
       ]),
   ).set("value prometheus.prometheusRule.extraAlerts", [

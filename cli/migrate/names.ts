@@ -1,24 +1,24 @@
-import { MigrationFault, type Section } from "./read.ts"
+import { ConversionError, type LegacySection } from "./read.ts"
 
 type Named = "IpAddressPool" | "BFDProfile"
 
-/** The old format took any name. Kubernetes does not: letters and figures, a letter first. */
-export class Names {
-  /** What was changed, as sentences in MetalLB's words. */
+/** Converts names of the old format to valid Kubernetes names. */
+export class NameSanitizer {
+  /** MetalLB's message for each changed name. */
   readonly changes: string[] = []
 
   fixed(kind: Named, name: string): string {
     if (/^[a-z][-a-z0-9]{0,61}[a-z0-9]$/.test(name)) return name
     const plain = name.slice(0, 63).toLowerCase().replaceAll("_", "-")
     const start = plain.search(/[a-z]/)
-    if (start < 0) throw new MigrationFault(`failed to make ${kind} K8S compatible: ${name}`)
+    if (start < 0) throw new ConversionError(`failed to make ${kind} K8S compatible: ${name}`)
     const result = plain.slice(start)
-    const said = `Changing ${kind} name from: ${name} to: ${result}`
-    if (result !== name && !this.changes.includes(said)) this.changes.push(said)
+    const message = `Changing ${kind} name from: ${name} to: ${result}`
+    if (result !== name && !this.changes.includes(message)) this.changes.push(message)
     return result
   }
 
-  of(kind: Named, section: Section): string {
+  of(kind: Named, section: LegacySection): string {
     return this.fixed(kind, section.text("name"))
   }
 }

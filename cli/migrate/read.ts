@@ -1,29 +1,29 @@
 import { isObject } from "../../kubernetes/client/json.ts"
 
-/** What the old configuration says is wrong in a way that ends the conversion: one sentence. */
-export class MigrationFault extends Error {}
+/** An error in the old configuration that aborts the conversion. */
+export class ConversionError extends Error {}
 
 /**
- * One mapping of the old format, whose scalars are the texts as they stand in the file: a password `0123` stays what it is.
- * Keys count whatever their case. Those that nobody asks for are passed over, as MetalLB does; `unread` names them.
+ * A mapping of the old format. Scalars stay strings, so a password `0123` is preserved. Keys are case-insensitive, and
+ * unknown keys are ignored, as in MetalLB. Accessors throw `ConversionError` for a wrong type.
  */
-export class Section {
+export class LegacySection {
   readonly #values: ReadonlyMap<string, unknown>
-  readonly #asked = new Set<string>()
-  readonly #inside: Section[] = []
+  readonly #readKeys = new Set<string>()
+  readonly #inside: LegacySection[] = []
   readonly path: string
 
   constructor(value: unknown, path: string) {
     if (!isAbsent(value) && !isObject(value))
-      throw new MigrationFault(`${path || "the configuration"} must be a mapping`)
+      throw new ConversionError(`${path || "the configuration"} must be a mapping`)
     const entries = isObject(value) ? Object.entries(value) : []
     this.#values = new Map(entries.map(([key, one]) => [key.toLowerCase(), one]))
     this.path = path
   }
 
-  /** Paths of keys that nobody has asked for, here and below. */
+  /** Returns the paths of all keys that were never read, recursively. */
   unread(): readonly string[] {
-    const own = [...this.#values.keys()].filter((key) => !this.#asked.has(key)).map((key) => this.#at(key))
+    const own = [...this.#values.keys()].filter((key) => !this.#readKeys.has(key)).map((key) => this.#at(key))
     return [...own, ...this.#inside.flatMap((section) => section.unread())]
   }
 
@@ -34,7 +34,7 @@ export class Section {
     return value
   }
 
-  /** A whole number of 0 or more, or nothing. */
+  /** Returns a non-negative integer, or undefined if the key is absent. */
   number(key: string): number | undefined {
     const text = this.text(key)
     if (text === "") return undefined
@@ -57,13 +57,13 @@ export class Section {
     })
   }
 
-  sections(key: string): readonly Section[] {
-    const sections = this.#list(key).map((item, index) => new Section(item, `${this.#at(key)}[${index}]`))
+  sections(key: string): readonly LegacySection[] {
+    const sections = this.#list(key).map((item, index) => new LegacySection(item, `${this.#at(key)}[${index}]`))
     this.#inside.push(...sections)
     return sections
   }
 
-  /** A mapping of texts. */
+  /** Returns a map of strings. */
   labels(key: string): Readonly<Record<string, string>> {
     const value = this.#get(key)
     if (isAbsent(value)) return {}
@@ -77,7 +77,7 @@ export class Section {
   }
 
   #get(key: string): unknown {
-    this.#asked.add(key)
+    this.#readKeys.add(key)
     return this.#values.get(key)
   }
 
@@ -92,8 +92,8 @@ export class Section {
     return this.path === "" ? key : `${this.path}.${key}`
   }
 
-  #must(key: string, what: string): MigrationFault {
-    return new MigrationFault(`${this.#at(key)} must be ${what}`)
+  #must(key: string, what: string): ConversionError {
+    return new ConversionError(`${this.#at(key)} must be ${what}`)
   }
 }
 

@@ -1,11 +1,18 @@
 import { durationText, parseDurationMs } from "../../common/duration.ts"
 import { quote } from "../../config/go-text.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import type { Names } from "./names.ts"
-import { MigrationFault, type Section } from "./read.ts"
+import type { NameSanitizer } from "./names.ts"
+import { ConversionError, type LegacySection } from "./read.ts"
 
-/** The old configuration as resources, in the order in which MetalLB's converter writes them. */
-export function resourcesOf(config: Section, namespace: string, names: Names): readonly JsonObject[] {
+/**
+ * Converts the old configuration to resources, in the order of MetalLB's converter.
+ * @throws {ConversionError} for an invalid value.
+ */
+export function convertToResources(
+  config: LegacySection,
+  namespace: string,
+  names: NameSanitizer,
+): readonly JsonObject[] {
   const make = (kind: string, name: string, spec: JsonObject, version = "v1beta1"): JsonObject => ({
     apiVersion: `metallb.io/${version}`,
     kind,
@@ -40,7 +47,7 @@ export function resourcesOf(config: Section, namespace: string, names: Names): r
   ]
 }
 
-/** Without what is absent. */
+/** Removes undefined fields. */
 const present = (spec: JsonObject): JsonObject =>
   Object.fromEntries(Object.entries(spec).filter(([, value]) => value !== undefined))
 
@@ -48,7 +55,7 @@ const orAbsent = (text: string): string | undefined => (text === "" ? undefined 
 const unlessZero = (number: number | undefined): number | undefined => number || undefined
 const unlessEmpty = <T>(list: readonly T[]): readonly T[] | undefined => (list.length === 0 ? undefined : list)
 
-function peerSpec(peer: Section, names: Names): JsonObject {
+function peerSpec(peer: LegacySection, names: NameSanitizer): JsonObject {
   const profile = peer.text("bfd-profile")
   return {
     myASN: peer.number("my-asn") ?? 0,
@@ -71,7 +78,7 @@ function peerSpec(peer: Section, names: Names): JsonObject {
 function holdTime(text: string): string {
   if (text === "") return "1m30s"
   const seconds = wholeSeconds("hold", text)
-  if (seconds !== 0 && seconds < 3) throw new MigrationFault(`invalid hold time ${quote(text)}: must be 0 or >=3s`)
+  if (seconds !== 0 && seconds < 3) throw new ConversionError(`invalid hold time ${quote(text)}: must be 0 or >=3s`)
   return durationText(seconds * 1000)
 }
 
@@ -82,12 +89,12 @@ function wholeSeconds(what: string, text: string): number {
   const ms = parseDurationMs(text)
   if (ms === undefined) {
     const inner = `time: invalid duration ${quote(text)}`
-    throw new MigrationFault(`invalid ${what} time ${quote(text)}: ${inner}`)
+    throw new ConversionError(`invalid ${what} time ${quote(text)}: ${inner}`)
   }
   return Math.trunc(ms / 1000)
 }
 
-function selector(section: Section): JsonObject {
+function selector(section: LegacySection): JsonObject {
   const labels = section.labels("match-labels")
   const expressions = section.sections("match-expressions").map((expression) => ({
     key: expression.text("key"),
@@ -100,13 +107,13 @@ function selector(section: Section): JsonObject {
   })
 }
 
-const poolSpec = (pool: Section): JsonObject => ({
+const poolSpec = (pool: LegacySection): JsonObject => ({
   addresses: pool.texts("addresses"),
   autoAssign: pool.flag("auto-assign"),
   avoidBuggyIPs: pool.flag("avoid-buggy-ips") || undefined,
 })
 
-const bgpSpec = (advertisement: Section, pool: string): JsonObject => ({
+const bgpSpec = (advertisement: LegacySection, pool: string): JsonObject => ({
   aggregationLength: advertisement.number("aggregation-length"),
   aggregationLengthV6: advertisement.number("aggregation-length-v6"),
   localPref: unlessZero(advertisement.number("localpref")),
@@ -114,7 +121,7 @@ const bgpSpec = (advertisement: Section, pool: string): JsonObject => ({
   ipAddressPools: [pool],
 })
 
-const profileSpec = (profile: Section): JsonObject => ({
+const profileSpec = (profile: LegacySection): JsonObject => ({
   receiveInterval: profile.number("receive-interval"),
   transmitInterval: profile.number("transmit-interval"),
   detectMultiplier: profile.number("detect-multiplier"),

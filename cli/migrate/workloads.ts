@@ -1,7 +1,7 @@
 import { speakerMemoryMib } from "../../daemon/memory-limit.ts"
 import { isObject, type JsonObject, listOf, objectAt, parseJson, textOf } from "../../kubernetes/client/json.ts"
 import { finding, type MigrationFinding } from "./finding.ts"
-import { type Component, components, containersOf, daemonContainer, type Installed } from "./installed.ts"
+import { type Component, components, containersOf, daemonContainer, type DetectedInstallation } from "./installed.ts"
 import type { Release } from "./release.ts"
 import { effectiveValue, findFlag, predictSettings, readSettings, type Settings, valueKeys } from "./settings.ts"
 import { isSet, setOption } from "./values.ts"
@@ -20,7 +20,7 @@ export interface Workload {
 /** Finds MetalLB's workloads, and predicts their settings after the migration. */
 export function readWorkloads(
   objects: readonly JsonObject[],
-  { namespace, by }: Installed,
+  { namespace, by }: DetectedInstallation,
   release: Release | undefined,
 ): readonly Workload[] {
   return components.flatMap((component) => {

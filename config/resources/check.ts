@@ -4,21 +4,23 @@ import type { Schema } from "./schema.ts"
 export interface SchemaProblem {
   /** `spec.addresses[0]` */
   readonly path: string
-  /** In words, to follow the path: `must be a string`. */
+  /** The message that follows the path: `must be a string`. */
   readonly rule: string
 }
 
-/** More are not named: a list may have a hundred thousand bad items. */
-const mostProblems = 10
+/** Limits the report, because a list may have a hundred thousand invalid items. */
+const maxProblems = 10
 
 /**
- * The value as its schema has it, or what the schema has against it. CEL rules are not checked: the API server does that.
- * Null means absent, as for the API server, and is left out. Unknown fields stay. Total: any value gets an answer.
+ * Validates a value against a schema, except for CEL rules. Removes null fields as the API server does, and keeps
+ * unknown fields. Never throws.
  */
-export const valid = <Value>(schema: Schema<Value>, value: unknown, path: string) => read(schema, value, path, true)
+export const validateSchema = <Value>(schema: Schema<Value>, value: unknown, path: string) =>
+  read(schema, value, path, true)
 
-/** The same, and only JSON types and required fields count: what breaks a limit passes. */
-export const typed = <Value>(schema: Schema<Value>, value: unknown, path: string) => read(schema, value, path, false)
+/** Works like `validateSchema`, but checks only types and required fields. */
+export const validateTypes = <Value>(schema: Schema<Value>, value: unknown, path: string) =>
+  read(schema, value, path, false)
 
 function read<Value>(
   schema: Schema<Value>,
@@ -31,10 +33,10 @@ function read<Value>(
   return problems.length > 0 ? err(problems) : ok(found as Value)
 }
 
-/** The value without nulls. */
+/** Validates recursively, and returns the value without null fields. */
 function visit(schema: Schema, found: unknown, path: string, limited: boolean, problems: SchemaProblem[]): unknown {
-  if (problems.length >= mostProblems) return undefined
-  // Webhooks read JSON with every digit of a large number. No field of a spec needs them.
+  if (problems.length >= maxProblems) return undefined
+  // Webhooks parse large integers as BigInt. No field of a spec needs that precision.
   const value = typeof found === "bigint" ? Number(found) : found
   const { is, called } = types[schema.type]
   if (!is(value)) {
@@ -65,7 +67,7 @@ const types: Readonly<Record<Schema["type"], { is: (value: unknown) => boolean; 
   object: { is: (value) => typeof value === "object" && value !== null && !Array.isArray(value), called: "an object" },
 }
 
-/** What the schema has against a value of the right type. */
+/** Returns the constraints that a well-typed value violates. */
 function* brokenLimits(schema: Schema, value: unknown): Iterable<string> {
   const { minLength = 0, maxLength = Infinity, minItems = 0, maxItems = Infinity, pattern, format } = schema
   const {

@@ -1,8 +1,8 @@
-import { labels, list, object, type Rule, text } from "./schema.ts"
+import { labels, list, object, type CelRule, text } from "./schema.ts"
 
 /** Fields that several kinds share. */
 
-/** `metav1.LabelSelector`. The schema takes any operator: `selector.ts` names a wrong one, in Kubernetes' words. */
+/** Schema of `metav1.LabelSelector`. It accepts any operator, so that `selector.ts` can give Kubernetes' error message. */
 export const selector = (description: string) =>
   object(
     { description, "x-kubernetes-map-type": "atomic" },
@@ -30,7 +30,7 @@ export const selector = (description: string) =>
 export const selectors = (description: string) =>
   list(selector("Matches when all its terms match; an empty selector matches everything."), description)
 
-/** Which pools an advertisement is about. */
+/** The fields by which an advertisement selects pools. */
 export const poolChoice = {
   ipAddressPoolSelectors: selectors(
     "Pools whose labels match any of these. With no pool chosen by name or label, all pools are meant.",
@@ -39,4 +39,4 @@ export const poolChoice = {
 }
 
 /** A CEL rule that the API server evaluates. */
-export const rule = (expression: string, message: string): Rule => ({ message, rule: expression })
+export const rule = (expression: string, message: string): CelRule => ({ message, rule: expression })

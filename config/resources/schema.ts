@@ -3,8 +3,8 @@
  * gives the definition, the check (`check.ts`) and the TypeScript type (`TypeOf`).
  */
 
-/** Limits of a value, and what the API server and people read. In the definition they stand in the order written. */
-export interface Options {
+/** Constraints and documentation of a value. The CRD keeps their order. */
+export interface SchemaOptions {
   readonly description?: string
   readonly default?: string | number | boolean
   readonly enum?: readonly string[]
@@ -19,43 +19,43 @@ export interface Options {
   readonly "x-kubernetes-list-type"?: "atomic" | "map"
   readonly "x-kubernetes-list-map-keys"?: readonly string[]
   readonly "x-kubernetes-map-type"?: "atomic"
-  readonly "x-kubernetes-validations"?: readonly Rule[]
+  readonly "x-kubernetes-validations"?: readonly CelRule[]
 }
 
 /** A CEL rule. The API server evaluates it; `check.ts` does not. */
-export interface Rule {
+export interface CelRule {
   readonly message: string
   readonly rule: string
 }
 
 declare const value: unique symbol
 
-/** `Value`: what the schema lets in. Only the compiler knows it. */
-export interface Schema<Value = unknown> extends Options {
+/** An OpenAPI schema. `Value` is the type of valid values, and exists only at compile time. */
+export interface Schema<Value = unknown> extends SchemaOptions {
   readonly type: "string" | "integer" | "boolean" | "array" | "object"
   readonly required?: readonly string[]
   readonly properties?: Fields
   readonly items?: Schema
-  /** The values of an object whose fields have any names. */
+  /** The schema of a map's values. */
   readonly additionalProperties?: Schema
   readonly [value]?: Value
 }
 
 export type Fields = Readonly<Record<string, Schema>>
 
-/** The type of what a schema lets in. */
+/** The type of the values that a schema accepts. */
 export type TypeOf<Of extends Schema> = Of extends Schema<infer Value> ? Value : never
 
-/** A text alone is the description. */
-type About = string | Options
-const options = (about: About): Options => (typeof about === "string" ? { description: about } : about)
+/** Options, or only a description. */
+type About = string | SchemaOptions
+const options = (about: About): SchemaOptions => (typeof about === "string" ? { description: about } : about)
 
 export const text = (about: About = {}): Schema<string> => ({ type: "string", ...options(about) })
 export const flag = (about: About = {}): Schema<boolean> => ({ type: "boolean", ...options(about) })
 export const integer = (about: About = {}): Schema<number> => ({ type: "integer", ...options(about) })
 
-/** One of a few texts. Its type is any text: who checks types alone (`typed`) lets another one pass. */
-export const choice = (about: Options & Required<Pick<Options, "enum">>): Schema<string> => ({
+/** A string enum. Its type is `string`, because `validateTypes` accepts other values. */
+export const choice = (about: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): Schema<string> => ({
   ...about,
   type: "string",
 })
@@ -66,7 +66,7 @@ export const list = <Item>(items: Schema<Item>, about: About = {}): Schema<reado
   items,
 })
 
-/** Texts by any name. */
+/** A map of strings. */
 export const labels = (about: About = {}): Schema<Readonly<Record<string, string>>> => ({
   type: "object",
   ...options(about),

@@ -1,4 +1,4 @@
-import type { ConfigurationKind } from "../fault.ts"
+import type { ConfigurationKind } from "../validation-error.ts"
 import { bfdProfile } from "./bfd-profile.ts"
 import { bgpAdvertisement } from "./bgp-advertisement.ts"
 import { bgpPeer } from "./bgp-peer.ts"

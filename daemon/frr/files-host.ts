@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import type { FrrHost, FrrSeen, FrrSession } from "../../config/frr-host.ts"
+import type { FrrHost, FrrStatus, FrrSession } from "../../config/frr-host.ts"
 import type { Time } from "../../kubernetes/client/time.ts"
 import { type FrrConfiguration, neighbourId, prefixesOf } from "../../protocols/frr/configuration.ts"
 import { frrConf } from "../../protocols/frr/text.ts"
@@ -49,7 +49,7 @@ const sessionPollMs = 2_000
  */
 export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   const { files, hostname, logLevel, debounceMs, ask, log, time } = options
-  const listeners = new Set<(seen: FrrSeen) => void>()
+  const listeners = new Set<(seen: FrrStatus) => void>()
   let wanted: FrrConfiguration | undefined
   let extras: string | undefined
   /** The configuration that was last passed to the reloader. */
@@ -65,7 +65,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   let problem: string | undefined
   let sessions: ReadonlyMap<string, FrrSession> = new Map()
   let queryError: string | undefined
-  let lastPublished: FrrSeen | undefined
+  let lastPublished: FrrStatus | undefined
 
   const textOf = (configuration: FrrConfiguration): string =>
     frrConf(configuration, omitUndefined({ hostname, logLevel, extras }))
@@ -152,7 +152,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   }
 
   function publish(): void {
-    const seen: FrrSeen = omitUndefined({
+    const seen: FrrStatus = omitUndefined({
       sessions: queryError === undefined ? sessions : unknownSessions(wanted, queryError),
       announced: new Set(active?.routers.flatMap((router) => prefixesOf(router))),
       problem,

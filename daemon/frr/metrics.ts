@@ -1,4 +1,4 @@
-import { frrSession } from "../../config/frr-host.ts"
+import { parseFrrSessionState } from "../../config/frr-host.ts"
 import { isObject, type JsonObject, listOf, numberOf, parseJson, textOf } from "../../kubernetes/client/json.ts"
 import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
@@ -57,7 +57,7 @@ function parseBfdPeers(states: string, counters: string): readonly BfdSessionCou
     return {
       peer: textOf(path["peer"]),
       vrf: textOf(path["vrf"]) || "default",
-      state: frrSession("", textOf(path["status"])).bfd ?? "down",
+      state: parseFrrSessionState("", textOf(path["status"])).bfd ?? "down",
       counters: {
         controlPacketInput: count("control-packet-input"),
         controlPacketOutput: count("control-packet-output"),

@@ -1,4 +1,4 @@
-import { type FrrMessageCounts, type FrrSession, frrSession } from "../../config/frr-host.ts"
+import { type FrrMessageCounts, type FrrSession, parseFrrSessionState } from "../../config/frr-host.ts"
 import { isObject, type JsonObject, numberOf, objectAt, parseJson, textOf } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
@@ -35,7 +35,7 @@ function parseSession(neighbour: JsonObject): FrrSession {
   const stats = objectAt(neighbour, "messageStats")
   const families = Object.values(objectAt(neighbour, "addressFamilyInfo"))
   const bfd = textOf(objectAt(neighbour, "peerBfdInfo")["status"]).toLowerCase()
-  const { state, bfd: path } = frrSession(textOf(neighbour["bgpState"]), bfd)
+  const { state, bfd: path } = parseFrrSessionState(textOf(neighbour["bgpState"]), bfd)
   return omitUndefined({
     state,
     bfd: path,

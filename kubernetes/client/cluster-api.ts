@@ -11,7 +11,7 @@ import type {
   ServiceEvent,
   ServiceStatusWrite,
   SilentNodeReport,
-  Watched,
+  WatchSelection,
 } from "../../config/cluster-api.ts"
 import type { FrrHost } from "../../config/frr-host.ts"
 import type { Cluster } from "./cluster.ts"
@@ -239,7 +239,7 @@ export function kubernetesClusterApi(
     return found
   }
 
-  function topicsFor(wanted: Watched): readonly Topic[] {
+  function topicsFor(wanted: WatchSelection): readonly Topic[] {
     const { services, endpoints, nodes, configuration, passwordSecrets = false } = wanted
     const { serviceReports, silentNodes, speakerPods } = wanted
     const configured = passwordSecrets ? "configuration with secrets" : "configuration"
@@ -255,7 +255,7 @@ export function kubernetesClusterApi(
   }
 
   return {
-    watch: (wanted: Watched, on: ClusterHandlers) => joinTopics(topicsFor(wanted), on, cluster.server, log),
+    watch: (wanted: WatchSelection, on: ClusterHandlers) => joinTopics(topicsFor(wanted), on, cluster.server, log),
     writeServiceStatus: (write: ServiceStatusWrite) => writer.write(write),
     recordEvent: (event: ServiceEvent) => events.record(event),
     recordNodeEvent: (event: NodeEvent) => events.recordOnNode(event),
@@ -269,7 +269,7 @@ export function kubernetesClusterApi(
     desiredPodReadiness: (node, desired) => readiness.desire(node, desired),
     kubeletRenewed,
     checkConnection: () => cluster.checkConnection(),
-    forgetWishes() {
+    clearDesiredState() {
       for (const writer of writers) writer.forget()
     },
     eventCounts: () => events.counts(),

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { type FrrHost, type FrrSeen, type FrrSession, frrSession } from "../../config/frr-host.ts"
+import { type FrrHost, type FrrStatus, type FrrSession, parseFrrSessionState } from "../../config/frr-host.ts"
 import { neighbourId } from "../../protocols/frr/configuration.ts"
 import { frrConfigurationSpec, type FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -47,7 +47,7 @@ export function frrK8sHost({
   const name = `metallb-${nodeName}`
   const { path, resource, apiVersion, kind } = frrK8s.configurations(namespace)
   const reconciler = startReconciler({ what: "FRRConfiguration", workers: 1, reconcile, log, time })
-  const listeners = new Set<(seen: FrrSeen) => void>()
+  const listeners = new Set<(seen: FrrStatus) => void>()
   /** The speaker's latest spec. It becomes `desired` after the debounce time. */
   let wanted: { readonly spec: FrrConfigurationSpec | undefined } | undefined
   let desired: typeof wanted
@@ -59,7 +59,7 @@ export function frrK8sHost({
   let refusal: string | undefined
   /** Conflicting FRRConfigurations, listed after frr-k8s has reported the error `of`. */
   let conflicts: { readonly of: string; readonly names: readonly string[] } | undefined
-  let lastPublished: FrrSeen | undefined
+  let lastPublished: FrrStatus | undefined
 
   async function reconcile(_key: string, signal: AbortSignal): Promise<ReconcileResult> {
     if (desired === undefined) return { kind: "done", wrote: false }
@@ -133,7 +133,7 @@ export function frrK8sHost({
     if (refusal === undefined && problem !== undefined && conflicts?.of !== problem) return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
     const named = others.length === 0 ? "" : `; other settings are in FRRConfiguration ${others.join(", ")}`
-    const seen: FrrSeen = {
+    const seen: FrrStatus = {
       sessions: new Map(watching?.sessions.values.values().map(({ id, session }) => [id, session])),
       announced: node?.announced ?? new Set(),
       ...(problem !== undefined && { problem: `${problem}${named}` }),
@@ -224,7 +224,10 @@ function sessionIn(object: JsonObject): SessionState | undefined {
   // It writes the status a moment after the object.
   if (name === "") return undefined
   const at = /^([0-9a-f]{4}-){7}[0-9a-f]{4}$/.test(name) ? (parseIp(name.replaceAll("-", ":")) ?? name) : name
-  return { id: neighbourId(at, textOf(vrf) || undefined), session: frrSession(textOf(bgpStatus), textOf(bfdStatus)) }
+  return {
+    id: neighbourId(at, textOf(vrf) || undefined),
+    session: parseFrrSessionState(textOf(bgpStatus), textOf(bfdStatus)),
+  }
 }
 
 /** Compares two specs, ignoring the defaults that the API server adds. */

@@ -1,5 +1,5 @@
-import type { FindingReason, HeardServiceReport, ServiceReport } from "../../config/cluster-api.ts"
-import { valid } from "../../config/resources/check.ts"
+import type { FindingReason, ReceivedServiceReport, ServiceReport } from "../../config/cluster-api.ts"
+import { validateSchema } from "../../config/resources/check.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { serviceReportSpec } from "../resources/service-report.ts"
 import { serviceReportCollection } from "./collections.ts"
@@ -22,8 +22,8 @@ function specOf({ nodeName, findings }: ServiceReport, wallMs: number): JsonObje
 }
 
 /** Parses a ServiceReport. Returns undefined if it violates the schema. */
-export function parseServiceReport(object: JsonObject): HeardServiceReport | undefined {
-  const spec = valid(serviceReportSpec, object["spec"], "spec")
+export function parseServiceReport(object: JsonObject): ReceivedServiceReport | undefined {
+  const spec = validateSchema(serviceReportSpec, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, findings } = spec.value
   return {

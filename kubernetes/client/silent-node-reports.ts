@@ -1,5 +1,5 @@
-import type { HeardSilentNodes, SilentNodeReport } from "../../config/cluster-api.ts"
-import { valid } from "../../config/resources/check.ts"
+import type { ReceivedSilentNodeReport, SilentNodeReport } from "../../config/cluster-api.ts"
+import { validateSchema } from "../../config/resources/check.ts"
 import { silentNodeReportSpec } from "../resources/silent-node-report.ts"
 import { silentNodeCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
@@ -21,8 +21,8 @@ function specOf({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, n
 }
 
 /** Parses a SilentNodeReport. Returns undefined if it violates the schema. */
-export function parseSilentNodeReport(object: JsonObject): HeardSilentNodes | undefined {
-  const spec = valid(silentNodeReportSpec, object["spec"], "spec")
+export function parseSilentNodeReport(object: JsonObject): ReceivedSilentNodeReport | undefined {
+  const spec = validateSchema(silentNodeReportSpec, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, silent, answered } = spec.value
   const silentForMs = new Map(silent.map(({ node, forMilliseconds }) => [node, forMilliseconds]))

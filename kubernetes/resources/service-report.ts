@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { findingReasons, mostFindings } from "../../config/cluster-api.ts"
+import { findingReasons, maxServiceFindings } from "../../config/cluster-api.ts"
 import { choice, integer, list, object, text } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
@@ -32,7 +32,7 @@ export const serviceReportSpec = object(
       format: "date-time",
       description: "Time of the last report. It is repeated every 15 seconds while something is wrong.",
     }),
-    findings: list(finding, { maxItems: mostFindings, description: "Empty: nothing is wrong." }),
+    findings: list(finding, { maxItems: maxServiceFindings, description: "Empty: nothing is wrong." }),
   },
   ["node", "renewTime", "findings"],
 )

@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { mostSilentNodes } from "../../config/cluster-api.ts"
+import { maxSilentNodes } from "../../config/cluster-api.ts"
 import { integer, list, object, text } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
@@ -21,8 +21,8 @@ export const silentNodeReportSpec = object(
       format: "date-time",
       description: "Time of the last report. It is repeated every second while a node is silent.",
     }),
-    silent: list(silent, { maxItems: mostSilentNodes, description: "Empty: all answer." }),
-    answered: list(text(), { maxItems: mostSilentNodes, description: "The nodes that answered at the same time." }),
+    silent: list(silent, { maxItems: maxSilentNodes, description: "Empty: all answer." }),
+    answered: list(text(), { maxItems: maxSilentNodes, description: "The nodes that answered at the same time." }),
   },
   ["node", "renewTime", "silent", "answered"],
 )

@@ -1,5 +1,5 @@
 import type { ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
-import type { ConfigurationKind } from "../../config/fault.ts"
+import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
 import { type Collection, nodes } from "../client/collections.ts"

@@ -1,4 +1,4 @@
-import type { Mode } from "../../config/modes.ts"
+import type { BgpMode } from "../../config/modes.ts"
 import type { Cluster } from "../client/cluster.ts"
 import { exactJsonText, parseExactJson } from "../../common/exact-json.ts"
 import type { Log } from "../client/log.ts"
@@ -34,7 +34,7 @@ export interface WebhookOptions {
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
   /** The BGP backend whose validation rules apply. Default `native`. */
-  readonly mode?: Mode
+  readonly mode?: BgpMode
   readonly log: Log
 }
 

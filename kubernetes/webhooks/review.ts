@@ -1,7 +1,7 @@
 import { compile } from "../../config/compile.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
-import type { ConfigurationKind } from "../../config/fault.ts"
-import { type Mode, modeNotes } from "../../config/modes.ts"
+import type { ConfigurationKind } from "../../config/validation-error.ts"
+import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Operation } from "./rules.ts"
 
@@ -53,7 +53,7 @@ export function review(
   request: ReviewRequest,
   existing: Partial<ConfigurationFacts>,
   installNamespace: string,
-  mode: Mode = "native",
+  mode: BgpMode = "native",
 ): ReviewResult {
   const { kind, operation, object } = request
   if (kind === "BFDProfile") {
@@ -73,7 +73,7 @@ export function review(
     return denied([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
   }
   const warns = kind === "BGPPeer" && operation === "CREATE" && object.spec["disableMP"] === true
-  const notes = modeNotes(mode, facts).filter(
+  const notes = findModeWarnings(mode, facts).filter(
     (note) => note.object.kind === kind && [note.object.name, note.other].includes(object.name),
   )
   return { decision: "allowed", warnings: [...(warns ? [deprecated] : []), ...notes.map(({ text }) => text)] }

@@ -1,4 +1,4 @@
-import type { ConfigurationKind } from "../../config/fault.ts"
+import type { ConfigurationKind } from "../../config/validation-error.ts"
 
 /** The webhooks use MetalLB's paths and operations. */
 

@@ -6,14 +6,14 @@ import type {
   DesiredServiceConditions,
   DesiredServiceStatuses,
   DesiredSessionStates,
-  HeardServiceReport,
-  HeardSilentNodes,
+  ReceivedServiceReport,
+  ReceivedSilentNodeReport,
   NodeEvent,
   PoolStatus,
   ServiceEvent,
   ServiceStatusWrite,
   SilentNodeReport,
-  Watched,
+  WatchSelection,
   WriteOutcome,
 } from "../../config/cluster-api.ts"
 import type {
@@ -53,10 +53,10 @@ export class MemoryClusterApi implements ClusterApi {
   readonly conditionSets: DesiredServiceConditions[] = []
   /** Every report of split brains, oldest first. */
   readonly serviceReports: ServiceReport[] = []
-  readonly #latestServiceReports = new Map<string, HeardServiceReport>()
+  readonly #latestServiceReports = new Map<string, ReceivedServiceReport>()
   /** Every report of silent nodes, oldest first. */
   readonly silentNodeReports: SilentNodeReport[] = []
-  readonly #latestSilentNodes = new Map<string, HeardSilentNodes>()
+  readonly #latestSilentNodes = new Map<string, ReceivedSilentNodeReport>()
   /** The desired Pod readiness, by node. */
   readonly podReadiness = new Map<string, "not-ready" | "as-they-are">()
   /** By node: when its kubelet renewed its Lease. */
@@ -128,7 +128,7 @@ export class MemoryClusterApi implements ClusterApi {
     }
   }
 
-  watch(wanted: Watched, handlers: ClusterHandlers): { stop(): void } {
+  watch(wanted: WatchSelection, handlers: ClusterHandlers): { stop(): void } {
     const all = [
       ...[...this.nodes.keys()].map((name) => `node ${name}`),
       "configuration",
@@ -211,7 +211,7 @@ export class MemoryClusterApi implements ClusterApi {
 
   kubeletRenewed = async (node: string): Promise<string | undefined> => this.kubeletLeases.get(node)
 
-  forgetWishes(): void {
+  clearDesiredState(): void {
     for (const desired of [this.poolStatuses, this.configurationReports, this.serviceStatuses]) desired.clear()
   }
 
@@ -265,7 +265,7 @@ export class MemoryClusterApi implements ClusterApi {
     watcher.handlers.synced()
   }
 
-  #configurationFor({ passwordSecrets }: Watched): ConfigurationFacts {
+  #configurationFor({ passwordSecrets }: WatchSelection): ConfigurationFacts {
     const { passwordSecrets: secrets, ...others } = this.configuration
     const nodes = this.nodes.size > 0 ? [...this.nodes.values()] : others.nodes
     return { ...others, nodes, ...(passwordSecrets && { passwordSecrets: secrets ?? [] }) }
@@ -293,7 +293,7 @@ function merged<T>(present: Readonly<Record<string, T>>, wanted: Readonly<Record
 }
 
 interface Watcher {
-  readonly wanted: Watched
+  readonly wanted: WatchSelection
   readonly handlers: ClusterHandlers
   readonly dirty: Set<string>
   synced: boolean

@@ -4,7 +4,7 @@ import { describeIneligibleReason, findIneligibleReason } from "../../decisions/
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { type ClusterFacts, clusterFacts } from "../../admin/manifests/facts.ts"
 import { objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
-import { type SaidAnnouncements, saidIn } from "../../admin/manifests/said.ts"
+import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
 import { isUp, sessionStateIn } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
@@ -64,7 +64,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const sessions = of("BGPSessionState")
     .map((object) => sessionModel(object, mayRun))
     .sort(byName(sessionName))
-  const { announced } = saidIn([...of("ServiceL2Status"), ...of("ServiceBGPStatus")])
+  const { announced } = readReportedStatus([...of("ServiceL2Status"), ...of("ServiceBGPStatus")])
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [sessionName(session)])))
   const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
   const text = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
@@ -240,10 +240,10 @@ interface ServiceContext {
   readonly text: string
 }
 
-const noAnnouncements: SaidAnnouncements = { layer2: [], bgp: [] }
+const noAnnouncements: ReportedAnnouncements = { layer2: [], bgp: [] }
 
 interface CachedService {
-  readonly reported: SaidAnnouncements
+  readonly reported: ReportedAnnouncements
   readonly contextKey: string
   readonly model: ServiceModel
 }
@@ -251,7 +251,11 @@ interface CachedService {
 const serviceCache = new WeakMap<ServiceFields, CachedService>()
 
 /** Returns the previous model of a Service if its inputs are unchanged. */
-function cachedServiceModel(fields: ServiceFields, reported: SaidAnnouncements, context: ServiceContext): ServiceModel {
+function cachedServiceModel(
+  fields: ServiceFields,
+  reported: ReportedAnnouncements,
+  context: ServiceContext,
+): ServiceModel {
   if (fields.addresses.some((ip) => context.answering.has(ip))) return serviceModel(fields, reported, context)
   const before = serviceCache.get(fields)
   if (before !== undefined && before.reported === reported && before.contextKey === context.text) return before.model
@@ -262,7 +266,7 @@ function cachedServiceModel(fields: ServiceFields, reported: SaidAnnouncements, 
 
 function serviceModel(
   fields: ServiceFields,
-  { layer2: written, bgp }: SaidAnnouncements,
+  { layer2: written, bgp }: ReportedAnnouncements,
   context: ServiceContext,
 ): ServiceModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields

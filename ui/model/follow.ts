@@ -1,6 +1,6 @@
 import { collectionsFor } from "../../admin/manifests/cluster.ts"
 import { keyOfId, type ObjectSet } from "../../admin/manifests/objects.ts"
-import { saidCollections } from "../../admin/manifests/said.ts"
+import { reportedStatusCollections } from "../../admin/manifests/reported-status.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { metallbCollection, silentNodeCollection } from "../../kubernetes/client/collections.ts"
 import { type Feed, startFeed } from "../../kubernetes/client/feed.ts"
@@ -32,7 +32,7 @@ export function watchObjects(
 
   const { essential, useful } = collectionsFor(installNamespace, "everything")
   const reports = [
-    ...saidCollections(installNamespace),
+    ...reportedStatusCollections(installNamespace),
     silentNodeCollection(installNamespace),
     metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
   ]

@@ -1,5 +1,5 @@
 import type { SourcedEntry } from "../../actors/history/merge.ts"
-import { blocksOf } from "../../config/pools.ts"
+import { parseAddressRange } from "../../config/pools.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 import type { PoolModel, RangeModel } from "./view-model.ts"
@@ -28,7 +28,7 @@ export function estimateFullInMs(
 
 /** Returns assignments minus releases in the range. */
 function growthOf({ text }: RangeModel, entries: readonly SourcedEntry[]): number {
-  const blocks = blocksOf(text)
+  const blocks = parseAddressRange(text)
   if (!blocks.ok) return 0
   let growth = 0
   for (const entry of entries) {

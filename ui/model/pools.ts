@@ -1,7 +1,7 @@
 import { capacityOf } from "../../decisions/allocation/capacity.ts"
-import { doubts } from "../../admin/manifests/doubts.ts"
+import { findConfigurationWarnings } from "../../admin/manifests/warnings.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
-import type { ConfigurationFault } from "../../config/fault.ts"
+import type { ValidationError } from "../../config/validation-error.ts"
 import { type PoolDraft, readPools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { boundsOf } from "../../protocols/ip-range.ts"
@@ -10,7 +10,7 @@ import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
 
 /** Returns the pools with their assigned addresses, in name order. */
 export function poolModels(configuration: ConfigurationFacts, services: readonly ServiceModel[]): readonly PoolModel[] {
-  const errors: ConfigurationFault[] = []
+  const errors: ValidationError[] = []
   const drafts = [...readPools(configuration.pools, configuration.namespaces, errors).values()]
   const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => emptyUsage(entry, draft)))
   for (const ip of new Set(services.flatMap(({ addresses }) => addresses))) {
@@ -19,7 +19,7 @@ export function poolModels(configuration: ConfigurationFacts, services: readonly
   }
   const invalid = Map.groupBy(errors, ({ object }) => object.name)
   const warnings = Map.groupBy(
-    [...doubts(configuration)].filter(({ object }) => object.kind === "IPAddressPool"),
+    [...findConfigurationWarnings(configuration)].filter(({ object }) => object.kind === "IPAddressPool"),
     ({ object }) => object.name,
   )
   const names = [...new Set([...drafts.map(({ name }) => name), ...invalid.keys()])].sort()

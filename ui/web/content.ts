@@ -82,8 +82,8 @@ export async function startContent(cluster: Cluster, options: ContentOptions): P
       return describeSession(view, Date.now())
     },
     plan(text) {
-      const { manifests, faults } = parseManifests([{ name: "the page", text }])
-      return faults.length > 0 ? { errors: faults } : plan(objects, manifests, rules())
+      const { manifests, errors } = parseManifests([{ name: "the page", text }])
+      return errors.length > 0 ? { errors } : plan(objects, manifests, rules())
     },
     async experiment(wanted) {
       if (experiments === undefined) throw new UserError("Faults can be injected only in a lab.")

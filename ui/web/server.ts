@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto"
 import { UserError } from "../../common/user-error.ts"
 import { type HandlerResponse, type HandlerRequest, json, serve, text } from "../../daemon/http/serve.ts"
-import type { FileFault } from "../../admin/manifests/parse.ts"
+import type { FileError } from "../../admin/manifests/parse.ts"
 import type { Explanation } from "../../admin/planning/explain.ts"
 import type { Plan } from "../../admin/planning/plan.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
@@ -31,7 +31,7 @@ export interface DashboardContent {
   /** Injects or repairs a fault in a lab, and describes the result. */
   readonly experiment: (wanted: Experiment) => Promise<string>
   /** Computes the effect of applying the manifests. */
-  readonly plan: (manifests: string) => Plan | { readonly errors: readonly FileFault[] }
+  readonly plan: (manifests: string) => Plan | { readonly errors: readonly FileError[] }
 }
 
 export interface Dashboard {

@@ -5,7 +5,7 @@ import type {
   ResourceFacts,
   SecretFacts,
 } from "../../../config/facts.ts"
-import type { ConfigurationKind } from "../../../config/fault.ts"
+import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Collection, metallbCollection } from "../collections.ts"
 import type { Feed } from "../feed.ts"

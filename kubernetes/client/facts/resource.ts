@@ -1,7 +1,7 @@
 import { apiGroup } from "../../../common/api-group.ts"
 import type { ResourceFacts } from "../../../config/facts.ts"
-import type { ConfigurationKind } from "../../../config/fault.ts"
-import { type SchemaProblem, valid } from "../../../config/resources/check.ts"
+import type { ConfigurationKind } from "../../../config/validation-error.ts"
+import { type SchemaProblem, validateSchema } from "../../../config/resources/check.ts"
 import { specs } from "../../../config/resources/specs.ts"
 import { type JsonObject, objectAt, textMap, textOf } from "../json.ts"
 
@@ -17,7 +17,7 @@ export function resourceFacts(
   | { readonly ok: false; readonly name: string; readonly error: readonly SchemaProblem[] } {
   const metadata = objectAt(object, "metadata")
   const name = textOf(metadata["name"])
-  const spec = valid(specs[kind], object["spec"] ?? {}, "spec")
+  const spec = validateSchema(specs[kind], object["spec"] ?? {}, "spec")
   if (!spec.ok) return { ...spec, name }
   const own = Object.entries(textMap(metadata["annotations"])).filter(([key]) => key.startsWith(`${apiGroup}/`))
   const annotations = own.length === 0 ? {} : { annotations: Object.fromEntries(own) }

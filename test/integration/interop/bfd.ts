@@ -1,5 +1,5 @@
 import { type BfdCommand, type BfdReport, bfdKey, type BfdSessionReport } from "../../../actors/bfd/messages.ts"
-import type { Paths } from "../../../actors/session/messages.ts"
+import type { BfdPathStates } from "../../../actors/session/messages.ts"
 import type { BfdThreadConfig } from "../../../daemon/threads/bfd.ts"
 import { threadModule } from "../../../daemon/threads/thread.ts"
 import { descriptorTable } from "../../../io/descriptors.ts"
@@ -26,7 +26,7 @@ type Message = BfdReport | { readonly kind: "started"; readonly bfd: ActorRef<Bf
 
 const idFor = ({ peer, local }: Watched) => ({ peer, local, multihop: false })
 
-export function watch(all: readonly Watched[], tell: (paths: Paths) => void): Watching {
+export function watch(all: readonly Watched[], tell: (paths: BfdPathStates) => void): Watching {
   const silent = (): void => {}
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
   const system = startSystem({ name: "bfd", environment: realEnvironment(), log })

@@ -1,6 +1,6 @@
 import test from "ava"
-import { applied, sameObject } from "../../../admin/manifests/apply.ts"
-import { completeService, familiesOf } from "../../../admin/manifests/complete-service.ts"
+import { applyManifest, isSameObject } from "../../../admin/manifests/apply.ts"
+import { applyServiceDefaults, inferClusterFamilies } from "../../../admin/manifests/complete-service.ts"
 import { objectSet } from "../../../admin/manifests/objects.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
@@ -25,17 +25,17 @@ test("an apply replaces what it says, removes what it said before, and leaves wh
     spec: { kept: 2, deep: {}, list: [3], nothing: null },
     status: { from: "manifest" },
   }
-  const result = applied(present, manifest)
+  const result = applyManifest(present, manifest)
   t.deepEqual(result["spec"], { kept: 2, deep: { stays: 2 }, clusterIP: "10.0.0.1", list: [3] })
   t.deepEqual(result["status"], { from: "server" })
   t.like(result["metadata"], { uid: "1", annotations: { theirs: "y", mine: undefined } })
-  t.false(sameObject(present, result))
-  t.true(sameObject(result, applied(result, manifest)))
-  t.deepEqual(applied(result, { ...manifest, spec: {} })["spec"], { clusterIP: "10.0.0.1" })
+  t.false(isSameObject(present, result))
+  t.true(isSameObject(result, applyManifest(result, manifest)))
+  t.deepEqual(applyManifest(result, { ...manifest, spec: {} })["spec"], { clusterIP: "10.0.0.1" })
 })
 
 const service = (spec: JsonObject, name = "a") => ({ kind: "Service", metadata: { name, namespace: "default" }, spec })
-const families = (...all: JsonObject[]) => familiesOf(objectSet(all, "metallb-system"))
+const families = (...all: JsonObject[]) => inferClusterFamilies(objectSet(all, "metallb-system"))
 
 test("the cluster's families are told from ServiceCIDRs, nodes, or Services", (t) => {
   const own = (...clusterIPs: string[]) => service({ clusterIPs }, "kubernetes")
@@ -55,7 +55,7 @@ test("the cluster's families are told from ServiceCIDRs, nodes, or Services", (t
 
 test("a Service gets the cluster IPs that its policy means, and keeps those it has", (t) => {
   const spec = (given: JsonObject, both = true, before?: JsonObject) =>
-    completeService(service(given), both ? ["IPv4", "IPv6"] : ["IPv4"], before && service(before))["spec"]
+    applyServiceDefaults(service(given), both ? ["IPv4", "IPv6"] : ["IPv4"], before && service(before))["spec"]
   const type = "LoadBalancer"
   t.like(spec({ type }), { clusterIPs: ["0.0.0.0"], ipFamilies: ["IPv4"], externalTrafficPolicy: "Cluster" })
   t.like(spec({ type, ipFamilies: ["IPv6"] }), { clusterIPs: ["::"] })
@@ -73,6 +73,8 @@ test("a Service gets the cluster IPs that its policy means, and keeps those it h
 
 test("what is no LoadBalancer any more has no status", (t) => {
   const status = { loadBalancer: { ingress: [{ ip: "10.0.0.1" }] } }
-  t.deepEqual(completeService({ ...service({ type: "LoadBalancer" }), status }, ["IPv4"])["status"], status)
-  t.deepEqual(completeService({ ...service({ type: "ClusterIP" }), status }, ["IPv4"])["status"], { loadBalancer: {} })
+  t.deepEqual(applyServiceDefaults({ ...service({ type: "LoadBalancer" }), status }, ["IPv4"])["status"], status)
+  t.deepEqual(applyServiceDefaults({ ...service({ type: "ClusterIP" }), status }, ["IPv4"])["status"], {
+    loadBalancer: {},
+  })
 })

@@ -19,7 +19,7 @@ function check(annotations: Readonly<Record<string, string>>): string {
     },
   ]
   const manifests = objects.map((object) => ({ object, lineOf: () => 1 }))
-  const { findings } = checkManifests(manifests, [], { mode: "native", home: namespace, complete: true })
+  const { findings } = checkManifests(manifests, [], { mode: "native", installNamespace: namespace, complete: true })
   return findings.map(({ severity, text }) => `${severity}: ${text}`).join("\n")
 }
 

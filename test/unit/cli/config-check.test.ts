@@ -1,14 +1,14 @@
 import test from "ava"
-import type { Mode } from "../../../config/modes.ts"
+import type { BgpMode } from "../../../config/modes.ts"
 import { checkManifests } from "../../../admin/manifests/check.ts"
 import { parseManifests } from "../../../admin/manifests/parse.ts"
 
-const options = { mode: "native" as Mode, home: "metallb-system", complete: false }
+const options = { mode: "native" as BgpMode, installNamespace: "metallb-system", complete: false }
 
 /** What `config check` prints of one text, as `severity line object field: text`. */
 function check(text: string, more: Partial<typeof options> = {}): string[] {
-  const { manifests, faults } = parseManifests([{ name: "f", text }])
-  const { findings, valid } = checkManifests(manifests, faults, { ...options, ...more })
+  const { manifests, errors } = parseManifests([{ name: "f", text }])
+  const { findings, valid } = checkManifests(manifests, errors, { ...options, ...more })
   if (valid === findings.some(({ severity }) => severity === "error")) throw new Error("valid, and yet it is not")
   return findings.map(({ severity, line, object, field = "", text }) =>
     `${severity === "error" ? "" : "warning "}${line} ${object ?? ""} ${field}: ${text}`.replace(/ +:/, ":"),
@@ -118,7 +118,7 @@ test("modes refuse what they cannot do", (t) => {
 test("an alias that no file defines may be in the cluster", (t) => {
   const advertisement = resource("BGPAdvertisement", "b", "{communities: [vpn]}")
   const fault = 'invalid community format: vpn\ninvalid community "vpn" in BGP advertisement'
-  const hint = "\nit is not among what was checked: with --kubeconfig the cluster is asked too"
+  const hint = "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects."
   const at = "7 BGPAdvertisement metallb-system/b spec.communities"
   const errors = (found: readonly string[]) => found.filter((line) => !line.startsWith("warning"))
   t.deepEqual(errors(check(advertisement)), [`${at}: ${fault}${hint}`])
@@ -132,7 +132,7 @@ test("what is named and not among the files: the Secret is a warning, the BFD pr
     "{myASN: 1, peerASN: 2, peerAddress: 10.9.9.9, passwordSecret: {name: s}, bfdProfile: b}",
     "v1beta2",
   )
-  const hint = "\nit is not among what was checked: with --kubeconfig the cluster is asked too"
+  const hint = "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects."
   const missing =
     'parsing peer p secret ref not found for peer config "metallb-system"/"p"\nfailed to parse peer p password secret'
   const profile = "peer p referencing non existing bfd profile b"
@@ -221,7 +221,7 @@ data:
     [
       "warning 2 BGPPeer metallb-system/p apiVersion: v1beta1 is deprecated, please use v1beta2",
       "10 AddressPool metallb-system/old kind: no kind AddressPool in metallb.io: it became IPAddressPool, with advertisements of their own",
-      "warning 16 ConfigMap metallb-system/config: MetalLB's configuration before 0.13, which nobody reads any more: see troupe migrate configmap",
+      "warning 16 ConfigMap metallb-system/config: MetalLB's configuration before 0.13, which is no longer read. Convert it with troupe migrate configmap",
     ],
   )
 })
@@ -230,7 +230,7 @@ test("files that are no manifests", (t) => {
   for (const [text, expected] of [
     ["a: [\n", "2: not YAML: Flow sequence in block collection must be sufficiently indented and end with a ]"],
     ["a: 1\na: 2\n", "2: not YAML: Map keys must be unique"],
-    ["- 1\n", "1: a document that is no object"],
+    ["- 1\n", "1: the document is not an object"],
     ["\nkind: Service\n", "2: a Service without apiVersion"],
     ["spec: {}\n", "1: an object without kind"],
   ] as const)

@@ -3,7 +3,7 @@ import test from "ava"
 import { redactText } from "../../../cli/collect/redact.ts"
 import { Scrubber } from "../../../cli/collect/scrub.ts"
 import { parseDurationMs } from "../../../common/duration.ts"
-import { keyFault, valueFault } from "../../../config/label-syntax.ts"
+import { validateLabelKey, validateLabelValue } from "../../../config/label-syntax.ts"
 
 const redact = (text: string): void => void redactText(text, () => undefined)
 const scrub = (text: string): void => {
@@ -29,8 +29,8 @@ const attacks: readonly (readonly [string, (text: string) => unknown, (length: n
   ["many secrets, each looked for everywhere", scrub, manySecrets],
   ["secrets of one letter", scrub, (n) => `token=${"A".repeat(n)}`],
   ["digits of a duration", parseDurationMs, (n) => "1".repeat(n)],
-  ["the key of a label", keyFault, (n) => `${"a.".repeat(n / 4)}${"a-".repeat(n / 4)}/${"a".repeat(n / 2)}!`],
-  ["the value of a label", valueFault, (n) => `${"a.".repeat(n / 2)}!`],
+  ["the key of a label", validateLabelKey, (n) => `${"a.".repeat(n / 4)}${"a-".repeat(n / 4)}/${"a".repeat(n / 2)}!`],
+  ["the value of a label", validateLabelValue, (n) => `${"a.".repeat(n / 2)}!`],
 ]
 
 /** CPU time of this thread, the lesser of two: other programs run too. */

@@ -3,7 +3,7 @@ import fs from "node:fs"
 import path from "node:path"
 import test from "ava"
 import { describeMigration } from "../../../cli/commands/migrate-check.ts"
-import { migrationCheck } from "../../../cli/migrate/check.ts"
+import { checkMigration } from "../../../cli/migrate/check.ts"
 import { type JsonObject, objectAt } from "../../../kubernetes/client/json.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { definitions } from "../../../kubernetes/resources/definitions.ts"
@@ -11,7 +11,7 @@ import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/
 import { frrConfiguration, frrDefinition, installedMetalLB } from "../../support/cli/installed-metallb.ts"
 import { endpoints, home, node, nodes, peer, pool, resource, service } from "../../support/cli/small-cluster.ts"
 
-const check = (...objects: readonly JsonObject[]) => migrationCheck(objects, home, "1.2.3")
+const check = (...objects: readonly JsonObject[]) => checkMigration(objects, home, "1.2.3")
 /** What is said, as `fate what`, without that all is well. */
 const told = (...objects: readonly JsonObject[]) =>
   check(...objects).findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`]))

@@ -218,8 +218,12 @@ test("what was converted passes config check", (t) => {
 peers:
 - {my-asn: 1, peer-asn: 2, peer-address: 10.9.9.9}
 `)
-  const { manifests, faults } = parseManifests([{ name: "f", text: yaml }])
-  const report = checkManifests(manifests, faults, { mode: "native", home: "metallb-system", complete: false })
+  const { manifests, errors } = parseManifests([{ name: "f", text: yaml }])
+  const report = checkManifests(manifests, errors, {
+    mode: "native",
+    installNamespace: "metallb-system",
+    complete: false,
+  })
   t.deepEqual(report.findings, [])
   t.is(report.resources, 5)
 })

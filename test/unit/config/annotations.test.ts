@@ -121,9 +121,9 @@ for (const [annotations, spec, text] of [
   [
     { "troupe.dev/passive": "true" },
     { peerAddress: "", interface: "eth0" },
-    "troupe.dev/passive and troupe.dev/listen-port need a peerAddress: nobody could tell who connects",
+    "troupe.dev/passive and troupe.dev/listen-port need a peerAddress, because inbound connections are matched by address",
   ],
-  [{ "troupe.dev/tcp-ao-key-id": "1" }, {}, "troupe.dev/tcp-ao-key-id means nothing without troupe.dev/tcp-ao-secret"],
+  [{ "troupe.dev/tcp-ao-key-id": "1" }, {}, "troupe.dev/tcp-ao-key-id has no effect without troupe.dev/tcp-ao-secret"],
   [{ "troupe.dev/tcp-ao-secret": "k" }, {}, "troupe.dev/tcp-ao-secret needs troupe.dev/tcp-ao-key-id"],
   [
     { "troupe.dev/tcp-ao-secret": "k", "troupe.dev/tcp-ao-key-id": "256" },
@@ -138,7 +138,7 @@ for (const [annotations, spec, text] of [
   [
     { "troupe.dev/tcp-ao-secret": "k", "troupe.dev/tcp-ao-key-id": "1" },
     { password: "x" },
-    "troupe.dev/tcp-ao-secret and a password are both set: a connection is signed in one way",
+    "troupe.dev/tcp-ao-secret and a password are both set: use only one of them",
   ],
   [
     { "troupe.dev/tcp-ao-secret": "other", "troupe.dev/tcp-ao-key-id": "1" },
@@ -158,7 +158,7 @@ for (const [annotations, spec, text] of [
   [
     { "troupe.dev/import-table": "100" },
     {},
-    "troupe.dev/import-table means nothing without troupe.dev/import-prefixes",
+    "troupe.dev/import-table has no effect without troupe.dev/import-prefixes",
   ],
   [{ "troupe.dev/import-prefixes": " , " }, {}, 'invalid troupe.dev/import-prefixes " , ": must be 1 to 64 prefixes'],
   [

@@ -1,7 +1,7 @@
 import test from "ava"
 import { compile, type CompileOptions } from "../../../config/compile.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts } from "../../../config/facts.ts"
-import type { Mode } from "../../../config/modes.ts"
+import type { BgpMode } from "../../../config/modes.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, communityNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
@@ -16,7 +16,7 @@ const profile = (name: string, spec: BFDProfileSpec = {}) => ({ name, labels: {}
 const peer = (name: string, more: Partial<BGPPeerSpec> = {}) =>
   peerNamed(name, { myASN: 64512, peerASN: 64513, peerAddress: "10.0.0.1", ...more })
 
-const inMode = (mode: Mode, facts: Partial<ConfigurationFacts>) =>
+const inMode = (mode: BgpMode, facts: Partial<ConfigurationFacts>) =>
   texts({ bfdProfiles: [profile("bfd")], ...facts }, { mode })
 
 for (const [more, says] of [

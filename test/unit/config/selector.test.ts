@@ -1,7 +1,7 @@
 import test from "ava"
 import { durationText, parseDurationMs } from "../../../common/duration.ts"
 import { quote } from "../../../config/go-text.ts"
-import { canonicalSelector, matchesSelector, selectorFault } from "../../../config/selector.ts"
+import { canonicalSelector, matchesSelector, validateSelector } from "../../../config/selector.ts"
 
 const expression = (operator: string, values?: string[]) => ({
   matchExpressions: [{ key: "k", operator, ...(values && { values }) }],
@@ -23,15 +23,18 @@ for (const [name, selector, with1, with2, without] of [
     ))
 
 test("faults of selectors in Kubernetes' words", (t) => {
-  t.is(selectorFault(expression("In", ["a"])), undefined)
-  t.is(selectorFault(expression("Is", ["a"])), '"Is" is not a valid label selector operator')
+  t.is(validateSelector(expression("In", ["a"])), undefined)
+  t.is(validateSelector(expression("Is", ["a"])), '"Is" is not a valid label selector operator')
   t.is(
-    selectorFault(expression("Exists", ["a"])),
+    validateSelector(expression("Exists", ["a"])),
     'values: Invalid value: ["a"]: values set must be empty for exists and does not exist',
   )
-  t.regex(selectorFault({ matchLabels: { "": "x" } }) ?? "", /^key: Invalid value: "": name part must be non-empty; /)
-  t.regex(selectorFault({ matchLabels: { "A_/b": "x" } }) ?? "", /prefix part a lowercase RFC 1123 subdomain/)
-  t.is(selectorFault({ matchLabels: { "example.com/b": "" } }), undefined)
+  t.regex(
+    validateSelector({ matchLabels: { "": "x" } }) ?? "",
+    /^key: Invalid value: "": name part must be non-empty; /,
+  )
+  t.regex(validateSelector({ matchLabels: { "A_/b": "x" } }) ?? "", /prefix part a lowercase RFC 1123 subdomain/)
+  t.is(validateSelector({ matchLabels: { "example.com/b": "" } }), undefined)
 })
 
 test("canonical text orders terms by key", (t) => {

@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import { compile } from "../../../config/compile.ts"
 import type { ConfigurationFacts } from "../../../config/facts.ts"
-import { modes } from "../../../config/modes.ts"
+import { bgpModes } from "../../../config/modes.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { node, nothing } from "../../support/configuration.ts"
 
@@ -109,7 +109,7 @@ const specs = fc.record({
 test("whatever the resources hold, compile answers, and names an object in every fault", (t) => {
   const property = fc.property(
     specs,
-    fc.constantFrom(...modes),
+    fc.constantFrom(...bgpModes),
     fc.constantFrom(undefined, "x"),
     (found, mode, nodeName) => {
       const facts = { ...nothing, ...(found as unknown as ConfigurationFacts), nodes: [node("x", { a: "b" })] }

@@ -1,13 +1,13 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { FileFault } from "../../../admin/manifests/parse.ts"
+import type { FileError } from "../../../admin/manifests/parse.ts"
 import type { Plan, ServiceChange } from "../../../admin/planning/plan.ts"
 import type { ViewModel } from "../../model/view-model.ts"
 import { request, RequestError } from "./api.ts"
 import { MapView } from "./map.ts"
 import { formatCount } from "./format.ts"
 
-type Answer = Plan | { readonly errors: readonly FileFault[] }
+type Answer = Plan | { readonly errors: readonly FileError[] }
 
 /** Previews the effect of applying manifests. */
 export function PlanView({ model }: { readonly model: ViewModel }) {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import ava from "ava"
 import fc from "fast-check"
-import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { frrConf } from "../../../../protocols/frr/text.ts"
@@ -90,7 +90,7 @@ function harmless({ session, frr, ...peer }: DesiredPeer): DesiredPeer {
 }
 
 const wordsInLines = (peer: DesiredPeer): readonly number[] =>
-  frrConf(toldToFrr([peer]).configuration, options)
+  frrConf(buildFrrConfiguration([peer]).configuration, options)
     .split(/[\n\r\u2028]/)
     .map((line) => line.split(/\s/).length)
 
@@ -98,7 +98,7 @@ ava("no text of a BGPPeer adds a line to frr.conf, or another word", (t) => {
   let told = 0
   fc.assert(
     fc.property(anyPeer, (peer) => {
-      const { configuration, leftOut } = toldToFrr([peer])
+      const { configuration, leftOut } = buildFrrConfiguration([peer])
       t.is(configuration.routers.length, leftOut.size === 0 ? 1 : 0)
       if (leftOut.size > 0) return
       told++
@@ -115,7 +115,7 @@ requires("vtysh")("FRR takes every such file", (t) => {
   const file = path.join(directory, "frr.conf")
   for (const logLevel of ["debugging", "informational", "warnings", "error", "emergencies"]) {
     const peers = fc.sample(anyPeer, 300)
-    const { configuration, leftOut } = toldToFrr(peers)
+    const { configuration, leftOut } = buildFrrConfiguration(peers)
     t.true(leftOut.size < 280, `${leftOut.size} of 300 were left out`)
     writeFileSync(file, frrConf(configuration, { ...options, logLevel }))
     const { status, stdout, stderr } = spawnSync("vtysh", ["-C", "-f", file], { encoding: "utf8" })

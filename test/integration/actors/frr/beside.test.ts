@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
-import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
-import type { FrrSeen } from "../../../../config/frr-host.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
+import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { frrSidecar } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { until } from "../../../support/session/system.ts"
@@ -20,12 +20,12 @@ test("routes reach the router through FRR, and a file that FRR refuses leaves th
   execFileSync("birdc", ["-s", site.routerControl, "configure"])
   const { host, files, said, stop } = await besideFrr(site)
   t.teardown(stop)
-  const seen: FrrSeen[] = []
+  const seen: FrrStatus[] = []
   host.follow((one) => seen.push(one))
   const now = () => seen.at(-1)
   const want = (...prefixes: string[]): void =>
     host.desire(
-      toldToFrr([
+      buildFrrConfiguration([
         {
           ...exampleRouter,
           session: { ...exampleRouter.session, connectSeconds: 1, ttlSecurityHops: 1 },

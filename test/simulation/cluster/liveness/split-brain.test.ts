@@ -3,7 +3,7 @@
 import test from "ava"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import { splitBrain } from "../../../../decisions/service-conditions.ts"
-import { reportLastsMs } from "../../../../config/cluster-api.ts"
+import { reportTtlMs } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../../../config/facts.ts"
 import type { Log } from "../../../../supervision/actor.ts"
 import { startSystem } from "../../../../supervision/system.ts"
@@ -126,6 +126,6 @@ test("the last word of a node that is gone keeps a condition for a while, and ma
   it.api.changeService(key, { conditions: { [splitBrain.type]: { status: "True", reason: "GossipSplit", message } } })
   await it.sim.runFor(10_000)
   t.is(condition(it)?.status, "True")
-  await it.sim.runFor(reportLastsMs)
+  await it.sim.runFor(reportTtlMs)
   t.like(condition(it), { status: "False", reason: "Healed" })
 })

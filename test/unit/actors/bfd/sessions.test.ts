@@ -1,15 +1,21 @@
 import test from "ava"
-import { checkEcho, directoryOf, type Envelope, findOwner, type Target } from "../../../../actors/bfd/demultiplex.ts"
+import {
+  checkEcho,
+  buildDemuxTable,
+  type PacketInfo,
+  demultiplex,
+  type DemuxEntry,
+} from "../../../../actors/bfd/demultiplex.ts"
 import { bfdKey, type DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
-import { withHops } from "../../../../actors/bfd/hops.ts"
-import { Receiver } from "../../../../actors/bfd/receiver.ts"
-import { mostSessions, planOf, portsOf } from "../../../../actors/bfd/settings.ts"
+import { selectHopMode } from "../../../../actors/bfd/hops.ts"
+import { BfdReceiver } from "../../../../actors/bfd/receiver.ts"
+import { maxBfdSessions, resolveBfdSession, sourcePortsOf } from "../../../../actors/bfd/settings.ts"
 import type { Packet } from "../../../../protocols/bfd/packet.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/help.ts"
 
-const target = (owner: string, more: Partial<Target<string>> = {}): Target<string> => ({
+const target = (owner: string, more: Partial<DemuxEntry<string>> = {}): DemuxEntry<string> => ({
   owner,
   discriminator: 1,
   peer: "192.0.2.1",
@@ -17,7 +23,7 @@ const target = (owner: string, more: Partial<Target<string>> = {}): Target<strin
   minimumTtl: 254,
   ...more,
 })
-const directory = directoryOf([
+const directory = buildDemuxTable([
   target("plain"),
   target("on eth1", { discriminator: 2, interface: "eth1" }),
   target("far", { discriminator: 3, multihop: true, local: "198.51.100.1", minimumTtl: 250 }),
@@ -38,7 +44,7 @@ const packet = (yourDiscriminator: number): Packet => ({
   requiredMinRxUs: 50_000,
   requiredMinEchoRxUs: 0,
 })
-const envelope = (more: Partial<Envelope> = {}): Envelope => ({
+const envelope = (more: Partial<PacketInfo> = {}): PacketInfo => ({
   from: "192.0.2.1",
   to: "192.0.2.2",
   ttl: 255,
@@ -47,12 +53,12 @@ const envelope = (more: Partial<Envelope> = {}): Envelope => ({
   multihop: false,
   ...more,
 })
-const find = (discriminator: number, more: Partial<Envelope> = {}): string => {
-  const found = findOwner(directory, packet(discriminator), envelope(more))
+const find = (discriminator: number, more: Partial<PacketInfo> = {}): string => {
+  const found = demultiplex(directory, packet(discriminator), envelope(more))
   return typeof found === "string" ? found : found.owner
 }
 
-const rows: readonly (readonly [what: string, discriminator: number, more: Partial<Envelope>, owner: string])[] = [
+const rows: readonly (readonly [what: string, discriminator: number, more: Partial<PacketInfo>, owner: string])[] = [
   ["RFC 5880 §6.3: by our discriminator, wherever it comes from", 1, { from: "203.0.113.9" }, "plain"],
   ["a discriminator that nobody has", 9, {}, "no-session"],
   ["RFC 5881 §3: the first packet by its source", 0, {}, "plain"],
@@ -77,8 +83,8 @@ for (const [what, discriminator, more, owner] of rows) {
 
 test("RFC 5881 §4: source ports from 49152 on, and no two sessions have one in common", (t) => {
   const seen = new Set<number>()
-  for (let slot = 0; slot < mostSessions; slot++) {
-    for (const port of portsOf(slot, slot * 7919)) {
+  for (let slot = 0; slot < maxBfdSessions; slot++) {
+    for (const port of sourcePortsOf(slot, slot * 7919)) {
       if (seen.has(port) || port < 49_152 || port > 65_535) t.fail(`${port}`)
       seen.add(port)
     }
@@ -89,7 +95,7 @@ test("RFC 5881 §4: source ports from 49152 on, and no two sessions have one in 
 const one: DesiredBfdSession = { peer: "192.0.2.1", multihop: false, profile: {} }
 
 test("an empty profile means FRR's defaults", (t) => {
-  t.deepEqual(planOf(one), {
+  t.deepEqual(resolveBfdSession(one), {
     ok: true,
     value: {
       peer: "192.0.2.1",
@@ -114,7 +120,7 @@ const faults: readonly (readonly [desired: Partial<DesiredBfdSession>, error: Re
 ]
 for (const [desired, error] of faults) {
   test(`cannot be: ${JSON.stringify(desired)}`, (t) => {
-    const plan = planOf({ ...one, ...desired })
+    const plan = resolveBfdSession({ ...one, ...desired })
     t.false(plan.ok)
     t.regex(plan.ok ? "" : plan.error, error)
   })
@@ -123,7 +129,7 @@ for (const [desired, error] of faults) {
 test("echo is left out, with the reason, where it cannot be", (t) => {
   const profile = { echoMode: true, echoInterval: 20 }
   const without = (desired: Partial<DesiredBfdSession>): string | undefined => {
-    const plan = planOf({ ...one, ...desired, profile })
+    const plan = resolveBfdSession({ ...one, ...desired, profile })
     return plan.ok ? (plan.value.withoutEcho ?? `every ${plan.value.settings.echoIntervalUs} µs`) : plan.error
   }
   t.is(without({}), "every 20000 µs")
@@ -159,7 +165,7 @@ const hopRows: readonly (readonly [
   ["several asked for, on a link", { multihop: true }, links, true],
 ]
 for (const [what, desired, known, multihop] of hopRows)
-  test(`how many hops: ${what}`, (t) => t.is(withHops({ ...one, ...desired }, known).multihop, multihop))
+  test(`how many hops: ${what}`, (t) => t.is(selectHopMode({ ...one, ...desired }, known).multihop, multihop))
 
 test("a VRF is deleted and made anew: its socket too, since the old one hears nothing any more", (t) => {
   const environment = simulate(1).environment("a")
@@ -171,7 +177,7 @@ test("a VRF is deleted and made anew: its socket too, since the old one hears no
       value: { send: () => ({ ok: true, value: undefined }), close: () => void did.push(`close ${device}`) },
     }
   }
-  const receiver = new Receiver({ ...environment, datagrams: { open } }, recordingLog(), () => {})
+  const receiver = new BfdReceiver({ ...environment, datagrams: { open } }, recordingLog(), () => {})
   const needed = [
     { family: "ipv4", multihop: false },
     { family: "ipv4", multihop: false, vrf: "red" },

@@ -1,5 +1,5 @@
 import test from "ava"
-import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
 import type { Feed, FeedListener } from "../../../../kubernetes/client/feed.ts"
 import { frrK8sHost } from "../../../../kubernetes/client/frr-k8s.ts"
@@ -40,7 +40,10 @@ function started() {
   let services = 0
   const addService = () => {
     const prefixes = Array.from({ length: ++services }, (_, i) => `198.51.100.${i}/32`)
-    host.desire(toldToFrr([{ ...exampleRouter, routes: [{ localPref: 0, communities: [], prefixes }] }]).configuration)
+    host.desire(
+      buildFrrConfiguration([{ ...exampleRouter, routes: [{ localPref: 0, communities: [], prefixes }] }])
+        .configuration,
+    )
   }
   return { addService, pass, writtenAtMs, written: () => JSON.stringify(object) }
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import test from "ava"
-import { ownAnnotations } from "../../../../config/annotations.ts"
+import { troupeAnnotations } from "../../../../config/annotations.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec } from "../../../../config/facts.ts"
 import { bgpAdvertisement } from "../../../../config/resources/bgp-advertisement.ts"
 import { bgpPeer } from "../../../../config/resources/bgp-peer.ts"
@@ -140,7 +140,7 @@ test("no field is forgotten", (t) => {
   t.deepEqual(Object.keys(peerFields), Object.keys(bgpPeer.properties ?? {}))
   t.deepEqual(Object.keys(advertisementFields).sort(), Object.keys(bgpAdvertisement.properties ?? {}).sort())
   const shown = Object.keys(annotations).map((name) => name.replace("…", ""))
-  const own = Object.keys({ ...ownAnnotations.BGPPeer, ...ownAnnotations.BGPAdvertisement })
+  const own = Object.keys({ ...troupeAnnotations.BGPPeer, ...troupeAnnotations.BGPAdvertisement })
   t.deepEqual(
     own.filter((name) => !shown.some((one) => name.startsWith(one))),
     [],

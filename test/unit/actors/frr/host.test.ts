@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
-import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
-import type { FrrSeen } from "../../../../config/frr-host.ts"
+import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { objectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -10,7 +10,7 @@ import { frrK8sDefinitions } from "../../../support/frr/kinds.ts"
 
 const group = "frrk8s.metallb.io/v1beta1"
 const at = `/apis/${group}/namespaces/${ours}/frrconfigurations`
-const configurationOf = (...peers: DesiredPeer[]) => toldToFrr(peers).configuration
+const configurationOf = (...peers: DesiredPeer[]) => buildFrrConfiguration(peers).configuration
 
 async function frrK8s(t: ExecutionContext, { installed = true } = {}) {
   const cluster = await embeddedCluster(t)
@@ -23,7 +23,7 @@ async function frrK8s(t: ExecutionContext, { installed = true } = {}) {
   const begin = async () => {
     const { api, cluster } = await client()
     const host = api.frrK8s({ namespace: ours, nodeName: "node-a" })
-    const seen: FrrSeen[] = []
+    const seen: FrrStatus[] = []
     host.follow((one) => seen.push(one))
     return { host, seen, api, cluster }
   }

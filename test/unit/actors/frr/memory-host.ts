@@ -1,11 +1,11 @@
-import type { FrrHost, FrrSeen } from "../../../../config/frr-host.ts"
+import type { FrrHost, FrrStatus } from "../../../../config/frr-host.ts"
 import type { FrrConfiguration } from "../../../../protocols/frr/configuration.ts"
 
 /** An FRR that writes down what it is told, and says what a test lets it say. */
 export function memoryHost() {
   const desired: (FrrConfiguration | undefined)[] = []
-  const listeners = new Set<(seen: FrrSeen) => void>()
-  let last: FrrSeen | undefined
+  const listeners = new Set<(seen: FrrStatus) => void>()
+  let last: FrrStatus | undefined
   const host: FrrHost = {
     desire: (configuration) => void desired.push(configuration),
     follow(changed) {
@@ -17,7 +17,7 @@ export function memoryHost() {
   return {
     host,
     desired,
-    say(seen: Partial<FrrSeen>): void {
+    say(seen: Partial<FrrStatus>): void {
       last = { sessions: new Map(), announced: new Set(), ...seen }
       for (const listener of listeners) listener(last)
     },

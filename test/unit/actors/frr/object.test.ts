@@ -1,10 +1,10 @@
 import test from "ava"
-import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import { frrConfigurationSpec } from "../../../../protocols/frr/object.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 
-const specOf = (...peers: DesiredPeer[]) => frrConfigurationSpec(toldToFrr(peers).configuration, "node-a")
+const specOf = (...peers: DesiredPeer[]) => frrConfigurationSpec(buildFrrConfiguration(peers).configuration, "node-a")
 const nodeSelector = { matchLabels: { "kubernetes.io/hostname": "node-a" } }
 
 test("one neighbour, one Service: MetalLB's object", (t) => {

@@ -1,11 +1,11 @@
 import test from "ava"
-import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import { frrConf } from "../../../../protocols/frr/text.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 
 const options = { hostname: "node-a", logLevel: "informational" }
-const textOf = (...peers: DesiredPeer[]): string => frrConf(toldToFrr(peers).configuration, options)
+const textOf = (...peers: DesiredPeer[]): string => frrConf(buildFrrConfiguration(peers).configuration, options)
 
 test("one neighbour, one Service: MetalLB's file, line by line", (t) => {
   t.is(
@@ -171,7 +171,7 @@ test("routes of a family that the neighbour does not have are not in the file; l
 })
 
 test("debugging adds its lines; lines of the user come last, as they are", (t) => {
-  const { configuration } = toldToFrr([exampleRouter])
+  const { configuration } = buildFrrConfiguration([exampleRouter])
   const text = frrConf(configuration, {
     ...options,
     logLevel: "debugging",

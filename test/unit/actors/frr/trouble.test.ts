@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
-import { toldToFrr } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import { frrFilesHost } from "../../../../daemon/frr/files-host.ts"
 import { reloaderFiles } from "../../../../daemon/frr/reloader-files.ts"
-import type { FrrSeen } from "../../../../config/frr-host.ts"
+import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
@@ -22,12 +22,12 @@ function beside(t: ExecutionContext) {
   const ask = async () => frr.answer
   const host = frrFilesHost({ files, hostname: "node-a", logLevel: "error", debounceMs: 100, ask, log, time })
   t.teardown(() => host.stop())
-  let seen: FrrSeen | undefined
+  let seen: FrrStatus | undefined
   host.follow((one) => {
     seen = one
   })
   host.extras("")
-  host.desire(toldToFrr([exampleRouter]).configuration)
+  host.desire(buildFrrConfiguration([exampleRouter]).configuration)
   return { files, frr, log, pass, seen: () => seen }
 }
 

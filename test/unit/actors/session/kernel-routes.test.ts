@@ -1,6 +1,11 @@
 import test, { type ExecutionContext } from "ava"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
-import { changesBetween, type PeerImports, planKernel, type Reach } from "../../../../actors/session/kernel-plan.ts"
+import {
+  diffKernelState,
+  type PeerImports,
+  planKernel,
+  type NextHopResolver,
+} from "../../../../actors/session/kernel-plan.ts"
 import { endOfRib, type Update } from "../../../../protocols/bgp/update.ts"
 import { openFor, plainOffer } from "../../../../protocols/bgp/open.ts"
 import type { InRoute } from "../../../../protocols/bgp/rib-in.ts"
@@ -31,7 +36,7 @@ const from = (peer: string, ...routes: InRoute[]): PeerImports => ({
   peerRouterId: "10.0.0.1" as Ip,
   routes,
 })
-const onLink: Reach = (gateway) =>
+const onLink: NextHopResolver = (gateway) =>
   gateway.startsWith("192.0.2.")
     ? { ok: true, value: { gateway, interfaceIndex: 2 } }
     : { ok: false, error: `no way to ${gateway}` }
@@ -101,11 +106,11 @@ test("from what is to what should be: new ways first, what is the same is left a
     [kernelRoute("a", "2", "1"), kernelRoute("b", "2"), kernelRoute("d", "1")],
     [rule("y"), rule("z")],
   )
-  const said = changesBetween(now, wanted).map(
+  const said = diffKernelState(now, wanted).map(
     (change) => `${change.kind} ${"route" in change ? change.route.prefix : change.rule.from}`,
   )
   t.deepEqual(said, ["set-route b", "set-route d", "set-rule z", "remove-rule x", "remove-route c"])
-  t.deepEqual(changesBetween(now, now), [])
+  t.deepEqual(diffKernelState(now, now), [])
 })
 
 /** A kernel in memory, which refuses what it is told to. */

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { BgpCommand, RoutesReport } from "../../../../actors/session/messages.ts"
-import { nextHopsFor } from "../../../../actors/session/next-hops.ts"
+import { selectNextHops } from "../../../../actors/session/next-hops.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { refTo } from "../../../../supervision/system.ts"
@@ -18,7 +18,7 @@ interface Given {
   readonly extendedNextHop?: boolean
 }
 const hops = ({ local, peer, addresses, agreed = both, wanted = both, extendedNextHop = false }: Given) =>
-  nextHopsFor({
+  selectNextHops({
     local: local as Ip,
     peer,
     interfaceAddresses: addresses,

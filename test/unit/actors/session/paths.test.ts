@@ -1,5 +1,5 @@
 import test from "ava"
-import type { BgpCommand, DesiredPeer, PathReport } from "../../../../actors/session/messages.ts"
+import type { BgpCommand, DesiredPeer, BfdPathState } from "../../../../actors/session/messages.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import { plainOffer } from "../../../../protocols/bgp/open.ts"
 import { refTo } from "../../../../supervision/system.ts"
@@ -11,7 +11,7 @@ const peer = (name: string, { port }: FakePeer, settings: Partial<DesiredPeer["s
   session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, ...settings },
   routes: [{ localPref: 0, communities: [], prefixes: ["10.0.0.1/32"] }],
 })
-const tell = ({ system }: Speaker, paths: Readonly<Record<string, PathReport>>): void =>
+const tell = ({ system }: Speaker, paths: Readonly<Record<string, BfdPathState>>): void =>
   system.send(refTo<BgpCommand>("/speaker/bgp"), { kind: "paths", paths })
 const goodbyes = ({ connections }: FakePeer): string[] =>
   connections.flatMap(({ messages }) =>

@@ -3,7 +3,7 @@ import { once } from "node:events"
 import net from "node:net"
 import test, { type ExecutionContext } from "ava"
 import { openConnection } from "../../../../actors/session/connection.ts"
-import { newCounters } from "../../../../actors/session/counters.ts"
+import { createMessageCounters } from "../../../../actors/session/counters.ts"
 import type { Event } from "../../../../protocols/bgp/session.ts"
 import { realEnvironment } from "../../../../supervision/real-environment.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
@@ -20,7 +20,7 @@ async function withFullBuffer(t: ExecutionContext) {
   const connection = openConnection(
     realEnvironment({ timers: simulator.environment("node").timers }),
     { address, port, timeoutMs: 30_000 },
-    { counters: newCounters(), keepUpdates: false },
+    { counters: createMessageCounters(), keepUpdates: false },
     {
       events: (events) => seen.events.push(...events),
       drained: () => (seen.drained = true),

@@ -1,13 +1,14 @@
 import test from "ava"
 import type { SessionSettings } from "../../../../actors/session/messages.ts"
-import { defaultRetry, planOf } from "../../../../actors/session/settings.ts"
+import { defaultRetry, resolveBgpSession } from "../../../../actors/session/settings.ts"
 import type { Network } from "../../../../supervision/environment.ts"
 
 const able = { tcpMd5: true, tcpRouting: true } as Network
 const unable = {} as Network
 const settings: SessionSettings = { myASN: 64512, peerASN: 64513, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 
-const plan = (more: Partial<SessionSettings>, network = able) => planOf({ ...settings, ...more }, defaultRetry, network)
+const plan = (more: Partial<SessionSettings>, network = able) =>
+  resolveBgpSession({ ...settings, ...more }, defaultRetry, network)
 const target = { address: "192.0.2.1", port: 179, timeoutMs: 10_000 }
 const session = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: defaultRetry }
 
@@ -60,7 +61,7 @@ for (const [more, network, text] of [
     able,
     'source address "192.0.2.2" is not of the family of peer eth0',
   ],
-  [{ routerId: "2001:db8::1" }, able, 'router id "2001:db8::1" is no dotted quad'],
+  [{ routerId: "2001:db8::1" }, able, 'router id "2001:db8::1" is not an IPv4 address'],
   [
     { password: "hunter2" },
     unable,
@@ -86,7 +87,7 @@ for (const [more, network, text] of [
   [
     { authentication: key, password: "hunter2" },
     able,
-    "a TCP MD5 password (RFC 2385) and a TCP-AO key (RFC 5925) are configured: one connection has one of them",
+    "a TCP MD5 password (RFC 2385) and a TCP-AO key (RFC 5925) are configured: use only one of them",
   ],
   [
     { authentication: { ...key, key: "hunter2".repeat(12) } },
@@ -97,7 +98,7 @@ for (const [more, network, text] of [
   [
     { address: "eth0", interface: "eth0", listenPort: 179 },
     able,
-    "a peer without an address cannot be waited for: nobody could tell who connects",
+    "an unnumbered peer cannot use a listen port, because inbound connections are matched by address",
   ],
 ] as const satisfies readonly (readonly [Partial<SessionSettings>, Network, string])[])
   test(`refused: ${JSON.stringify(more).replaceAll("hunter2", "*")}`, (t) => {

@@ -1,6 +1,6 @@
 // One speaker whose wire watch tells of splits, many at once: what it reports to the controller.
 import test from "ava"
-import { mostFindings, reportLastsMs } from "../../../../config/cluster-api.ts"
+import { maxServiceFindings, reportTtlMs } from "../../../../config/cluster-api.ts"
 import { splitBrain } from "../../../../decisions/service-conditions.ts"
 import type { Layer2Happened } from "../../../../actors/layer2/messages.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -43,7 +43,7 @@ test("reported at once and again and again while there are signs of it, then onc
   await it.pass(25_000)
   const sofar = reports(it).length
   t.true(sofar >= 2, "or the controller would take it for the last word of a dead node")
-  t.true(sofar <= 1 + reportLastsMs / 15_000)
+  t.true(sofar <= 1 + reportTtlMs / 15_000)
   await it.pass(20_000)
   t.deepEqual(reported(it), [])
   const sets = reports(it).length
@@ -52,7 +52,7 @@ test("reported at once and again and again while there are signs of it, then onc
 })
 
 test("as many Services as a report holds, and how many are left out is in the log once", async (t) => {
-  const addresses = Array.from({ length: mostFindings + 50 }, (_, i) => `192.0.${2 + (i >> 8)}.${i & 255}`)
+  const addresses = Array.from({ length: maxServiceFindings + 50 }, (_, i) => `192.0.${2 + (i >> 8)}.${i & 255}`)
   const it = await speaker({ wire })
   await it.change((cluster) => {
     const [pool] = cluster.configuration.pools
@@ -64,11 +64,11 @@ test("as many Services as a report holds, and how many are left out is in the lo
   await it.pass(60_000)
   await split(it, ...addresses)
   await it.pass(12_000)
-  t.is(reported(it).length, mostFindings)
+  t.is(reported(it).length, maxServiceFindings)
   const fields = it.lines.map((line) => line.fields).filter(({ event }) => event === "serviceReport")
   t.deepEqual(
     fields.map((each) => [each["reported"], each["left"]]),
-    [[mostFindings, 50]],
+    [[maxServiceFindings, 50]],
   )
 })
 

@@ -1,18 +1,18 @@
 import test from "ava"
 import fc from "fast-check"
-import { typed, valid } from "../../../../config/resources/check.ts"
+import { validateTypes, validateSchema } from "../../../../config/resources/check.ts"
 import { choice, flag, integer, labels, list, object, type Schema, text } from "../../../../config/resources/schema.ts"
 import { specs } from "../../../../config/resources/specs.ts"
 
 const against = (schema: Schema, value: unknown): readonly string[] => {
-  const read = valid(schema, value, "spec")
+  const read = validateSchema(schema, value, "spec")
   return read.ok ? [] : read.error.map(({ path, rule }) => `${path} ${rule}`)
 }
 
 test("a good pool is read as it is; a bad one is told each field and its rule", (t) => {
   const { IPAddressPool: pool } = specs
   const good = { addresses: ["192.168.1.0/24"], serviceAllocation: { priority: -1 } }
-  t.deepEqual(valid(pool, good, "spec"), { ok: true, value: good })
+  t.deepEqual(validateSchema(pool, good, "spec"), { ok: true, value: good })
   t.deepEqual(against(pool, { addresses: ["192.168.1.0/24", 4], autoAssign: "yes" }), [
     "spec.addresses[1] must be a string",
     "spec.autoAssign must be true or false",
@@ -25,7 +25,7 @@ test("a good pool is read as it is; a bad one is told each field and its rule", 
 test("null is absent", (t) => {
   const { BGPPeer: peer } = specs
   const selector = { matchLabels: { a: null, b: "c" }, matchExpressions: null }
-  t.deepEqual(valid(peer, { myASN: 64512, peerPort: null, nodeSelectors: [selector] }, "spec"), {
+  t.deepEqual(validateSchema(peer, { myASN: 64512, peerPort: null, nodeSelectors: [selector] }, "spec"), {
     ok: true,
     value: { myASN: 64512, nodeSelectors: [{ matchLabels: { b: "c" } }] },
   })
@@ -33,7 +33,7 @@ test("null is absent", (t) => {
 })
 
 test("a BigInt becomes a number", (t) => {
-  t.deepEqual(valid(integer(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
+  t.deepEqual(validateSchema(integer(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
 })
 
 for (const [schema, value, rule] of [
@@ -45,7 +45,7 @@ for (const [schema, value, rule] of [
 ] as const satisfies readonly (readonly [Schema, unknown, string])[])
   test(`a wrong type: ${rule}`, (t) => {
     t.deepEqual(against(schema, value), [`spec ${rule}`])
-    t.false(typed<unknown>(schema, value, "spec").ok)
+    t.false(validateTypes<unknown>(schema, value, "spec").ok)
   })
 
 for (const [schema, good, bad, rule] of [
@@ -63,15 +63,15 @@ for (const [schema, good, bad, rule] of [
   test(`a limit: ${rule}`, (t) => {
     t.deepEqual(against(schema, good), [])
     t.deepEqual(against(schema, bad), [`spec ${rule}`])
-    t.true(typed<unknown>(schema, bad, "spec").ok)
+    t.true(validateTypes<unknown>(schema, bad, "spec").ok)
   })
 
 test("anything at all gets an answer, and what passes once passes again", (t) => {
   const field = object("", { a: text(), b: list(labels()), ["__proto__"]: integer() }, ["a"])
   fc.assert(
     fc.property(fc.anything(), fc.constantFrom<Schema>(field, ...Object.values(specs)), (value, schema) => {
-      const read = valid(schema, value, "spec")
-      if (read.ok) t.deepEqual(valid(schema, read.value, "spec"), read)
+      const read = validateSchema(schema, value, "spec")
+      if (read.ok) t.deepEqual(validateSchema(schema, read.value, "spec"), read)
     }),
   )
   t.pass()

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type { Watched } from "../../../../config/cluster-api.ts"
+import type { WatchSelection } from "../../../../config/cluster-api.ts"
 import type { ConfigurationFacts } from "../../../../config/facts.ts"
 import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import {
@@ -46,7 +46,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
     await fake.close()
   })
   /** Watches and keeps what was said. */
-  const listen = (wanted: Watched) => {
+  const listen = (wanted: WatchSelection) => {
     const said: string[] = []
     const configurations: ConfigurationFacts[] = []
     const watch = api.watch(wanted, {

@@ -111,7 +111,7 @@ test("many requests failing: it is written all the same, and nothing is said aft
   server.chaos.errorRate = 0
   await until(() => api.writeCounts().configurationstates.delayed === 0, "nothing left to do")
   t.is(custom(server, "ConfigurationState").length, 1)
-  api.forgetWishes()
+  api.clearDesiredState()
   server.objects.delete("metallb.io/v1beta1", "ConfigurationState", "controller", ours)
   server.objects.create({
     apiVersion: "v1",

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
-import type { Watched } from "../../../../config/cluster-api.ts"
+import type { WatchSelection } from "../../../../config/cluster-api.ts"
 import type { ConfigurationFacts, ServiceFacts } from "../../../../config/facts.ts"
 import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
@@ -36,7 +36,7 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}
   })
   const services = new Map<string, ServiceFacts>()
   let configuration: ConfigurationFacts | undefined
-  const watch = (wanted: Watched) =>
+  const watch = (wanted: WatchSelection) =>
     new Promise<void>((synced) => {
       api.watch(wanted, {
         service(key, facts) {

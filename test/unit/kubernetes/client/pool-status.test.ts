@@ -107,7 +107,7 @@ test("a pool that is gone needs no status; made again it gets it; an edit is und
   await until(said(1, 255), "the edit undone")
   for (let n = 2n; n <= 20n; n++) api.writePoolStatus({ ...small, assignedIPv4: n, availableIPv4: 256n - n })
   await until(said(20, 236), "the newest")
-  api.forgetWishes()
+  api.clearDesiredState()
   await send(server, "PATCH", `${poolPath}/status`, { status: { assignedIPv4: 78 } })
   const { api: other } = await client()
   other.writePoolStatus({ ...small, name: "green" })

@@ -1,6 +1,6 @@
 // From a speaker to the controller, by an object of the speaker's own.
 import test from "ava"
-import type { ServiceReport, HeardServiceReport } from "../../../../config/cluster-api.ts"
+import type { ServiceReport, ReceivedServiceReport } from "../../../../config/cluster-api.ts"
 import { parseServiceReport } from "../../../../kubernetes/client/service-reports.ts"
 import { objectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -17,7 +17,7 @@ test("what a speaker reports is heard, each time; it belongs to the speaker's Po
   pod("speaker-1")
   const speaker = await client("speaker-1")
   const controller = await client()
-  const heard: HeardServiceReport[] = []
+  const heard: ReceivedServiceReport[] = []
   controller.api.watch(
     { serviceReports: true },
     { synced() {}, serviceReports: (reports) => void heard.push(...reports) },

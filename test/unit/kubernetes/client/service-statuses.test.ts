@@ -64,7 +64,7 @@ test("layer 2: the new holder removes what the old one left; who does not hold i
   await until(() => show(server) === "shop/db@node-1 ; shop/web@node-1 ", "the first holder")
   two.desiredServiceStatuses(desired("layer2", "node-2", {}))
   two.desiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
-  one.forgetWishes()
+  one.clearDesiredState()
   await until(() => said(server).includes("shop/web@node-2 "), "the second holder")
   await until(() => show(server) === "shop/db@node-1 ; shop/web@node-2 ", "the first one's leftover gone")
   one.desiredServiceStatuses(desired("layer2", "node-1", {}))

@@ -1,5 +1,5 @@
 import test from "ava"
-import { valid } from "../../../../config/resources/check.ts"
+import { validateSchema } from "../../../../config/resources/check.ts"
 import { specs } from "../../../../config/resources/specs.ts"
 import { convertBGPPeer } from "../../../../kubernetes/resources/convert.ts"
 
@@ -16,7 +16,7 @@ test("a v1beta1 peer becomes v1beta2 with set times; the way back drops what v1b
     apiVersion: "metallb.io/v1beta2",
     spec: { ...old.spec, holdTime: "0s", keepaliveTime: "0s" },
   })
-  t.true(valid(specs.BGPPeer, now.spec, "spec").ok)
+  t.true(validateSchema(specs.BGPPeer, now.spec, "spec").ok)
   const back = convertBGPPeer({ ...now, spec: { ...old.spec, holdTime: "90s", vrf: "red" } }, "v1beta1")
   t.deepEqual(back.spec as object, {
     ...old.spec,

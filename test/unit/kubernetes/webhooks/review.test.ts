@@ -1,7 +1,7 @@
 import test from "ava"
 import type { ConfigurationFacts, ResourceFacts } from "../../../../config/facts.ts"
 import { prepareReview, type ReviewRequest, review } from "../../../../kubernetes/webhooks/review.ts"
-import type { ConfigurationKind } from "../../../../config/fault.ts"
+import type { ConfigurationKind } from "../../../../config/validation-error.ts"
 import type { Operation } from "../../../../kubernetes/webhooks/rules.ts"
 import { bgpNamed, communityNamed, l2Named, node, peerNamed, poolNamed } from "../../../support/configuration.ts"
 

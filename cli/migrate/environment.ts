@@ -1,12 +1,12 @@
 import { parse } from "yaml"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
-import { idText, idOf } from "../../admin/manifests/objects.ts"
+import { formatObjectId, idOf } from "../../admin/manifests/objects.ts"
 import { finding, type MigrationFinding } from "./finding.ts"
 
-/** What else is in the cluster and has to do with addresses of Services: it troubles any load balancer for bare metal. */
-export function* surroundings(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
+/** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
+export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const of = (kind: string) => objects.filter((object) => object["kind"] === kind)
-  const name = (object: JsonObject) => idText(idOf(object, ""))
+  const name = (object: JsonObject) => formatObjectId(idOf(object, ""))
 
   const klipper = of("DaemonSet").find(
     (one) => textMap(objectAt(one, "metadata")["labels"])["svccontroller.k3s.cattle.io/svcname"] !== undefined,
@@ -59,7 +59,7 @@ export function* surroundings(objects: readonly JsonObject[]): Iterable<Migratio
     )
 }
 
-/** Of a Pod, or of the Pods that a workload makes. */
+/** Returns the containers of a Pod or of a workload's Pod template. */
 const containersOf = (object: JsonObject): readonly JsonObject[] =>
   [objectAt(object, "spec"), objectAt(object, "spec", "template", "spec")].flatMap(({ containers }) =>
     listOf(containers).filter(isObject),

@@ -1,26 +1,26 @@
-import { ownAnnotations } from "../../config/annotations.ts"
+import { troupeAnnotations } from "../../config/annotations.ts"
 import type { ConfigurationFacts, LabelSelector, ResourceFacts } from "../../config/facts.ts"
-import type { ConfigurationKind } from "../../config/fault.ts"
+import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { matchesAny } from "../../config/selector.ts"
 import { findPoolWarnings } from "./pool-warnings.ts"
 
-/** Valid, and probably not what was meant. */
-export interface Doubt {
+/** A setting that is valid, but probably a mistake. */
+export interface ConfigurationWarning {
   readonly object: { readonly kind: ConfigurationKind; readonly name: string }
   readonly field: string
   readonly text: string
 }
 
-interface Choosing {
+interface PoolSelection {
   readonly ipAddressPools?: readonly string[]
   readonly ipAddressPoolSelectors?: readonly LabelSelector[]
 }
 
-const choosesAll = ({ ipAddressPools = [], ipAddressPoolSelectors = [] }: Choosing): boolean =>
+const selectsAllPools = ({ ipAddressPools = [], ipAddressPoolSelectors = [] }: PoolSelection): boolean =>
   ipAddressPools.length + ipAddressPoolSelectors.length === 0
 
-/** Names that lead nowhere, which MetalLB passes over in silence, and pools that nobody announces. */
-export function* doubts(facts: ConfigurationFacts): Iterable<Doubt> {
+/** Finds dangling references, which MetalLB silently ignores, unadvertised pools and unknown annotations. */
+export function* findConfigurationWarnings(facts: ConfigurationFacts): Iterable<ConfigurationWarning> {
   const pools = new Set(facts.pools.map(({ name }) => name))
   const peers = new Set(facts.peers.map(({ name }) => name))
   const advertisements = [
@@ -42,7 +42,7 @@ export function* doubts(facts: ConfigurationFacts): Iterable<Doubt> {
   for (const { name, labels } of facts.pools) {
     const announced = advertisements.some(
       ({ spec }) =>
-        choosesAll(spec) ||
+        selectsAllPools(spec) ||
         (spec.ipAddressPools ?? []).includes(name) ||
         matchesAny(spec.ipAddressPoolSelectors ?? [], labels),
     )
@@ -55,15 +55,18 @@ export function* doubts(facts: ConfigurationFacts): Iterable<Doubt> {
     for (const { name } of facts.bgpAdvertisements)
       yield { object: { kind: "BGPAdvertisement", name }, field: "", text: "it has no effect: there is no BGPPeer" }
   yield* findPoolWarnings(facts)
-  yield* strangeAnnotations("IPAddressPool", facts.pools)
-  yield* strangeAnnotations("L2Advertisement", facts.l2Advertisements)
-  yield* strangeAnnotations("BGPAdvertisement", facts.bgpAdvertisements)
-  yield* strangeAnnotations("BGPPeer", facts.peers)
+  yield* findUnknownAnnotations("IPAddressPool", facts.pools)
+  yield* findUnknownAnnotations("L2Advertisement", facts.l2Advertisements)
+  yield* findUnknownAnnotations("BGPAdvertisement", facts.bgpAdvertisements)
+  yield* findUnknownAnnotations("BGPPeer", facts.peers)
 }
 
-/** Ours by their name, and nobody reads them. */
-function* strangeAnnotations(kind: ConfigurationKind, all: readonly ResourceFacts<unknown>[]): Iterable<Doubt> {
-  const known = Object.keys(ownAnnotations[kind] ?? {})
+/** Finds annotations that have Troupe's prefix but are not defined. */
+function* findUnknownAnnotations(
+  kind: ConfigurationKind,
+  all: readonly ResourceFacts<unknown>[],
+): Iterable<ConfigurationWarning> {
+  const known = Object.keys(troupeAnnotations[kind] ?? {})
   for (const { name, annotations = {} } of all)
     for (const annotation of Object.keys(annotations)) {
       if (known.includes(annotation)) continue

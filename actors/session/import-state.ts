@@ -17,23 +17,23 @@ import type { Family, Ip } from "../../protocols/ip.ts"
 import type { PeerImports } from "./kernel-plan.ts"
 import type { ImportReport, SessionSettings } from "./messages.ts"
 
-/** The routes taken from the peer. Exists as long as the session is established. */
-export interface Importing {
+/** The Adj-RIB-In of a peer, with its import policy. Exists while the session is established. */
+export interface ImportState {
   readonly settings: PeerImport
   readonly policy: ImportPolicy
   readonly context: ImportContext
   /** Changed in place. */
   readonly rib: RibIn
-  readonly telling: { due: boolean }
+  readonly publication: { due: boolean }
 }
 
-/** Undefined: no routes are taken from this peer. `rejected` continues over all its sessions. */
-export function beginImporting(
+/** Returns undefined if import is not configured. The counters in `rejected` persist across sessions. */
+export function createImportState(
   { import: settings, myASN }: SessionSettings,
   local: Ip,
   negotiated: Negotiated,
   rejected: Rejected,
-): Importing | undefined {
+): ImportState | undefined {
   if (settings === undefined) return undefined
   const ranges = settings.prefixes.map((text) => parsePrefixRange(text))
   return {
@@ -47,15 +47,15 @@ export function beginImporting(
       extendedNextHop: negotiated.extendedNextHop,
     },
     rib: emptyRibIn(rejected),
-    telling: { due: false },
+    publication: { due: false },
   }
 }
 
-/** What the kernel's routes are made from. Undefined: nothing. */
+/** Returns the routes to install in the kernel, or undefined if there are none. */
 export function importsOf(
   peer: string,
   { interface: device }: SessionSettings,
-  importing: Importing | undefined,
+  importing: ImportState | undefined,
   negotiated: Negotiated | undefined,
 ): PeerImports | undefined {
   if (importing === undefined || negotiated === undefined || importing.rib.routes.size === 0) return undefined
@@ -70,8 +70,8 @@ export function importsOf(
   })
 }
 
-/** RFC 4486 §4, with the limit that was passed. */
-export function tooManyPrefixes(family: Family, maximum: number): Notification {
+/** Builds Cease/Maximum Number of Prefixes Reached (RFC 4486 §4). */
+export function maxPrefixesNotification(family: Family, maximum: number): Notification {
   const { afi, safi } = afiSafiOf[family]
   const data = Uint8Array.of(...u16(afi), safi, ...u32(maximum))
   return notification(errorCode.cease, ceaseSubcode.maximumPrefixes, data)
@@ -79,12 +79,12 @@ export function tooManyPrefixes(family: Family, maximum: number): Notification {
 
 export const importReport = (
   { maximum }: PeerImport,
-  importing: Importing | undefined,
+  importing: ImportState | undefined,
   rejected: Rejected,
 ): ImportReport => ({
   accepted: importing?.rib.routes.size ?? 0,
   maximum,
   surplus: importing?.rib.surplus ?? false,
-  // A copy: it is compared with the next one.
+  // Copy the mutable counters, because reports are compared.
   rejected: { ...rejected },
 })

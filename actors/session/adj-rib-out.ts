@@ -1,0 +1,113 @@
+import { refreshSubtype } from "../../protocols/bgp/iana.ts"
+import { afiSafiOf } from "../../protocols/bgp/family.ts"
+import {
+  difference,
+  type OutUpdate,
+  outUpdates,
+  type Refusal,
+  type RouteContext,
+  type Whole,
+} from "../../protocols/bgp/rib-out.ts"
+import { saidAgain } from "../../protocols/bgp/rib-view.ts"
+import { endOfRib } from "../../protocols/bgp/update.ts"
+import type { Family } from "../../protocols/ip.ts"
+import type { BgpConnection } from "./connection.ts"
+import type { RouteGroup } from "./messages.ts"
+
+/** Routes sent to this peer, and pending UPDATEs (RFC 4271 §3.2). Exists while the session is established. */
+export interface AdjRibOut {
+  readonly context: RouteContext
+  /** Attribute key by prefix. Mutated in place, because copying it for each UPDATE would dominate the cost. */
+  readonly sent: Map<string, string>
+  readonly pending: Iterator<OutUpdate> | undefined
+  /** The socket's buffer is full, until the connection reports `drained`. */
+  readonly blocked: boolean
+  /** Families that get an End-of-RIB marker after the pending UPDATEs. */
+  readonly endOfRibDue: readonly Family[]
+  /** Families that get an End of Route Refresh marker after the pending UPDATEs (RFC 7313). */
+  readonly refreshEndDue: readonly Family[]
+  /** Per family, the time of the last route refresh and whether another is scheduled. Mutated in place. */
+  readonly lastRefresh: Map<Family, { readonly atMs: number; due: boolean }>
+  readonly refused: readonly Refusal[]
+  readonly wanted: number
+  /** The whole set of routes that the peer has once `pending` is sent. */
+  readonly aimed?: Whole
+  readonly whole?: Whole
+}
+
+export interface UpdateBatchResult {
+  readonly ribOut: AdjRibOut
+  readonly updatesSent: number
+  /** UPDATEs remain for another batch. */
+  readonly again: boolean
+}
+
+/** Batch size, about 250 KB. Other sessions of the thread run between batches. */
+const updatesPerBatch = 64
+
+export const createAdjRibOut = (context: RouteContext, endOfRibDue: readonly Family[]): AdjRibOut => ({
+  context,
+  sent: new Map(),
+  pending: undefined,
+  blocked: false,
+  endOfRibDue,
+  refreshEndDue: [],
+  lastRefresh: new Map(),
+  refused: [],
+  wanted: 0,
+})
+
+/** Sets the desired routes, and recomputes the pending UPDATEs from the routes already sent. */
+export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[]): AdjRibOut {
+  const { whole: before, aimed: _, ...rest } = ribOut
+  const { context, sent } = rest
+  const diff = difference(routes, sent, context, before)
+  const { refused, wanted, whole } = diff
+  const aimed = whole === undefined ? {} : { aimed: whole }
+  return { ...rest, ...aimed, pending: outUpdates(diff, context), refused, wanted }
+}
+
+/**
+ * Marks a family's routes for resending (RFC 2918 §4). With enhanced route refresh, sends the BoRR marker (RFC 7313
+ * §4.1).
+ */
+export function markForRefresh(
+  ribOut: AdjRibOut,
+  family: Family,
+  enhanced: boolean,
+  connection: BgpConnection,
+): AdjRibOut {
+  const { sent, refreshEndDue } = ribOut
+  for (const prefix of sent.keys()) if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, saidAgain)
+  const { whole: _, ...rest } = ribOut
+  if (!enhanced) return rest
+  connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.begin })
+  return { ...rest, refreshEndDue: [...new Set([...refreshEndDue, family])] }
+}
+
+/** Sends one batch of pending UPDATEs. Stops early if the socket's buffer is full. */
+export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): UpdateBatchResult {
+  const { pending, sent, endOfRibDue, refreshEndDue } = ribOut
+  if (pending === undefined || ribOut.blocked) return { ribOut, updatesSent: 0, again: false }
+  let updatesSent = 0
+  while (updatesSent < updatesPerBatch) {
+    const next = pending.next()
+    if (next.done === true) {
+      for (const family of endOfRibDue) connection.send(endOfRib(family))
+      for (const family of refreshEndDue) {
+        connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.end })
+      }
+      const whole = ribOut.aimed === undefined ? {} : { whole: ribOut.aimed }
+      const done: AdjRibOut = { ...ribOut, ...whole, pending: undefined, endOfRibDue: [], refreshEndDue: [] }
+      return { ribOut: done, updatesSent: updatesSent + endOfRibDue.length, again: false }
+    }
+    const taken = connection.write(next.value.bytes)
+    updatesSent++
+    for (const { text } of next.value.prefixes) {
+      if (next.value.key === undefined) sent.delete(text)
+      else sent.set(text, next.value.key)
+    }
+    if (!taken) return { ribOut: { ...ribOut, blocked: true }, updatesSent, again: false }
+  }
+  return { ribOut, updatesSent, again: true }
+}

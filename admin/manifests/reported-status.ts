@@ -1,0 +1,85 @@
+import type { ServiceKey } from "../../config/facts.ts"
+import { type Collection, metallbCollection, sessionStateCollection } from "../../kubernetes/client/collections.ts"
+import { type JsonObject, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
+
+/** The state that speakers report in status objects. It reflects the active configuration, which may not be the newest. */
+export interface ReportedStatus {
+  readonly sessions: readonly ReportedSession[]
+  readonly announced: ReadonlyMap<ServiceKey, ReportedAnnouncements>
+}
+
+/** A BGP session as its BGPSessionState reports it. */
+export interface ReportedSession {
+  readonly node: string
+  /** Name of the BGPPeer. */
+  readonly peer: string
+  readonly address: string
+  /** The state as in BGPSessionState, such as `Established`. */
+  readonly state: string
+  readonly lastError: string
+}
+
+/** The nodes that report announcing a Service. */
+export interface ReportedAnnouncements {
+  /** Nodes that answer ARP and NDP: usually one. */
+  readonly layer2: readonly string[]
+  readonly bgp: readonly { readonly node: string; readonly peers: readonly string[] }[]
+}
+
+/** Returns the collections of the speakers' status objects. */
+export const reportedStatusCollections = (installNamespace: string): readonly Collection[] => [
+  sessionStateCollection(installNamespace),
+  metallbCollection(installNamespace, "servicel2statuses", "ServiceL2Status"),
+  metallbCollection(installNamespace, "servicebgpstatuses", "ServiceBGPStatus"),
+]
+
+/** Collects sessions and announcements from status objects. Other kinds are ignored. */
+export function readReportedStatus(objects: Iterable<JsonObject>): ReportedStatus {
+  const sessions: ReportedSession[] = []
+  const announced = new Map<ServiceKey, ReportedAnnouncements>()
+  for (const object of objects) {
+    const { kind } = object
+    if (kind === "BGPSessionState") sessions.push(sessionIn(objectAt(object, "status")))
+    else if (kind === "ServiceL2Status" || kind === "ServiceBGPStatus") {
+      const { key, reported } = announcementIn(object)
+      const others = announced.get(key)
+      announced.set(key, others === undefined ? reported : mergeAnnouncements(others, reported))
+    }
+  }
+  return { sessions, announced }
+}
+
+interface ServiceEntry {
+  readonly key: ServiceKey
+  readonly reported: ReportedAnnouncements
+}
+
+/** Cache by object identity. The dashboard rereads up to ten thousand objects after each change. */
+const known = new WeakMap<JsonObject, ServiceEntry>()
+
+function announcementIn(object: JsonObject): ServiceEntry {
+  const before = known.get(object)
+  if (before !== undefined) return before
+  const { node: name, serviceNamespace, serviceName, peers } = objectAt(object, "status")
+  const node = textOf(name)
+  const reported: ReportedAnnouncements =
+    object["kind"] === "ServiceL2Status"
+      ? { layer2: [node], bgp: [] }
+      : { layer2: [], bgp: [{ node, peers: textsOf(peers) }] }
+  const one = { key: `${textOf(serviceNamespace)}/${textOf(serviceName)}`, reported }
+  known.set(object, one)
+  return one
+}
+
+const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements): ReportedAnnouncements => ({
+  layer2: [...a.layer2, ...b.layer2].sort(),
+  bgp: [...a.bgp, ...b.bgp],
+})
+
+const sessionIn = (status: JsonObject): ReportedSession => ({
+  node: textOf(status["node"]),
+  peer: textOf(status["peerName"]),
+  address: textOf(status["peer"]),
+  state: textOf(status["bgpStatus"]),
+  lastError: textOf(status["lastError"]),
+})
