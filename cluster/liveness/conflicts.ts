@@ -67,7 +67,10 @@ export class Conflicts {
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
     // A member that cannot receive will not yield. The short delay merges the two frames of an ARP announcement.
-    const delayMs = name === undefined || this.#detector.peers.get(name)?.cause !== undefined ? 10 : graceMs
+    const delayMs =
+      name === undefined || (this.#detector.peers.get(name)?.cause !== undefined && !this.#isAhead(name, ip))
+        ? 10
+        : graceMs
     dispute.claim = claim
     dispute.dueMs = Math.max(nowMs + delayMs, name === undefined ? 0 : dispute.defendedMs + minDefenceIntervalMs)
     this.#disputes.set(ip, dispute)
@@ -93,7 +96,7 @@ export class Conflicts {
 
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
-    const isAhead = this.#ownership.table.get(ip)?.ahead.includes(name) === true
+    const isAhead = this.#isAhead(name, ip)
     if (peer?.failure !== undefined && isAhead && this.#ownership.stateOf(ip) === "taken" && !peer.isFiltered) {
       peer.isFiltered = true
       this.#ownership.evaluateAll()
@@ -122,8 +125,7 @@ export class Conflicts {
   #onContest(dispute: Dispute, { ip, mac }: Claim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
     // Without heartbeats between the two nodes, the better candidate announces last.
-    const isOutranked =
-      this.#ownership.table.get(ip)?.ahead.includes(by) === true && this.#detector.peers.get(by)?.mac === undefined
+    const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
     const defended = !isOutranked && dispute.defences++ < maxDefences
     counts.contests++
     if (defended) {
@@ -134,6 +136,8 @@ export class Conflicts {
     dispute.reportedMs = nowMs
     host.report({ what: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
+    // A better candidate may just have restarted. If the split lasts, this node yields and reports it then.
+    if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ what: "split-brain", ip, node: by, mac })
   }
@@ -165,6 +169,10 @@ export class Conflicts {
       isPending ||= isExpired || nowMs - sentMs < graceMs
     }
     return isPending
+  }
+
+  #isAhead(name: string, ip: Ip): boolean {
+    return this.#ownership.table.get(ip)?.ahead.includes(name) === true
   }
 
   #nameOf(mac: string): string | undefined {

@@ -17,6 +17,8 @@ import type { Member, SegmentContext } from "./state.ts"
 export interface DetectorListener {
   /** Returns true if this node's addresses depend on the peer. */
   dependsOn(name: string): boolean
+  /** Returns true if this node would replace the peer for some address. */
+  isNextAfter(name: string): boolean
   /** Returns the peers for which address queries are waiting. */
   queriedPeers(): Iterable<string>
   pingPayload(name: string): Heartbeat["addresses"]
@@ -39,7 +41,7 @@ export interface DetectorOptions {
 /** Older acks prove nothing, and older requests for a confirmation are dropped. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
-/** Acks and the pings of monitors are never postponed. This limit only stops a flood of replayed pings. */
+/** Acks, and the pings that a fail-over waits for, are never postponed. This limit only stops a flood of replayed pings. */
 const floodLimit = 2000
 /** Address queries leave room for retries. */
 const queryLimit = maxFramesPerSecond - minMissedPings
@@ -209,7 +211,7 @@ export class Detector {
     if (isOverdue) counts.probesMissed++
     const suspects: Suspect[] = []
     for (const other of this.#suspects) {
-      const isSuspected = (other.suspicion?.pings ?? 0) > 2 || !this.#subjects.includes(other)
+      const isSuspected = (other.suspicion?.pings ?? 0) > (this.#subjects.includes(other) ? 2 : 1)
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
     }
     const addresses = this.#listener.pingPayload(peer.name)
@@ -272,8 +274,12 @@ export class Detector {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
     this.probe(peer.name)
-    if (peer.suspicion !== undefined && peer.suspicion.confirmation === undefined)
-      this.#ping(monitor, maxFramesPerSecond)
+    const { suspicion } = peer
+    if (suspicion === undefined || suspicion.confirmation !== undefined) return
+    if (this.#subjects.includes(peer)) this.#ping(monitor, maxFramesPerSecond)
+    // Later candidates get their confirmation from their own subjects, which spares the monitors.
+    else if (this.#listener.isNextAfter(peer.name))
+      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorCount)
   }
 
   #confirm(by: string, suspects: readonly Suspect[], nowMs: number): void {
@@ -322,8 +328,10 @@ export class Detector {
     const isRetry = suspicion.pings < minMissedPings
     const isRecent = evidence.silentMs < deadlineMs(evidence) + pauseToleranceMs
     suspicion.dueMs = nowMs + (isRecent ? retryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
-    if (isRetry) this.#ping(peer, maxFramesPerSecond)
+    const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
+    if (isRetry) this.#ping(peer, isSubject || monitor !== undefined ? floodLimit : maxFramesPerSecond)
     else if (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4) this.#ping(peer, queryLimit)
+    if (isRetry && monitor !== undefined && suspicion.confirmation === undefined) this.#ping(monitor, floodLimit)
   }
 
   /** Returns what shows that the fault is the peer's and not this node's, or undefined if nothing does. */

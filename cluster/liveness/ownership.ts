@@ -79,6 +79,15 @@ export class Ownership {
     return this.#dependencies.has(name) || this.queries.has(name)
   }
 
+  /** Returns true if the peer is the only working candidate ahead of this node for some address. */
+  isNextAfter(name: string): boolean {
+    const isOut = (other: string) =>
+      this.#context.members.get(other)?.state !== "alive" || this.#detector.peers.get(other)?.failure !== undefined
+    return this.table
+      .values()
+      .some(({ ahead }) => ahead.includes(name) && ahead.every((each) => each === name || isOut(each)))
+  }
+
   /** Adds or replaces an address. `wasAnswered`: the interface answered for it before this instance started. */
   upsert(watched: Watched, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })

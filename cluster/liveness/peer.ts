@@ -12,6 +12,8 @@ export interface Suspicion {
   cause?: Cause
   /** When this node last tested its own link, for lack of a confirmation. */
   linkTestMs?: number
+  /** The monitors that have sent an alert, and can be asked for a confirmation. */
+  monitors?: readonly Peer[]
   /** The verdict of another node that this node can reach. */
   confirmation?: { readonly by: string; readonly cause: Cause }
 }

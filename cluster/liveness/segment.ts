@@ -130,6 +130,7 @@ export class Segment {
   #listener(): DetectorListener {
     return {
       dependsOn: (name) => this.#ownership.dependsOn(name),
+      isNextAfter: (name) => this.#ownership.isNextAfter(name),
       queriedPeers: () => this.#ownership.queries.keys(),
       pingPayload: (name) => this.#ownership.pingPayload(name),
       ackPayload: (ping) => ({

@@ -2,7 +2,7 @@
 export const monitorCount = 3
 /** Time between two pings from a monitor. Three pings and three acks per interval make 48 frames a second. */
 export const heartbeatIntervalMs = 125
-/** Retries and queries are postponed once a node has sent this many frames on a segment within a second. */
+/** Frames that are not urgent are postponed once a node has sent this many frames on a segment within a second. */
 export const maxFramesPerSecond = 64
 /** Lower bound of the ack timeout, which follows the measured round trip. */
 export const minTimeoutMs = 15
