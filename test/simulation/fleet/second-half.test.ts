@@ -1,4 +1,4 @@
 // Simulated clusters by seed; `nightly.ts` plays ten thousand of them.
 import { testSeeds } from "./seeds.ts"
 
-testSeeds(101, 100)
+testSeeds(101, 10)
