@@ -47,7 +47,7 @@ export interface SpeakerConfig {
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
   /** The settings of fast fail-over and conflict detection, which need gossip. Absent if both are off. */
-  readonly wire?: { readonly liveness: boolean; readonly strangers: "defend" | "cease" }
+  readonly wire?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
   /** An out-of-band store that detects split brains. Absent if none is configured. */
   readonly witness?: { readonly store: WitnessStore; readonly onSplit: SplitBrainAction }
   /** The ports on which other nodes are probed. Needs gossip. Absent if nodes are not probed. */
@@ -473,7 +473,7 @@ async function handOver(
   const fromMs = clock.monotonicMs()
   const done = await context.ask<Layer2Command, HandedOver>(
     layer2,
-    (replyTo) => ({ kind: "tell-when-handed-over", replyTo }),
+    (replyTo) => ({ kind: "await-hand-over", replyTo }),
     leaveMs,
   )
   const tookMs = Math.round(clock.monotonicMs() - fromMs)

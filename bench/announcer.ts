@@ -24,7 +24,7 @@ async function cpuMs(work: () => Promise<unknown>): Promise<number> {
   return (user + system) / 1000
 }
 
-const it = await speaker({ wire: { liveness: true, strangers: "defend" } })
+const it = await speaker({ wire: { liveness: true, conflictPolicy: "defend" } })
 await it.change((cluster) =>
   cluster.configure({ ...plain, pools: [poolNamed("first", { addresses: ["10.96.0.0/11"] })] }),
 )

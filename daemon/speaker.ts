@@ -127,7 +127,7 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
     ignoreExcludeLoadBalancer: flags.boolean("ignore-exclude-lb"),
     wire: {
       liveness: flags.boolean("layer2-liveness"),
-      strangers: parseConflictPolicy(flags.text("layer2-conflicts")),
+      conflictPolicy: parseConflictPolicy(flags.text("layer2-conflicts")),
     },
     witness,
     memberlistLabels: gossip ? flags.text("ml-labels") : undefined,

@@ -7,7 +7,7 @@ import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { compilePattern, judgeInterface } from "../layer2/selection.ts"
+import { compilePattern, decideInterfaceUse } from "../layer2/selection.ts"
 
 export interface ConflictDetectorConfig {
   /** Regular expression in Go's syntax. No probe is sent on an interface whose name matches. */
@@ -45,7 +45,7 @@ async function detect(
   if (!exclude.ok || !interfaces.ok) return { kind: "failed" }
   const protocol = familyOf(address) === "ipv4" ? "arp" : "ndp"
   const usable = interfaces.value.filter(
-    (link) => !link.loopback && judgeInterface(link, exclude.value).decision[protocol],
+    (link) => !link.loopback && decideInterfaceUse(link, exclude.value).decision[protocol],
   )
   // A host does not receive its own probes.
   const owner = usable.find(({ addresses }) => addresses.some((own) => parseIp(own.address) === address))

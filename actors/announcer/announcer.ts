@@ -6,7 +6,7 @@ import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { ApiMessage } from "../api.ts"
-import type { Layer2Happened, Layer2Report } from "../layer2/messages.ts"
+import type { Layer2Event, Layer2Report } from "../layer2/messages.ts"
 import { collectServiceDetails } from "./service-details.ts"
 import { logConfigurationVerdict, applyResources, withResources } from "./configuration.ts"
 import { computeDrainStatus } from "./drain-status.ts"
@@ -179,7 +179,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     case "witness-report":
       state.witness = { ...state.witness, report: message }
       return yieldToWitness(state, context)
-    case "layer2-happened":
+    case "layer2-event":
       return onLayer2Event(state, message, context)
     case "witness-due":
       return yieldToWitness(state, context)
@@ -367,14 +367,14 @@ function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: Co
   publishToWitness(state, context)
 }
 
-function onLayer2Event(state: AnnouncerState, message: Layer2Happened, context: Context<AnnouncerMessage>): void {
+function onLayer2Event(state: AnnouncerState, message: Layer2Event, context: Context<AnnouncerMessage>): void {
   const { config, drain, layer2, members } = state
   const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
   if (config.history !== undefined) context.send(config.history, message)
   recordHandOverEnd(drain, message)
   recordOwnershipChange(layer2, message, nowMs)
-  const { what } = message.happening
+  const { what } = message.event
   if (what === "taken-over" || what === "yielded") {
     context.timers.set("claims", claimTakenAfterMs, { kind: "claims-due" })
   }

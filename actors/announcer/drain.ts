@@ -2,7 +2,7 @@ import { drainVersion } from "../../cluster/speaker-mark.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Layer2Address, Layer2Happened } from "../layer2/messages.ts"
+import type { Layer2Address, Layer2Event } from "../layer2/messages.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ShutdownPlan } from "./drain-messages.ts"
 import type { ServiceRecords } from "./facts.ts"
@@ -88,10 +88,10 @@ export function recordHandOverStart(
 }
 
 /** Records that a hand-over has completed or timed out. */
-export function recordHandOverEnd({ handingOver, handOvers }: DrainState, { happening }: Layer2Happened): void {
-  if (happening.what !== "handed-over") return
-  handingOver.delete(happening.ip)
-  if (happening.mac === undefined) handOvers.unheard++
+export function recordHandOverEnd({ handingOver, handOvers }: DrainState, { event }: Layer2Event): void {
+  if (event.what !== "handed-over") return
+  handingOver.delete(event.ip)
+  if (event.mac === undefined) handOvers.unheard++
   else handOvers.heard++
 }
 

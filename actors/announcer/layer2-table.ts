@@ -1,4 +1,4 @@
-import type { Member as WireMember } from "../../cluster/liveness/state.ts"
+import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { Member } from "../../cluster/messages.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -6,7 +6,7 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { unionOfInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { DesiredState } from "../../supervision/desired-state.ts"
 import { mergeReports } from "../layer2/counts.ts"
-import type { Layer2Address, Layer2Happened, Layer2Header, Layer2Report } from "../layer2/messages.ts"
+import type { Layer2Address, Layer2Event, Layer2Header, Layer2Report } from "../layer2/messages.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 import { type KnownMembers, livenessOf, memberStateOf } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
@@ -52,13 +52,13 @@ export function withReport(layer2: Layer2Publication, report: Layer2Report, nowM
 /** Records a take-over or yield. The thread's report follows up to one second later. */
 export function recordOwnershipChange(
   { taken, yielded }: Layer2Publication,
-  { happening }: Layer2Happened,
+  { event }: Layer2Event,
   nowMs: number,
 ): void {
-  if (happening.what !== "taken-over" && happening.what !== "yielded") return
-  const ip = parseIp(happening.ip)
+  if (event.what !== "taken-over" && event.what !== "yielded") return
+  const ip = parseIp(event.ip)
   if (ip === undefined) return
-  const [from, to] = happening.what === "yielded" ? [taken, yielded] : [yielded, taken]
+  const [from, to] = event.what === "yielded" ? [taken, yielded] : [yielded, taken]
   from.delete(ip)
   to.set(ip, nowMs)
 }
@@ -134,7 +134,7 @@ export function buildTableHeader(
 ): Layer2Header {
   const { nodeName: self, wire, gossip } = config
   if (wire === undefined) return {}
-  if (gossip === undefined) return { wire: { self, liveness: false, strangers: "defend", members: [] } }
+  if (gossip === undefined) return { wire: { self, liveness: false, conflictPolicy: "defend", members: [] } }
   const covering = [...snapshot.pools.values()].flatMap(({ l2Advertisements }) =>
     l2Advertisements.filter(({ nodes }) => nodes.has(self)),
   )
@@ -142,7 +142,7 @@ export function buildTableHeader(
     wire: omitUndefined({
       self,
       liveness: livenessOf(config, { byName }) === "on",
-      strangers: wire.strangers,
+      conflictPolicy: wire.conflictPolicy,
       members: [...byName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
       watchesNodesOn: covering.length > 0 ? unionOfInterfaces(covering) : undefined,
       gossip,

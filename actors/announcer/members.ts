@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
-import type { Member as WireMember } from "../../cluster/liveness/state.ts"
+import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { Member } from "../../cluster/messages.ts"
 import type { DownLinks, SpeakerMark } from "../../cluster/speaker-mark.ts"
 import type { NodeFacts } from "../../config/facts.ts"
-import type { Layer2Happened } from "../layer2/messages.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The speakers of the cluster: their Pods, their state in gossip, and their node metadata. */
@@ -92,11 +92,11 @@ const syncIntervalMs = 5_000
  */
 export function withContested(
   members: KnownMembers,
-  { happening }: Layer2Happened,
+  { event }: Layer2Event,
   nowMs: number,
 ): { readonly next: KnownMembers; readonly syncWith: string | undefined } {
-  if (happening.what !== "contested") return { next: members, syncWith: undefined }
-  const { by } = happening
+  if (event.what !== "contested") return { next: members, syncWith: undefined }
+  const { by } = event
   const compared = new Map([...members.compared].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
   // Many contested addresses cause one request.
   if (compared.has(by)) return { next: members, syncWith: undefined }

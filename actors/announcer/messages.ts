@@ -10,7 +10,7 @@ import type { ApiMessage } from "../api.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import type { ServiceDetails } from "./service-details.ts"
 import type { DrainStatus, ShutdownPlan } from "./drain-messages.ts"
-import type { Layer2Address, Layer2Happened, Layer2Header, Layer2Report, Layer2WireReport } from "../layer2/messages.ts"
+import type { Layer2Address, Layer2Event, Layer2Header, Layer2Report, LivenessReport } from "../layer2/messages.ts"
 import type { SplitBrainAction } from "./yield-to-witness.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
@@ -24,7 +24,7 @@ export type AnnouncerCommand =
   | { readonly kind: "api-gone" }
   | Members
   | Layer2Report
-  | Layer2Happened
+  | Layer2Event
   | WitnessReport
   /** The thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
@@ -109,7 +109,7 @@ export interface LivenessStatus {
   readonly state: "on" | "off"
   /** The reason why fast fail-over is off. */
   readonly reason?: string
-  readonly wire?: Layer2WireReport
+  readonly wire?: LivenessReport
 }
 
 interface ConfigurationStatus {

@@ -195,7 +195,7 @@ export function publishDrain(state: AnnouncerState, context: Context<AnnouncerMe
 /** Subscribes to the reports and events of the layer 2 thread. */
 export function subscribeToLayer2({ layer2, wire }: AnnouncerConfig, context: Context<AnnouncerMessage>): void {
   context.send(layer2, { kind: "subscribe", subscriber: context.self })
-  if (wire !== undefined) context.send(layer2, { kind: "tell-happenings", to: context.self })
+  if (wire !== undefined) context.send(layer2, { kind: "subscribe-events", to: context.self })
 }
 
 /** Sends the full table to a layer 2 thread that has started. */

@@ -32,7 +32,7 @@ export interface AnnouncerConfig {
   /** Absent if no witness is configured. */
   readonly witness?: WitnessLink
   /** The settings of fast fail-over and conflict detection. Absent if both are off. */
-  readonly wire?: { readonly liveness: boolean; readonly strangers: "defend" | "cease" }
+  readonly wire?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
   /** How long elections wait for a complete member list after gossip starts. */
   readonly settleMs: number
 }

@@ -120,7 +120,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         const facts = announcementFacts(atMs, service, on, state.view)
         return write({ ...state, view: on.view }, [...facts, ...announcementEntries(message)], context)
       }
-      case "layer2-happened":
+      case "layer2-event":
         return write(state, [layer2Entry(message)], context)
       case "bgp-report": {
         const entries = sessionEntries(state.sessions, message.sessions, context.environment.clock.wallMs())

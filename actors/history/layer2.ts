@@ -1,36 +1,36 @@
 import { describeCause } from "../../cluster/liveness/judge.ts"
-import type { Layer2Happened } from "../layer2/messages.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 
 /** Returns the entry for a layer 2 event, or undefined if the event is not recorded. */
-export function layer2Entry({ atMs, interface: name, happening }: Layer2Happened): HistoryEntry | undefined {
-  switch (happening.what) {
+export function layer2Entry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
+  switch (event.what) {
     case "taken-over": {
-      const { ip, from, cause, because } = happening
+      const { ip, from, cause, because } = event
       const evidence = because.join("; ")
       const reason = `${describeCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
       return { atMs, what: "taken-over", ips: [ip], from, because: `on ${name}, ${reason}` }
     }
     case "yielded":
-      return { atMs, what: "given-back", ips: [happening.ip], to: happening.to, because: `on ${name}` }
+      return { atMs, what: "given-back", ips: [event.ip], to: event.to, because: `on ${name}` }
     case "handed-over": {
-      const { ip, to, mac, afterMs } = happening
+      const { ip, to, mac, afterMs } = event
       const observation =
         mac === undefined ? "no takeover was observed" : `${to ?? "the new leader"} announced it from ${mac}`
       const because = `on ${name}, ${observation} after ${Math.round(afterMs)} ms`
       return { atMs, what: "handed-over", ips: [ip], ...(to !== undefined && { to }), because }
     }
     case "conflict": {
-      const { ip, mac, answer } = happening
+      const { ip, mac, answer } = event
       return { atMs, what: "conflict", ips: [ip], mac, because: `on ${name}, ${conflictActions[answer]}` }
     }
     case "split-brain":
-      return { atMs, what: "split-brain", ips: [happening.ip], node: happening.node, because: `on ${name}` }
+      return { atMs, what: "split-brain", ips: [event.ip], node: event.node, because: `on ${name}` }
     case "contested":
     case "paused":
       return undefined
     default:
-      return happening satisfies never
+      return event satisfies never
   }
 }
 

@@ -8,7 +8,7 @@ import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdReport } from "../bfd/messages.ts"
-import type { Layer2Happened } from "../layer2/messages.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
 import type { BgpReport } from "../session/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
@@ -28,7 +28,7 @@ export type HistoryCommand =
       readonly ips: readonly string[]
     }
   | AnnouncementChanged
-  | Layer2Happened
+  | Layer2Event
   | BgpReport
   | BfdReport
   /** A configuration was activated or rejected. */

@@ -1,4 +1,4 @@
-import type { Answering } from "../../cluster/liveness/state.ts"
+import type { AnswerOverrides } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Address } from "./messages.ts"
 
@@ -16,7 +16,7 @@ export function answerOn(name: string, address: Layer2Address | undefined): Answ
 }
 
 /** Applies the take-overs, yields and hand-overs of failure detection to the table's answer. */
-export function overridden(answer: Answer, ip: Ip, { taken, yielded, handingOver }: Answering): Answer {
+export function applyOverrides(answer: Answer, ip: Ip, { taken, yielded, handingOver }: AnswerOverrides): Answer {
   if (yielded.has(ip)) return undefined
   return taken.has(ip) || handingOver?.has(ip) === true ? "here" : answer
 }
@@ -24,7 +24,7 @@ export function overridden(answer: Answer, ip: Ip, { taken, yielded, handingOver
 const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses whose override differs. */
-export const changedOverrides = (before: Answering, after: Answering): readonly Ip[] =>
+export const changedOverrides = (before: AnswerOverrides, after: AnswerOverrides): readonly Ip[] =>
   (["taken", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),
   ])

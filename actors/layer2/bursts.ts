@@ -1,9 +1,8 @@
 import type { Ip } from "../../protocols/ip.ts"
 
 /**
- * When to announce an address that is new on an interface: five times, at 0, 1.1, 2.2, 3.3 and 4.4 seconds, as MetalLB
- * does after a fail-over. On a perfect network once would be enough: the others are for lost frames and slow switches.
- * If `repeatMs` is set, the address is announced again for ever, for switches that forget.
+ * The announcement schedule of an interface. As in MetalLB, a new address is announced at 0, 1.1, 2.2, 3.3 and 4.4
+ * seconds, in case frames are lost.
  */
 export type Bursts = ReadonlyMap<Ip, Burst>
 interface Burst {
@@ -13,11 +12,11 @@ interface Burst {
 
 const burstsPerAddress = 5
 const intervalMs = 1100
-/** So many addresses are announced at once. The others follow right after the requests that have come meanwhile. */
-const batch = 64
+/** Number of addresses announced in one go. Waiting requests are answered between batches. */
+const batchSize = 64
 
 /** Begins the bursts of addresses that are only in `now`, and ends those that are only in `before`. All others go on. */
-export function heard(bursts: Bursts, before: ReadonlySet<Ip>, now: ReadonlySet<Ip>, nowMs: number): Bursts {
+export function updateBursts(bursts: Bursts, before: ReadonlySet<Ip>, now: ReadonlySet<Ip>, nowMs: number): Bursts {
   const next = new Map(bursts)
   for (const ip of before) if (!now.has(ip)) next.delete(ip)
   for (const ip of now) if (!before.has(ip)) next.set(ip, { left: burstsPerAddress, dueMs: nowMs })
@@ -25,7 +24,7 @@ export function heard(bursts: Bursts, before: ReadonlySet<Ip>, now: ReadonlySet<
 }
 
 /** Restarts the bursts of addresses that are not new. These are one announcement shorter, and new addresses go first. */
-export function again(bursts: Bursts, ips: readonly Ip[], nowMs: number): Bursts {
+export function restartBursts(bursts: Bursts, ips: readonly Ip[], nowMs: number): Bursts {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
@@ -45,7 +44,7 @@ export function takeDue(
   const next = new Map(bursts)
   for (const isFirst of [true, false]) {
     for (const [ip, { left, dueMs }] of bursts) {
-      if (due.length === batch) break
+      if (due.length === batchSize) break
       if (dueMs > nowMs || (left === burstsPerAddress) !== isFirst) continue
       if (!trySend(ip)) return { due, bursts: next, isLimited: true }
       due.push(ip)
@@ -58,7 +57,7 @@ export function takeDue(
   return { due, bursts: next, isLimited: false }
 }
 
-/** The time until the next announcement. Undefined: none is left. */
+/** Returns the time until the next announcement, or undefined if none is scheduled. */
 export function nextInMs(bursts: Bursts, nowMs: number): number | undefined {
   if (bursts.size === 0) return undefined
   let firstMs = Number.POSITIVE_INFINITY

@@ -1,25 +1,25 @@
 import { takeAll } from "../../common/collections.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { addAskers, type Asker, type Askers, askersKept } from "./askers.ts"
+import { addRequesters, type Requester, type Requesters, maxRequesters } from "./requesters.ts"
 import type { Layer2Report } from "./messages.ts"
 
-/** Frames per address, and those that no honest host would have sent, by what was wrong with them. */
-export interface Counts {
+/** Frame counts by address, and dropped frames by reason. */
+export interface FrameCounts {
   readonly requestsReceived: ReadonlyMap<Ip, number>
   readonly responsesSent: ReadonlyMap<Ip, number>
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
   /** Requests that other speakers send for `troupe diagnose`, counted for each address and each sender. The newest is last. */
-  readonly inquiries: ReadonlyMap<string, Inquiries>
-  readonly askers: Askers
+  readonly inquiries: ReadonlyMap<string, ProbeCounts>
+  readonly requesters: Requesters
 }
-export type Counter = Exclude<keyof Counts, "dropped" | "inquiries" | "askers">
+export type Counter = Exclude<keyof FrameCounts, "dropped" | "inquiries" | "requesters">
 
 /**
- * Requests of one speaker that `troupe diagnose` has asked who answers for an address. By ARP such a request has no sender address
- * (RFC 5227 §2.1.1), by NDP it has a nonce (RFC 3971 §5.3.2).
+ * The probes that one speaker has sent for `troupe diagnose`. An ARP probe has no sender address (RFC 5227 §2.1.1); an
+ * NDP probe has a nonce (RFC 3971 §5.3.2).
  */
-export interface Inquiries {
+export interface ProbeCounts {
   readonly ip: Ip
   readonly mac: string
   readonly interface: string
@@ -29,38 +29,41 @@ export interface Inquiries {
   /** When the last request came. */
   readonly atMs: number
 }
-const inquirersKept = 256
+const maxProbeSenders = 256
 
-/** What has been counted since it was last taken. Mutable, because it changes with every frame. */
-export class Ledger {
-  readonly #begun: (soon: boolean) => void
-  #counts = fresh()
-  #empty = true
+/** Accumulates the frame counts of one interface between two calls of `take`. */
+export class FrameCounter {
+  readonly #onFirstCount: (soon: boolean) => void
+  #counts = emptyCounts()
+  #isEmpty = true
 
-  /** `begun` is called at the first count after each `take`. `soon`: somebody may be about to ask for what was counted. */
-  constructor(begun: (soon: boolean) => void) {
-    this.#begun = begun
+  /**
+   * `onFirstCount` is called at the first count after each `take`. `soon` is true if `troupe diagnose` is waiting for
+   * the count.
+   */
+  constructor(onFirstCount: (soon: boolean) => void) {
+    this.#onFirstCount = onFirstCount
   }
 
   add(counter: Counter, ip: Ip): void {
     this.#count(this.#counts[counter], ip)
   }
 
-  /** The request also counts as received. */
-  inquiry(request: Inquiries): void {
+  /** Records a probe from another speaker. */
+  addProbe(request: ProbeCounts): void {
     const { inquiries } = this.#counts
-    if (inquiries.size === 0) this.#begun(true)
-    countInquiries(inquiries, request)
+    if (inquiries.size === 0) this.#onFirstCount(true)
+    countProbes(inquiries, request)
   }
 
-  /** The request also counts as received. Each host is noted once until the next `take`: most requests come from other speakers. */
-  asked(address: Ip, senderIp: Ip, asker: () => Asker): void {
-    // `::` is no client: a host looks whether an address is free (RFC 4862 §5.4).
+  /** Records a requester, once until the next `take`. */
+  addRequester(address: Ip, senderIp: Ip, requester: () => Requester): void {
+    // The unspecified address is used for duplicate address detection (RFC 4862 §5.4).
     if (senderIp === "::") return
-    const { askers } = this.#counts
-    const known = askers.get(address)
-    if (known === undefined) askers.set(address, [asker()])
-    else if (known.length < askersKept && !known.some(({ ip }) => ip === senderIp)) known.push(asker())
+    const { requesters } = this.#counts
+    const known = requesters.get(address)
+    if (known === undefined) requesters.set(address, [requester()])
+    else if (known.length < maxRequesters && !known.some(({ ip }) => ip === senderIp)) known.push(requester())
   }
 
   drop(reason: string): void {
@@ -69,30 +72,30 @@ export class Ledger {
 
   #count<Key>(counts: Map<Key, number>, key: Key): void {
     counts.set(key, (counts.get(key) ?? 0) + 1)
-    if (!this.#empty) return
-    this.#empty = false
-    this.#begun(false)
+    if (!this.#isEmpty) return
+    this.#isEmpty = false
+    this.#onFirstCount(false)
   }
 
-  take(): Counts | undefined {
-    if (this.#empty) return undefined
+  take(): FrameCounts | undefined {
+    if (this.#isEmpty) return undefined
     const counts = this.#counts
-    this.#counts = fresh()
-    this.#empty = true
+    this.#counts = emptyCounts()
+    this.#isEmpty = true
     return counts
   }
 }
 
-export const noCounts: Counts = fresh()
+export const noCounts: FrameCounts = emptyCounts()
 
-/** When an address is not answered for any more, its totals are kept, but for so many addresses at most. */
-const departedKept = 4096
+/** Maximum number of removed addresses whose totals are kept. */
+const maxDeparted = 4096
 
 const counters: readonly Counter[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
 
 /** The counts of all interfaces since the thread started. */
-export class Totals {
-  readonly #counts = { ...fresh(), askers: new Map<Ip, readonly Asker[]>() }
+export class FrameTotals {
+  readonly #counts = { ...emptyCounts(), requesters: new Map<Ip, readonly Requester[]>() }
   readonly #changed = new Set<Ip>()
   /** Counted addresses that are not in the table, oldest first. */
   readonly #departed = new Set<Ip>()
@@ -102,15 +105,15 @@ export class Totals {
     this.#table = table
   }
 
-  get counts(): Counts {
+  get counts(): FrameCounts {
     return this.#counts
   }
 
-  add(more: Counts): void {
+  add(more: FrameCounts): void {
     const totals = this.#counts
     addCounts(totals.dropped, more.dropped)
-    for (const inquiries of more.inquiries.values()) countInquiries(totals.inquiries, inquiries)
-    addAskers(totals.askers, more.askers)
+    for (const inquiries of more.inquiries.values()) countProbes(totals.inquiries, inquiries)
+    addRequesters(totals.requesters, more.requesters)
     for (const counter of counters) {
       addCounts(totals[counter], more[counter])
       for (const ip of more[counter].keys()) this.#changed.add(ip)
@@ -125,10 +128,10 @@ export class Totals {
       else if (counters.some((counter) => this.#counts[counter].has(ip))) this.#departed.add(ip)
     }
     for (const ip of this.#departed) {
-      if (this.#departed.size <= departedKept) return
+      if (this.#departed.size <= maxDeparted) return
       this.#departed.delete(ip)
       this.#changed.add(ip)
-      for (const counter of [...counters, "askers"] as const) this.#counts[counter].delete(ip)
+      for (const counter of [...counters, "requesters"] as const) this.#counts[counter].delete(ip)
     }
   }
 
@@ -165,20 +168,20 @@ export function mergeReports(before: Layer2Report | undefined, { isPartial, ...r
   return report
 }
 
-function fresh() {
+function emptyCounts() {
   const perAddress = () => new Map<Ip, number>()
   return {
     requestsReceived: perAddress(),
     responsesSent: perAddress(),
     gratuitousSent: perAddress(),
     dropped: new Map<string, number>(),
-    inquiries: new Map<string, Inquiries>(),
-    askers: new Map<Ip, Asker[]>(),
+    inquiries: new Map<string, ProbeCounts>(),
+    requesters: new Map<Ip, Requester[]>(),
   }
 }
 
-/** When there are too many senders, the oldest goes: a host can ask with a new MAC address each time. */
-function countInquiries(counts: Map<string, Inquiries>, more: Inquiries): void {
+/** Adds probe counts. Evicts the oldest sender at the limit, because a host can use a new MAC for each probe. */
+function countProbes(counts: Map<string, ProbeCounts>, more: ProbeCounts): void {
   const key = `${more.ip} ${more.mac} ${more.interface}`
   const { byBroadcast = 0, toThisNodeAlone = 0, answered = 0 } = counts.get(key) ?? {}
   counts.delete(key)
@@ -189,7 +192,7 @@ function countInquiries(counts: Map<string, Inquiries>, more: Inquiries): void {
     answered: answered + more.answered,
   })
   const [oldest] = counts.keys()
-  if (counts.size > inquirersKept && oldest !== undefined) counts.delete(oldest)
+  if (counts.size > maxProbeSenders && oldest !== undefined) counts.delete(oldest)
 }
 
 function addCounts<Key>(totals: Map<Key, number>, more: ReadonlyMap<Key, number>): void {

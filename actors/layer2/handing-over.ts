@@ -2,33 +2,34 @@ import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HandedOver } from "./messages.ts"
 
-/** Who waits for the end of a hand-over, and the interfaces that still answer for an address that was taken away. */
-export interface HandingOver {
-  readonly askers: readonly ActorRef<HandedOver>[]
+/** The actors that wait for the end of a hand-over, and the interfaces that have not finished it. */
+export interface PendingHandOver {
+  readonly waiters: readonly ActorRef<HandedOver>[]
   readonly waitingFor: ReadonlySet<string>
 }
 
-const mostAskers = 16
+const maxWaiters = 16
 
-export const asked = (
-  before: HandingOver | undefined,
-  asker: ActorRef<HandedOver>,
+/** Adds an actor that waits until `interfaces` have finished their hand-overs. */
+export const addWaiter = (
+  before: PendingHandOver | undefined,
+  waiter: ActorRef<HandedOver>,
   interfaces: Iterable<string>,
-): HandingOver => ({
-  askers: [...(before?.askers ?? []), asker].slice(-mostAskers),
+): PendingHandOver => ({
+  waiters: [...(before?.waiters ?? []), waiter].slice(-maxWaiters),
   waitingFor: new Set(interfaces),
 })
 
-/**
- * An interface has finished its hand-over. The same holds for one that is gone, or new: it answers for nothing from
- * before.
- */
-export const without = (handing: HandingOver | undefined, name: string): HandingOver | undefined =>
+/** Marks an interface as finished. This also applies to an interface that was removed or restarted. */
+export const finishInterface = (handing: PendingHandOver | undefined, name: string): PendingHandOver | undefined =>
   handing && { ...handing, waitingFor: new Set([...handing.waitingFor].filter((other) => other !== name)) }
 
-/** Tells everybody who waits, if no interface is left. Returns undefined then. */
-export function answerIfDone(handing: HandingOver | undefined, context: Context<never>): HandingOver | undefined {
+/** Notifies the waiting actors and returns undefined if all interfaces have finished. */
+export function replyIfDone(
+  handing: PendingHandOver | undefined,
+  context: Context<never>,
+): PendingHandOver | undefined {
   if (handing === undefined || handing.waitingFor.size > 0) return handing
-  for (const asker of handing.askers) context.send(asker, { kind: "handed-over" })
+  for (const waiter of handing.waiters) context.send(waiter, { kind: "handed-over" })
   return undefined
 }

@@ -1,39 +1,39 @@
-import type { Answering, Watched } from "../../cluster/liveness/state.ts"
+import type { AnswerOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { formatMac, sameBytes } from "../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
-import { type Answer, answerOn, changedOverrides, includesInterface, overridden } from "./answers.ts"
-import { again, type Bursts, heard, nextInMs, takeDue } from "./bursts.ts"
-import { type Counts, Ledger } from "./counts.ts"
-import type { Layer2Address, Layer2Wire } from "./messages.ts"
+import { type Answer, answerOn, changedOverrides, includesInterface, applyOverrides } from "./answers.ts"
+import { restartBursts, type Bursts, updateBursts, nextInMs, takeDue } from "./bursts.ts"
+import { type FrameCounts, FrameCounter } from "./counts.ts"
+import type { Layer2Address, LivenessConfig } from "./messages.ts"
 import { LinkActivity } from "./link-activity.ts"
 import type { NodeResources } from "./node-resources.ts"
 import { type Protocol, Responder } from "./responder.ts"
 import { watchedOn } from "./watch-of.ts"
-import { watchActor, type WatchMessage, type WatchReports, type WatchSays } from "./watch.ts"
-import { nothingDiffers } from "./wire.ts"
+import { watchActor, type WatchMessage, type WatchReports, type WatchOutput } from "./watch.ts"
+import { noOverrides } from "./wire.ts"
 
 export interface InterfaceConfig {
   readonly settings: InterfaceSettings
   readonly resources: NodeResources
-  readonly parent: ActorRef<InterfaceNews | WatchReports>
+  readonly parent: ActorRef<InterfaceReport | WatchReports>
   /** The one table of this thread. The parent changes it, and then sends `desired` with the changed addresses. */
   readonly table: ReadonlyMap<Ip, Layer2Address>
   readonly isOwnMac: (mac: string) => boolean
 }
 
-export type InterfaceNews =
-  | { readonly kind: "counted"; readonly counts: Counts }
+export type InterfaceReport =
+  | { readonly kind: "counted"; readonly counts: FrameCounts }
   | { readonly kind: "interface-handed-over"; readonly name: string }
   | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
 
-/** What the operator has asked of it, for as long as the speaker lives. */
+/** Per-interface settings from the speaker's flags. */
 export interface InterfaceSettings {
   readonly receive?: "all-multicast" | "promiscuous"
-  /** Every address is announced again and again, this far apart; absent: when it is new. */
+  /** Interval of periodic announcements. If absent, only new addresses are announced. */
   readonly repeatMs?: number
 }
 
@@ -45,34 +45,27 @@ export interface InterfaceDesired {
   readonly ndp: boolean
   /** The addresses whose table entry changed. An interface that has just started reads the whole table. */
   readonly changed: readonly Ip[]
-  /**
-   * Absent: this interface ignores what others claim. frozen: it keeps what it has taken over or given up, and no
-   * longer listens.
-   */
-  readonly watch: Layer2Wire | "frozen" | undefined
-  /**
-   * What this interface had taken over before its actor was restarted. A watch that is already running knows it, and
-   * ignores this.
-   */
+  /** Undefined disables the watch. `frozen` stops it, but keeps its overrides. */
+  readonly watch: LivenessConfig | "frozen" | undefined
+  /** Addresses taken over before this actor was restarted. Ignored if the watch is already running. */
   readonly taken: ReadonlySet<Ip> | undefined
 }
 export type InterfaceMessage =
   | InterfaceDesired
-  | WatchSays
+  | WatchOutput
   | { readonly kind: "watch-started" }
   | { readonly kind: "watch-late" }
   | { readonly kind: "burst" }
   | { readonly kind: "flush" }
   /**
-   * The parent hears the same name again when the newest table is in force and this interface hands nothing over any
-   * more.
+   * Requests `interface-handed-over` once the newest table is in effect and all hand-overs have ended.
    */
-  | { readonly kind: "tell-when-handed-over"; readonly name: string }
+  | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
 
 export interface InterfaceState {
   readonly config: InterfaceConfig
-  readonly ledger: Ledger
+  readonly ledger: FrameCounter
   readonly activity: LinkActivity
   readonly desired: InterfaceDesired | undefined
   /** The table's answers that are in force. */
@@ -84,37 +77,35 @@ export interface InterfaceState {
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<WatchMessage> | undefined
   readonly generation: number
-  readonly wire: Answering
+  readonly wire: AnswerOverrides
   readonly responders: Readonly<Partial<Record<Protocol, Responder>>>
   /** The addresses that are announced: wanted here, and their protocol has a socket. */
-  readonly audible: Set<Ip>
+  readonly announced: Set<Ip>
   readonly bursts: Bursts
-  /** The name to be told; absent: nobody wants to know. */
+  /** The interface name to report when all hand-overs have ended. Absent if the parent is not waiting. */
   readonly handingOver?: string
 }
 type Self = Context<InterfaceMessage>
 
-/**
- * After this time, new counts go to the actor above. Most are for metrics alone.
- */
+/** Delay before new counts are sent to the parent. */
 const flushMs = 2000
 const flushSoonMs = 200
 const limitRetryMs = 100
-/** The table comes into force in any case: a watch that crashes must not keep an address silent. */
+/** A table change takes effect after this time even if the watch has not replied. */
 const watchLateMs = 50
 
-/** Answers ARP and NDP on one interface and announces what is new there. Told its table, it converges; see `settle`. */
+/** Answers ARP and NDP on one interface, and announces new addresses. */
 export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMessage> = {
   kind: "interface",
   supervision: {
     strategy: "one_for_one",
-    // Only the watch is below; whatever is wrong with it, the interface answers.
+    // A watch that keeps crashing must not stop the interface from answering.
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 20, maxMs: 5_000, jitter: 0.2 },
   },
   start: (config, context) => ({
     config,
-    ledger: new Ledger((soon) => context.timers.set("flush", soon ? flushSoonMs : flushMs, { kind: "flush" })),
+    ledger: new FrameCounter((soon) => context.timers.set("flush", soon ? flushSoonMs : flushMs, { kind: "flush" })),
     activity: new LinkActivity(),
     desired: undefined,
     answers: new Map(),
@@ -123,9 +114,9 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
     isWatchStarted: false,
     watch: undefined,
     generation: 0,
-    wire: nothingDiffers,
+    wire: noOverrides,
     responders: {},
-    audible: new Set(),
+    announced: new Set(),
     bursts: new Map(),
   }),
   receive(state, message, context) {
@@ -133,12 +124,12 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
       case "desired":
         return desired(state, message, context)
       case "watch-started":
-        tellWatch(state, undefined, context)
+        updateWatch(state, undefined, context)
         return { ...state, isWatchStarted: state.watch !== undefined }
       case "watch-late":
         return commit(state, state.wire, context)
       case "wire":
-        return wired(state, message, context)
+        return onOverrides(state, message, context)
       case "announce":
         return announceAgain(state, message.ips, message.how, context)
       case "burst":
@@ -146,8 +137,8 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
       case "flush":
         flush(state, context)
         return state
-      case "tell-when-handed-over":
-        return tellHandedOver({ ...state, handingOver: message.name }, context)
+      case "await-hand-over":
+        return reportHandOverEnd({ ...state, handingOver: message.name }, context)
       case "failed":
         throw message.error
       default:
@@ -160,10 +151,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
   },
 }
 
-/**
- * The watch gets the new table first. If it hears another node answer for an address, this node must not announce the
- * address, not even for a moment.
- */
+/** Passes a table change to the watch first, so that an address that another node holds is never announced. */
 function desired(before: InterfaceState, message: InterfaceDesired, context: Self): InterfaceState {
   const { config, watched, answers } = before
   const { link, taken } = message
@@ -194,15 +182,15 @@ function desired(before: InterfaceState, message: InterfaceDesired, context: Sel
   }
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
-    const overrides = message.watch === "frozen" ? state.wire : nothingDiffers
+    const overrides = message.watch === "frozen" ? state.wire : noOverrides
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
   // A steady stream of changes must not postpone the deadline.
   if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
-  if (state.isWatchStarted) tellWatch(next, readsAll ? undefined : changed, context)
+  if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
-    ? settle(next, { ...state.wire, taken: taken.intersection(watched) }, [], context)
+    ? reconcile(next, { ...state.wire, taken: taken.intersection(watched) }, [], context)
     : next
 }
 
@@ -211,10 +199,10 @@ const selectionOf = ({ arp, ndp, watch }: InterfaceDesired): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
 /** Brings the waiting answers into force. */
-function commit(state: InterfaceState, wire: Answering, context: Self): InterfaceState {
+function commit(state: InterfaceState, wire: AnswerOverrides, context: Self): InterfaceState {
   context.timers.cancel("watch-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
-  return settle({ ...state, waiting: undefined }, wire, state.waiting?.keys() ?? [], context)
+  return reconcile({ ...state, waiting: undefined }, wire, state.waiting?.keys() ?? [], context)
 }
 
 function spawnWatch(
@@ -230,11 +218,11 @@ function spawnWatch(
 }
 
 /** Sends the `changed` addresses to the watch, or all addresses if `changed` is undefined. */
-function tellWatch(state: InterfaceState, changed: readonly Ip[] | undefined, context: Self): void {
+function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, context: Self): void {
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
   const { link, arp, ndp, watch: wire } = desired
-  const { self, members, liveness, strangers } = wire
+  const { self, members, liveness, conflictPolicy } = wire
   const addresses = [...(changed ?? watched)].flatMap((ip) => watchedOn(desired, wire, ip, config.table.get(ip)) ?? [])
   const mac = formatMac(link.mac)
   context.send(watch, {
@@ -243,29 +231,26 @@ function tellWatch(state: InterfaceState, changed: readonly Ip[] | undefined, co
     link,
     arp,
     ndp,
-    desired: { self, mac, members, addresses, liveness, strangers },
+    desired: { self, mac, members, addresses, liveness, conflictPolicy },
     ...(changed && { removed: changed.filter((ip) => !watched.has(ip)) }),
-    adopt: adopted(state, addresses),
+    adopt: inheritedOverrides(state, addresses),
   })
 }
 
-/**
- * For a watch that has just started. This node may still answer for addresses that it no longer leads: the watch has to
- * hand them over.
- */
-function adopted({ wire, audible }: InterfaceState, addresses: readonly Watched[]): Answering {
-  const others = addresses.filter(({ ip, role }) => role !== "own" && audible.has(ip) && !wire.taken.has(ip))
+/** Returns the overrides that a new watch inherits, including announced addresses that this node no longer leads. */
+function inheritedOverrides({ wire, announced }: InterfaceState, addresses: readonly RankedAddress[]): AnswerOverrides {
+  const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !wire.taken.has(ip))
   if (others.length === 0) return wire
   return { ...wire, handingOver: new Set([...(wire.handingOver ?? []), ...others.map(({ ip }) => ip)]) }
 }
 
-function wired(
+function onOverrides(
   state: InterfaceState,
-  { generation, wire }: Extract<WatchSays, { kind: "wire" }>,
+  { generation, wire }: Extract<WatchOutput, { kind: "wire" }>,
   context: Self,
 ): InterfaceState {
   if (state.watch === undefined) return state
-  return generation === state.generation ? commit(state, wire, context) : settle(state, wire, [], context)
+  return generation === state.generation ? commit(state, wire, context) : reconcile(state, wire, [], context)
 }
 
 function announceAgain(
@@ -274,46 +259,49 @@ function announceAgain(
   how: "burst" | "once",
   context: Self,
 ): InterfaceState {
-  const audible = ips.filter((ip) => state.audible.has(ip))
+  const announced = ips.filter((ip) => state.announced.has(ip))
   // A single announcement that the packet limit refuses is queued as a burst.
-  const queued = how === "burst" ? audible : audible.filter((ip) => !tryAnnounce(state, ip))
-  return announce({ ...state, bursts: again(state.bursts, queued, context.environment.clock.monotonicMs()) }, context)
+  const queued = how === "burst" ? announced : announced.filter((ip) => !tryAnnounce(state, ip))
+  return announce(
+    { ...state, bursts: restartBursts(state.bursts, queued, context.environment.clock.monotonicMs()) },
+    context,
+  )
 }
 
 const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
   responders[protocolOf(ip)]?.announce(ip) !== false
 
 /** Updates the sockets, and the multicast groups and announcements of the addresses that `changed` or whose override did. */
-function settle(state: InterfaceState, wire: Answering, changed: Iterable<Ip>, context: Self): InterfaceState {
-  const { desired, answers, audible } = state
+function reconcile(state: InterfaceState, wire: AnswerOverrides, changed: Iterable<Ip>, context: Self): InterfaceState {
+  const { desired, answers, announced } = state
   if (desired === undefined) return state
   const arp = responderFor("arp", state, desired, context)
   const ndp = responderFor("ndp", state, desired, context)
   const responders = { ...(arp === undefined ? {} : { arp }), ...(ndp === undefined ? {} : { ndp }) }
-  const effective = { get: (ip: Ip) => overridden(answers.get(ip), ip, wire) }
+  const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, wire) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
-  const all = hasSameSockets ? [] : [...answers.keys(), ...changedOverrides(nothingDiffers, wire)]
-  const [ended, begun] = [new Set<Ip>(), new Set<Ip>()]
+  const all = hasSameSockets ? [] : [...answers.keys(), ...changedOverrides(noOverrides, wire)]
+  const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
   for (const ip of new Set([...changed, ...changedOverrides(state.wire, wire), ...all])) {
     const protocol = protocolOf(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
     // An address that is being handed over is answered for, but its new leader announces it.
     if (!isAnswered || wire.handingOver?.has(ip) === true) {
-      if (audible.delete(ip)) ended.add(ip)
-    } else if (!audible.has(ip) || responders[protocol] !== state.responders[protocol]) {
-      audible.add(ip)
-      begun.add(ip)
+      if (announced.delete(ip)) ended.add(ip)
+    } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {
+      announced.add(ip)
+      started.add(ip)
     }
   }
   const next = { ...state, wire, responders }
-  if (ended.size + begun.size === 0) return tellHandedOver(next, context)
-  const bursts = heard(state.bursts, ended, begun, context.environment.clock.monotonicMs())
-  return tellHandedOver(announce({ ...next, bursts }, context), context)
+  if (ended.size + started.size === 0) return reportHandOverEnd(next, context)
+  const bursts = updateBursts(state.bursts, ended, started, context.environment.clock.monotonicMs())
+  return reportHandOverEnd(announce({ ...next, bursts }, context), context)
 }
 
-function tellHandedOver(state: InterfaceState, context: Self): InterfaceState {
+function reportHandOverEnd(state: InterfaceState, context: Self): InterfaceState {
   const { handingOver: name, waiting, wire, ...rest } = state
   if (name === undefined || waiting !== undefined || wire.handingOver !== undefined) return state
   context.send(state.config.parent, { kind: "interface-handed-over", name })
@@ -323,8 +311,8 @@ function tellHandedOver(state: InterfaceState, context: Self): InterfaceState {
 const protocolOf = (ip: Ip): Protocol => (familyOf(ip) === "ipv4" ? "arp" : "ndp")
 
 /**
- * Keeps the present responder if it still fits, or makes a new one. Undefined: none is wanted, or its socket cannot be
- * opened.
+ * Returns the current responder if it matches the link, or a new one. Returns undefined if the protocol is off or its
+ * socket cannot be opened.
  */
 function responderFor(
   protocol: Protocol,

@@ -9,20 +9,20 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import { Replica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Cancel } from "../../supervision/environment.ts"
-import { askersFor } from "./askers.ts"
-import { noCounts, Totals } from "./counts.ts"
-import { answerIfDone, asked, without } from "./handing-over.ts"
-import { interfaceActor, type InterfaceMessage, type InterfaceNews, type InterfaceSettings } from "./interface.ts"
+import { listRequesters } from "./requesters.ts"
+import { noCounts, FrameTotals } from "./counts.ts"
+import { replyIfDone, addWaiter, finishInterface } from "./handing-over.ts"
+import { interfaceActor, type InterfaceMessage, type InterfaceReport, type InterfaceSettings } from "./interface.ts"
 import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
-import { linksOf, macsOf, mastersOf, nodesHeardOn, reportOf, withNodesHeard } from "./report.ts"
+import { linksOf, macsOf, mastersOf, mergeMonitoredNodes, buildLayer2Report, withMonitoredNodes } from "./report.ts"
 import { NodeResources } from "./node-resources.ts"
-import { compilePattern, type InterfacePattern, judgeInterface, type NamePattern } from "./selection.ts"
-import { requestsHeard } from "./requests-heard.ts"
-import type { Answering, Layer2State } from "./state.ts"
+import { compilePattern, type InterfacePattern, decideInterfaceUse, type NamePattern } from "./selection.ts"
+import { countRequests } from "./request-counts.ts"
+import type { ActiveInterface, Layer2State } from "./state.ts"
 import type { WatchReports } from "./watch.ts"
-import { plus } from "./wire.ts"
+import { sumLivenessCounts } from "./wire.ts"
 
-/** Must survive structured clone: it is sent to the worker thread. */
+/** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
   /** Interfaces whose name matches this regular expression are ignored; see `compilePattern`. */
   readonly excludeInterfaces?: string
@@ -36,10 +36,10 @@ export interface Layer2Config {
   readonly maxPacketsPerSecond?: number
 }
 
-/** The commands, and what its children, its timers and the kernel tell it. */
+/** External commands, and messages from children, timers and link events. */
 export type Layer2Message =
   | Layer2Command
-  | InterfaceNews
+  | InterfaceReport
   | WatchReports
   | GossipKeys
   | { readonly kind: "links-changed" }
@@ -49,7 +49,7 @@ export type Layer2Message =
 
 type Self = Context<Layer2Message>
 
-/** As often as MetalLB. The kernel reports most changes at once; this is for what it missed, and for what failed. */
+/** MetalLB's scan interval. Scans catch missed link events and retry failed sockets. */
 const scanEveryMs = 10_000
 /** With more than 40 interfaces the interval grows, so that the cost at rest does not. */
 const scanMsPerInterface = 250
@@ -59,17 +59,17 @@ const scanMsPerInterface = 250
  */
 const scanPauseMs = 50
 const reportPauseMs = 1000
-const mostSubscribers = 16
+const maxSubscribers = 16
 
-/** One actor per interface below it: `/…/layer2/eth0`. Nothing here is per frame. */
+/** The root actor of the layer 2 thread. It holds the address table and supervises one actor per interface. */
 export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
   kind: "layer2",
   start(config, context) {
-    const exclude = compiled("excludeInterfaces", config.excludeInterfaces)
+    const exclude = compileOrThrow("excludeInterfaces", config.excludeInterfaces)
     context.send(context.self, { kind: "scan" })
     const table: Layer2State["table"] = new Replica()
     return {
-      useOf: memoize((link) => judgeInterface(link, exclude).decision),
+      useOf: memoize((link) => decideInterfaceUse(link, exclude).decision),
       resources: new NodeResources(context.environment.clock, config.maxPacketsPerSecond),
       settingsOf: settingsOf(config),
       stopWatching: watchLinks(context),
@@ -85,13 +85,13 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       answering: new Map(),
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
-      totals: new Totals(table.entries),
+      totals: new FrameTotals(table.entries),
       wireTotals: noLivenessCounts,
       wired: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
       subscribers: [],
-      told: undefined,
-      nodesHeard: new Map(),
+      eventSubscriber: undefined,
+      monitoredNodes: new Map(),
       nodeWatch: undefined,
       handingOver: undefined,
     }
@@ -103,7 +103,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       case "leaving":
         return notifyInterfaces({ ...state, leaving: true }, [], context)
       case "subscribe":
-        return subscribed(state, message.subscriber, context)
+        return addSubscriber(state, message.subscriber, context)
       case "links-changed":
         return changed(state, context)
       case "keys":
@@ -113,26 +113,26 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         context.timers.set("scan", Math.max(scanEveryMs, scanMsPerInterface * state.answering.size), message)
         // A gossip actor that was restarted has forgotten its subscriber.
         subscribeKeys(state.wire, context)
-        return scan(state, "told-again", context)
+        return scan(state, "resync", context)
       case "ready":
-        tell(state, message.name, [], context)
-        return handedOver(state, message.name, context)
-      case "tell-when-handed-over": {
+        updateInterface(state, message.name, [], context)
+        return onHandedOver(state, message.name, context)
+      case "await-hand-over": {
         const { answering } = state
-        for (const [name, { child }] of answering) context.send(child, { kind: "tell-when-handed-over", name })
-        const handingOver = asked(state.handingOver, message.replyTo, answering.keys())
-        return { ...state, handingOver: answerIfDone(handingOver, context) }
+        for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })
+        const handingOver = addWaiter(state.handingOver, message.replyTo, answering.keys())
+        return { ...state, handingOver: replyIfDone(handingOver, context) }
       }
-      case "requests-heard": {
+      case "get-request-counts": {
         const { addresses, replyTo } = message
         const nowMs = context.environment.clock.monotonicMs()
-        const requests = requestsHeard(state.totals.counts, addresses, nowMs)
-        const askers = askersFor(state.totals.counts.askers, addresses, nowMs)
-        context.send(replyTo, { kind: "heard-requests", requests, askers })
+        const requests = countRequests(state.totals.counts, addresses, nowMs)
+        const requesters = listRequesters(state.totals.counts.requesters, addresses, nowMs)
+        context.send(replyTo, { kind: "request-counts", requests, requesters })
         return state
       }
       case "interface-handed-over":
-        return handedOver(state, message.name, context)
+        return onHandedOver(state, message.name, context)
       case "counted":
         state.totals.add(message.counts)
         return reportSoon(state, context)
@@ -146,18 +146,18 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         if (!state.watching.has(message.name)) wired.delete(message.name)
         else wired.set(message.name, message)
         state.totals.add({ ...noCounts, dropped: message.dropped })
-        return reportSoon({ ...state, wired, wireTotals: plus(state.wireTotals, message.counts) }, context)
+        return reportSoon({ ...state, wired, wireTotals: sumLivenessCounts(state.wireTotals, message.counts) }, context)
       }
-      case "layer2-happened":
-        if (state.told !== undefined) context.send(state.told, message)
+      case "layer2-event":
+        if (state.eventSubscriber !== undefined) context.send(state.eventSubscriber, message)
         return state
-      case "tell-happenings":
-        return { ...state, told: message.to }
-      case "nodes-heard-here": {
-        return tellNodes({ ...state, nodesHeard: withNodesHeard(state.nodesHeard, message) }, context)
+      case "subscribe-events":
+        return { ...state, eventSubscriber: message.to }
+      case "interface-nodes": {
+        return publishNodes({ ...state, monitoredNodes: withMonitoredNodes(state.monitoredNodes, message) }, context)
       }
-      case "tell-nodes-heard":
-        return tellNodes({ ...state, nodeWatch: message.to }, context)
+      case "subscribe-nodes":
+        return publishNodes({ ...state, nodeWatch: message.to }, context)
       case "report":
         return report(state, context)
       default:
@@ -167,15 +167,15 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
   stop: (state) => state.stopWatching?.(),
 }
 
-function compiled(field: InterfacePattern, pattern: string | undefined): NamePattern | undefined {
+function compileOrThrow(field: InterfacePattern, pattern: string | undefined): NamePattern | undefined {
   const result = compilePattern(field, pattern)
   if (!result.ok) throw new Error(`${result.error.field}: ${result.error.message}`)
   return result.value
 }
 
 function settingsOf(config: Layer2Config): (name: string) => InterfaceSettings {
-  const promiscuous = compiled("promiscuousInterfaces", config.promiscuousInterfaces)
-  const allMulticast = compiled("allMulticastInterfaces", config.allMulticastInterfaces)
+  const promiscuous = compileOrThrow("promiscuousInterfaces", config.promiscuousInterfaces)
+  const allMulticast = compileOrThrow("allMulticastInterfaces", config.allMulticastInterfaces)
   const repeat = config.repeatSeconds === undefined ? {} : { repeatMs: config.repeatSeconds * 1000 }
   return (name) => {
     if (promiscuous?.test(name) === true) return { receive: "promiscuous", ...repeat }
@@ -188,14 +188,14 @@ function subscribeKeys(wire: Layer2State["wire"], context: Self): void {
   if (wire?.gossip !== undefined) context.send(wire.gossip, { kind: "subscribe-keys", subscriber: context.self })
 }
 
-function tellNodes(state: Layer2State, context: Self): Layer2State {
-  if (state.nodeWatch !== undefined) context.send(state.nodeWatch, nodesHeardOn(state.nodesHeard))
+function publishNodes(state: Layer2State, context: Self): Layer2State {
+  if (state.nodeWatch !== undefined) context.send(state.nodeWatch, mergeMonitoredNodes(state.monitoredNodes))
   return state
 }
 
-const handedOver = (state: Layer2State, name: string, context: Self): Layer2State => ({
+const onHandedOver = (state: Layer2State, name: string, context: Self): Layer2State => ({
   ...state,
-  handingOver: answerIfDone(without(state.handingOver, name), context),
+  handingOver: replyIfDone(finishInterface(state.handingOver, name), context),
 })
 
 function watchLinks(context: Self): Cancel | undefined {
@@ -216,11 +216,11 @@ function updateTable(state: Layer2State, { update, taken }: Layer2Table, context
 }
 
 function notifyInterfaces(state: Layer2State, changed: readonly Ip[], context: Self): Layer2State {
-  for (const name of state.answering.keys()) tell(state, name, changed, context)
+  for (const name of state.answering.keys()) updateInterface(state, name, changed, context)
   return state
 }
 
-function tell(state: Layer2State, name: string, changed: readonly Ip[], context: Self): void {
+function updateInterface(state: Layer2State, name: string, changed: readonly Ip[], context: Self): void {
   const answering = state.answering.get(name)
   if (answering === undefined) return
   const { child, link, arp, ndp } = answering
@@ -237,10 +237,10 @@ function changed(state: Layer2State, context: Self): Layer2State {
 }
 
 /**
- * Reads the interfaces and tells each what it should do. `told-again`: also those for which nothing has changed, so
- * that they try again what has failed.
+ * Lists the interfaces and updates their actors. With `resync`, unchanged interfaces are updated too, so that they
+ * retry failed operations.
  */
-function scan(state: Layer2State, how: "changes-only" | "told-again", context: Self): Layer2State {
+function scan(state: Layer2State, how: "changes-only" | "resync", context: Self): Layer2State {
   const scannedMs = context.environment.clock.monotonicMs()
   const links = context.environment.packets.interfaces("cached")
   if (!links.ok) {
@@ -257,14 +257,16 @@ function scan(state: Layer2State, how: "changes-only" | "told-again", context: S
     state.watching.delete(name)
   }
   const wired = new Map([...state.wired].filter(([name]) => names.has(name)))
-  const answering = new Map<string, Answering>()
+  const answering = new Map<string, ActiveInterface>()
   for (const { link, use } of wanted) {
     const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
     answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp })
   }
   const present = judged.filter(({ use }) => use.present).map(({ link }) => link.name)
   const down = judged.filter(({ link, use }) => use.present && !link.up && !link.hasMaster).map(({ link }) => link)
-  const handed = [...state.answering.keys()].filter((name) => !names.has(name)).reduce(without, state.handingOver)
+  const handed = [...state.answering.keys()]
+    .filter((name) => !names.has(name))
+    .reduce(finishInterface, state.handingOver)
   const macs = macsOf(answering)
   const next = {
     ...state,
@@ -275,15 +277,15 @@ function scan(state: Layer2State, how: "changes-only" | "told-again", context: S
     answering,
     macs,
     wired,
-    handingOver: answerIfDone(handed, context),
+    handingOver: replyIfDone(handed, context),
   }
   state.ownMacs.clear()
   for (const mac of macs) state.ownMacs.add(mac)
   for (const [name, now] of answering) {
-    if (how === "told-again" || !sameUse(state.answering.get(name), now)) tell(next, name, [], context)
+    if (how === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }
   const same = isDeepStrictEqual(linksOf(next), linksOf(state))
-  // Elections depend on these facts, so the announcer is told at once.
+  // Elections depend on these facts, so they are reported at once.
   return same ? next : report(next, context)
 }
 
@@ -306,19 +308,19 @@ function spawn(
   })
 }
 
-function sameUse(before: Answering | undefined, now: Answering): boolean {
+function isSameUse(before: ActiveInterface | undefined, now: ActiveInterface): boolean {
   if (before === undefined) return false
   const { link, arp, ndp } = before
   if (link === now.link) return true
   return link.index === now.link.index && sameBytes(link.mac, now.link.mac) && arp === now.arp && ndp === now.ndp
 }
 
-function subscribed(state: Layer2State, subscriber: ActorRef<Layer2Report>, context: Self): Layer2State {
+function addSubscriber(state: Layer2State, subscriber: ActorRef<Layer2Report>, context: Self): Layer2State {
   const others = state.subscribers.filter(
     ({ path, thread }) => path !== subscriber.path || thread !== subscriber.thread,
   )
-  context.send(subscriber, reportOf(state, "all"))
-  return { ...state, subscribers: [...others, subscriber].slice(-mostSubscribers) }
+  context.send(subscriber, buildLayer2Report(state, "all"))
+  return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
 }
 
 function reportSoon(state: Layer2State, context: Self): Layer2State {
@@ -330,7 +332,7 @@ function reportSoon(state: Layer2State, context: Self): Layer2State {
 
 function report(state: Layer2State, context: Self): Layer2State {
   context.timers.cancel("report")
-  const changes = reportOf(state, "changes")
+  const changes = buildLayer2Report(state, "changes")
   for (const subscriber of state.subscribers) context.send(subscriber, changes)
   return { ...state, reportedMs: context.environment.clock.monotonicMs() }
 }

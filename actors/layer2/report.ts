@@ -1,11 +1,11 @@
-import type { Answering as OnWire } from "../../cluster/liveness/state.ts"
+import type { AnswerOverrides as OnWire } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { Layer2NodesHeard, Layer2Report } from "./messages.ts"
+import type { MonitoredNodesReport, Layer2Report } from "./messages.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Layer2State } from "./state.ts"
 import { subnetsOf, subnetsOfLink } from "./subnets.ts"
-import type { NodesHeardHere } from "./watch.ts"
+import type { InterfaceNodesReport } from "./watch.ts"
 
 const macTextOf = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
@@ -35,29 +35,30 @@ function downLinksOf({ down, answering }: Layer2State): NonNullable<Layer2Report
   }
 }
 
-/** An interface that hears of nobody leaves nothing behind: those of Pods come and go by the thousand. */
-export function withNodesHeard(
-  before: Layer2State["nodesHeard"],
-  { name, nodes }: NodesHeardHere,
-): Layer2State["nodesHeard"] {
+/** Stores the monitored nodes of one interface. Empty entries are removed, because Pod interfaces come and go. */
+export function withMonitoredNodes(
+  before: Layer2State["monitoredNodes"],
+  { name, nodes }: InterfaceNodesReport,
+): Layer2State["monitoredNodes"] {
   const next = new Map(before)
   if (nodes.heard.length === 0 && nodes.silent.length === 0) next.delete(name)
   else next.set(name, nodes)
   return next
 }
 
-/** A node that is silent on one interface may be heard on another. */
-export function nodesHeardOn(interfaces: Layer2State["nodesHeard"]): Layer2NodesHeard {
+/** Merges all interfaces. A node is silent only if it answers on none. */
+export function mergeMonitoredNodes(interfaces: Layer2State["monitoredNodes"]): MonitoredNodesReport {
   const heard = new Set(interfaces.values().flatMap((nodes) => nodes.heard))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(heard)
-  return { kind: "nodes-heard", heard: [...heard], silent: [...silent] }
+  return { kind: "monitored-nodes", heard: [...heard], silent: [...silent] }
 }
 
-export function reportOf(state: Layer2State, scope: "all" | "changes"): Layer2Report {
+/** Builds the report for subscribers, with all totals or only the changed ones. */
+export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"): Layer2Report {
   const { totals, wire, wired, wireTotals } = state
   const all = (which: keyof OnWire) => [...new Set(wired.values().flatMap(({ wire }) => wire[which] ?? []))].sort()
   const handingOver = all("handingOver")
-  const unheard = unheardOf(wired)
+  const unheard = unreachableAddresses(wired)
   return {
     kind: "layer2-report",
     ...linksOf(state),
@@ -85,10 +86,10 @@ const heartbeatsOf = (wired: Layer2State["wired"]) =>
       .filter(([, { responsive, unresponsive }]) => responsive.length + unresponsive.length > 0),
   )
 
-/** A node that is heard on another interface is found by its clients there: it may announce nothing here. */
-function unheardOf(wired: Layer2State["wired"]): Readonly<Record<string, string>> {
+/** Returns the unreachable addresses, except those whose leader replies on another interface. */
+function unreachableAddresses(wired: Layer2State["wired"]): Readonly<Record<string, string>> {
   const missing = [...wired].flatMap(([name, { unheard }]) => {
-    const others = [...wired].flatMap(([other, told]) => (other === name ? [] : [told.unheard.heard]))
+    const others = [...wired].flatMap(([other, report]) => (other === name ? [] : [report.unheard.heard]))
     return [...unheard.addresses].filter(([, node]) => !others.some((heard) => heard.has(node)))
   })
   return Object.fromEntries(missing)

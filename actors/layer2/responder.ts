@@ -16,11 +16,11 @@ import type {
   PacketSocket,
   Environment,
 } from "../../supervision/environment.ts"
-import type { Ledger } from "./counts.ts"
+import type { FrameCounter } from "./counts.ts"
 import type { LinkActivity } from "./link-activity.ts"
 import type { NodeResources } from "./node-resources.ts"
 
-/** What differs between the two: bytes, and words in the log. */
+/** The codecs and log fields of each protocol. */
 const protocols = {
   arp: {
     label: "ARP",
@@ -48,16 +48,16 @@ export type Protocol = keyof typeof protocols
 export interface ResponderSetup {
   readonly environment: Environment
   readonly log: Log
-  readonly ledger: Ledger
+  readonly ledger: FrameCounter
   readonly activity: LinkActivity
   readonly resources: NodeResources
   readonly receive: PacketFilter["receive"] | undefined
-  /** The code that answers has failed, outside of any message: the actor is to crash. */
+  /** Called if handling a frame throws, so that the actor can crash. */
   readonly failed: (error: Error) => void
 }
 
-/** What an honest host may send, and is not for us. */
-const innocent: ReadonlySet<string> = new Set([
+/** Drop reasons for valid frames that are not meant for this node. They are not counted. */
+const harmless: ReadonlySet<string> = new Set([
   "announce-ip",
   "not-match-interface",
   "arp-reply",
@@ -65,14 +65,10 @@ const innocent: ReadonlySet<string> = new Set([
   "ethernet-destination",
 ])
 
-/** At most one line a second about replies that could not be sent. */
-const complaintMs = 1000
+/** Minimum time between two log lines about failed replies. */
+const errorLogIntervalMs = 1000
 
-/**
- * One protocol on one interface. A frame is answered within the call that brings it, not through the actor's mailbox:
- * that is one system call in, one decision, one system call out. It is the one thing here that is mutable, because
- * frames come between the actor's messages.
- */
+/** Answers one protocol on one interface. Frames are handled in the socket callback and bypass the actor's mailbox. */
 export class Responder {
   readonly index: number
   readonly mac: Uint8Array
@@ -85,7 +81,7 @@ export class Responder {
   readonly #listeners = new NameIndex<Ip>()
   readonly #failedGroups = new Set<Ip>()
   #socket: PacketSocket | undefined
-  #complainedMs = Number.NEGATIVE_INFINITY
+  #errorLoggedMs = Number.NEGATIVE_INFINITY
 
   constructor(protocol: Protocol, link: NetworkInterface, setup: ResponderSetup) {
     this.index = link.index
@@ -105,7 +101,7 @@ export class Responder {
     const { environment, log, receive } = this.#setup
     const opened = environment.packets.open(
       { interfaceIndex: this.index, frames, ...(receive === undefined ? {} : { receive }) },
-      { frame: (bytes) => this.#received(bytes), error: (error) => this.#failed(error) },
+      { frame: (bytes) => this.#onFrame(bytes), error: (error) => this.#onError(error) },
     )
     const which = { interface: this.#name }
     if (opened.ok) {
@@ -168,7 +164,7 @@ export class Responder {
     return true
   }
 
-  #received(bytes: Uint8Array): void {
+  #onFrame(bytes: Uint8Array): void {
     try {
       this.#answer(bytes)
       const { activity, environment } = this.#setup
@@ -183,7 +179,7 @@ export class Responder {
     const { log } = this.#setup
     const verdict = respond(bytes, this.mac, this.answers)
     if (verdict.decision === "drop") {
-      if (!innocent.has(verdict.reason)) this.#setup.ledger.drop(verdict.reason)
+      if (!harmless.has(verdict.reason)) this.#setup.ledger.drop(verdict.reason)
       if (verdict.reason !== "not-match-interface") return
       const fields = { op: ignoreOp, reason: "notMatchInterface", ip: verdict.target, interface: this.#name }
       return log.debug("ignoring request", fields)
@@ -197,17 +193,17 @@ export class Responder {
     }
     if (log.debugs !== false) log.debug(`got ${label} request for service IP, sending response`, fields())
     const sent = this.#socket?.send(frame)
-    if (isInquiry(bytes, senderIp)) this.#noteInquiry(ip, bytes, formatMac(senderMac), sent?.ok === true)
-    else if (senderIp !== ip) this.#noteAsker(ip, senderIp, senderMac)
+    if (isInquiry(bytes, senderIp)) this.#recordProbe(ip, bytes, formatMac(senderMac), sent?.ok === true)
+    else if (senderIp !== ip) this.#recordRequester(ip, senderIp, senderMac)
     if (sent?.ok === true) this.#setup.ledger.add("responsesSent", ip)
-    else if (sent !== undefined) this.#complain({ op: replyOp, ...fields(), error: sent.error.message })
+    else if (sent !== undefined) this.#logSendError({ op: replyOp, ...fields(), error: sent.error.message })
   }
 
-  /** So that people can find out where requests or replies are lost. */
-  #noteInquiry(ip: Ip, frame: Uint8Array, mac: string, answered: boolean): void {
+  /** Records a probe, so that `troupe diagnose` can tell lost requests from lost replies. */
+  #recordProbe(ip: Ip, frame: Uint8Array, mac: string, answered: boolean): void {
     const { ledger, environment } = this.#setup
     const broadcast = isGroupMac(frame.subarray(0, 6))
-    ledger.inquiry({
+    ledger.addProbe({
       ip,
       mac,
       interface: this.#name,
@@ -218,25 +214,25 @@ export class Responder {
     })
   }
 
-  /** From these hosts `troupe diagnose` knows a client without `--from`. */
-  #noteAsker(ip: Ip, senderIp: Ip, senderMac: Uint8Array): void {
+  /** Records a requester. `troupe diagnose` uses it as the client if `--from` is not set. */
+  #recordRequester(ip: Ip, senderIp: Ip, senderMac: Uint8Array): void {
     const { ledger, environment } = this.#setup
-    ledger.asked(ip, senderIp, () => ({
+    ledger.addRequester(ip, senderIp, () => ({
       ip: senderIp,
       mac: formatMac(senderMac),
       atMs: environment.clock.monotonicMs(),
     }))
   }
 
-  #complain(fields: Readonly<Record<string, unknown>>): void {
+  #logSendError(fields: Readonly<Record<string, unknown>>): void {
     const nowMs = this.#setup.environment.clock.monotonicMs()
-    if (nowMs - this.#complainedMs < complaintMs) return
-    this.#complainedMs = nowMs
+    if (nowMs - this.#errorLoggedMs < errorLogIntervalMs) return
+    this.#errorLoggedMs = nowMs
     this.#setup.log.error("failed to send ARP reply", fields)
   }
 
-  /** While the link is down there is nothing to do, and for what comes after, the interface list tells. */
-  #failed(error: NetworkError): void {
+  /** Closes the socket if the interface is gone. The parent learns of other link errors from the interface list. */
+  #onError(error: NetworkError): void {
     if (error.code === "ENODEV") this.stop()
   }
 }

@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Verdict } from "../../decisions/verdict.ts"
 
-/** What this node does on one of its interfaces. */
+/** The protocols that this node answers on one interface. */
 export interface InterfaceUse {
   /** False: the configuration excludes the interface, and this node treats it as if it did not exist. */
   readonly present: boolean
@@ -12,7 +12,7 @@ export interface InterfaceUse {
   readonly ndp: boolean
 }
 
-export type InterfaceBecause =
+export type InterfaceReason =
   | { readonly rule: "excluded"; readonly pattern: string }
   /** Administratively down or without carrier. */
   | { readonly rule: "down" }
@@ -28,10 +28,10 @@ const silent = { present: true, arp: false, ndp: false }
  * MetalLB's rules for a host interface, in its order. An interface needs no IPv4 address to answer ARP (VLAN interfaces
  * without addresses work); for NDP it needs a usable IPv6 link-local address.
  */
-export function judgeInterface(
+export function decideInterfaceUse(
   link: NetworkInterface,
   exclude: NamePattern | undefined,
-): Verdict<InterfaceUse, InterfaceBecause> {
+): Verdict<InterfaceUse, InterfaceReason> {
   if (exclude?.test(link.name) === true) {
     return { decision: { ...silent, present: false }, because: [{ rule: "excluded", pattern: exclude.source }] }
   }
@@ -40,10 +40,10 @@ export function judgeInterface(
   if (link.noArp) return { decision: silent, because: [{ rule: "no-arp" }] }
   const arp = link.broadcast && link.mac.length === 6
   const ndp = link.mac.length === 6 && link.addresses.some(isUsableLinkLocal)
-  const because: InterfaceBecause[] = []
-  if (!arp) because.push({ rule: "no-broadcast" })
-  if (!ndp) because.push({ rule: "no-link-local" })
-  return { decision: { present: true, arp, ndp }, because }
+  const reasons: InterfaceReason[] = []
+  if (!arp) reasons.push({ rule: "no-broadcast" })
+  if (!ndp) reasons.push({ rule: "no-link-local" })
+  return { decision: { present: true, arp, ndp }, because: reasons }
 }
 
 /** fe80::/10, RFC 4291 §2.5.6, past duplicate address detection. */

@@ -1,16 +1,16 @@
-import type { Watched } from "../../cluster/liveness/state.ts"
+import type { RankedAddress } from "../../cluster/liveness/state.ts"
 import { familyOf, type Ip } from "../../protocols/ip.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import { includesInterface } from "./answers.ts"
-import type { Layer2Address, Layer2Wire } from "./messages.ts"
+import type { Layer2Address, LivenessConfig } from "./messages.ts"
 
 /** Returns what the watch of one interface has to know about an address, or undefined if it ignores the address. */
 export function watchedOn(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
-  wire: Layer2Wire,
+  wire: LivenessConfig,
   ip: Ip,
   address: Layer2Address | undefined,
-): Watched | undefined {
+): RankedAddress | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(familyOf(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadIfGossipIsLate, interfacesOf } = address

@@ -1,4 +1,4 @@
-import type { Claim } from "../../cluster/liveness/state.ts"
+import type { AddressClaim } from "../../cluster/liveness/state.ts"
 import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac, isGroupMac, parseMac } from "../../protocols/ethernet/mac.ts"
 import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
@@ -9,7 +9,7 @@ import type { Log } from "../../supervision/actor.ts"
 import type { NetworkInterface, PacketFilter, PacketPort, PacketSocket } from "../../supervision/environment.ts"
 
 export interface WatchHandlers {
-  onClaim(claim: Claim): void
+  onClaim(claim: AddressClaim): void
   /** The bytes are valid only during the call. */
   onHeartbeat(frame: Uint8Array): void
   /** Called after each batch of frames. */

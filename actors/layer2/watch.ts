@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
-import type { Unheard } from "../../cluster/liveness/reachability.ts"
+import type { ReachabilityResult } from "../../cluster/liveness/reachability.ts"
 import { type HeartbeatStatus, Segment } from "../../cluster/liveness/segment.ts"
 import type {
-  Answering,
-  Claim,
-  Desired,
-  Happening,
+  AnswerOverrides,
+  AddressClaim,
+  SegmentConfig,
+  LivenessEvent,
   LivenessCounts,
-  Member,
-  NodesHeard,
+  SegmentMember,
+  MonitoredNodes,
   SegmentHost,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeat, encodeHeartbeat } from "../../protocols/heartbeat/frame.ts"
@@ -17,14 +17,14 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { logHappening } from "./log-happening.ts"
-import type { Layer2Happened } from "./messages.ts"
+import { logLivenessEvent } from "./log-event.ts"
+import type { Layer2Event } from "./messages.ts"
 import type { LinkActivity } from "./link-activity.ts"
 import type { NodeResources } from "./node-resources.ts"
 import { WatchSockets } from "./watch-sockets.ts"
 
 export interface WatchConfig {
-  readonly parent: ActorRef<WatchSays>
+  readonly parent: ActorRef<WatchOutput>
   readonly reporter: ActorRef<WatchReports>
   readonly activity: LinkActivity
   readonly resources: NodeResources
@@ -33,12 +33,12 @@ export interface WatchConfig {
 }
 
 /** Messages to the root actor of the layer 2 thread. */
-export type WatchReports = Layer2Happened | WatchCounted | NodesHeardHere
+export type WatchReports = Layer2Event | WatchCounted | InterfaceNodesReport
 
 /** Messages to the interface actor. */
-export type WatchSays =
+export type WatchOutput =
   /** Sent in reply to the `desired` message of that generation, and after each change. */
-  | { readonly kind: "wire"; readonly generation: number; readonly wire: Answering }
+  | { readonly kind: "wire"; readonly generation: number; readonly wire: AnswerOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly how: "burst" | "once" }
 
 export interface WatchCounted {
@@ -46,18 +46,18 @@ export interface WatchCounted {
   readonly name: string
   /** Since the previous message. */
   readonly counts: LivenessCounts
-  readonly wire: Answering
-  readonly unheard: Unheard
+  readonly wire: AnswerOverrides
+  readonly unheard: ReachabilityResult
   readonly heartbeats: HeartbeatStatus
   /** Invalid frames since the previous message, by reason. */
   readonly dropped: ReadonlyMap<string, number>
 }
 
 /** Replaces the previous message for this interface. */
-export interface NodesHeardHere {
-  readonly kind: "nodes-heard-here"
+export interface InterfaceNodesReport {
+  readonly kind: "interface-nodes"
   readonly name: string
-  readonly nodes: NodesHeard
+  readonly nodes: MonitoredNodes
 }
 
 export interface WatchDesired {
@@ -66,11 +66,11 @@ export interface WatchDesired {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  readonly desired: Desired
+  readonly desired: SegmentConfig
   /** If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
   /** The addresses that the interface answered for before this actor started. */
-  readonly adopt: Answering
+  readonly adopt: AnswerOverrides
 }
 
 export type WatchMessage =
@@ -96,10 +96,10 @@ class Watch implements SegmentHost {
   #timer: { readonly dueMs: number; readonly cancel: Cancel } | undefined
   /** Open port probes. They need turns of Node's event loop. */
   #connections = 0
-  readonly #events: Happening[] = []
+  readonly #events: LivenessEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
   #dropped = new Map<string, number>()
-  #nodes: NodesHeard = { heard: [], silent: [] }
+  #nodes: MonitoredNodes = { heard: [], silent: [] }
   #countDueMs = Infinity
   #hasAnsweringChanged = false
   #isFlushQueued = false
@@ -174,7 +174,7 @@ class Watch implements SegmentHost {
     if (keys.length > 0) this.#sockets?.sendHeartbeat(encodeHeartbeat(message, mac, keys))
   }
 
-  probePort({ name, address, port }: Member): void {
+  probePort({ name, address, port }: SegmentMember): void {
     this.#connections++
     const connection = this.#context.environment.network.connectTcp(
       { address, port, timeoutMs: portProbeTimeoutMs },
@@ -223,15 +223,15 @@ class Watch implements SegmentHost {
     this.#flushSoon()
   }
 
-  onNodesChange(nodes: NodesHeard): void {
+  onNodesChange(nodes: MonitoredNodes): void {
     const name = this.#current?.link.name
     if (name === undefined || isDeepStrictEqual(nodes, this.#nodes)) return
     this.#nodes = nodes
-    this.#context.send(this.#config.reporter, { kind: "nodes-heard-here", name, nodes })
+    this.#context.send(this.#config.reporter, { kind: "interface-nodes", name, nodes })
     this.#countWithin(countSoonMs)
   }
 
-  report(event: Happening): void {
+  report(event: LivenessEvent): void {
     this.#events.push(event)
     this.#flushSoon()
   }
@@ -247,7 +247,7 @@ class Watch implements SegmentHost {
     })
   }
 
-  #onClaim(claim: Claim): void {
+  #onClaim(claim: AddressClaim): void {
     this.#config.activity.receivedMs = this.nowMs()
     if (!this.#config.isOwnMac(claim.mac)) this.#segment.onClaim(claim)
   }
@@ -311,13 +311,13 @@ class Watch implements SegmentHost {
     this.#context.send(this.#config.parent, { kind: "wire", generation, wire: this.#segment.answering })
   }
 
-  #log(happening: Happening): void {
+  #log(event: LivenessEvent): void {
     if (this.#current === undefined) return
     const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
-    logHappening(happening, { interface: name, ownMAC: mac }, this.#context.log)
-    if (happening.what === "paused") return
+    logLivenessEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
+    if (event.what === "paused") return
     const atMs = this.#context.environment.clock.wallMs()
-    this.#context.send(this.#config.reporter, { kind: "layer2-happened", atMs, interface: name, mac, happening })
+    this.#context.send(this.#config.reporter, { kind: "layer2-event", atMs, interface: name, mac, event })
   }
 }
 

@@ -1,10 +1,11 @@
-import type { Answering, LivenessCounts } from "../../cluster/liveness/state.ts"
+import type { AnswerOverrides, LivenessCounts } from "../../cluster/liveness/state.ts"
 import { causes } from "../../protocols/heartbeat/message.ts"
 
-export const nothingDiffers: Answering = { taken: new Set(), yielded: new Set() }
+/** The overrides of an interface that follows the election. */
+export const noOverrides: AnswerOverrides = { taken: new Set(), yielded: new Set() }
 
 /** Returns the sum of two sets of counts. */
-export function plus(a: LivenessCounts, { takeovers: added, ...b }: LivenessCounts): LivenessCounts {
+export function sumLivenessCounts(a: LivenessCounts, { takeovers: added, ...b }: LivenessCounts): LivenessCounts {
   const sum = { ...a, takeovers: { ...a.takeovers } }
   for (const cause of causes)
     if (added[cause] !== undefined) sum.takeovers[cause] = (a.takeovers[cause] ?? 0) + added[cause]

@@ -1,23 +1,23 @@
 import type { GossipCommand, Verified } from "../../cluster/messages.ts"
 import {
-  type Answers,
-  answerWithinMs,
-  hear,
-  hearWire,
-  nextQuestions,
+  type ProbeRoundResult,
+  nodeProbeTimeoutMs,
+  applyProbeResults,
+  applyHeartbeats,
+  nextProbeRound,
   type NodeWatch,
-  nobodyKnown,
-  type Questions,
+  initialNodeWatch,
+  type ProbeRound,
   withNodes,
 } from "../../cluster/node-watch/watch.ts"
-import type { NodesHeard } from "../../cluster/liveness/state.ts"
+import type { MonitoredNodes } from "../../cluster/liveness/state.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import { isNotReady } from "../../config/node-taints.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
-import type { Layer2Command, Layer2NodesHeard } from "../layer2/messages.ts"
+import type { Layer2Command, MonitoredNodesReport } from "../layer2/messages.ts"
 import { probeKernel } from "./tcp-probe.ts"
 
 export interface NodeWatchConfig {
@@ -43,7 +43,7 @@ export type NodeWatchMessage =
 type Message =
   | ApiMessage
   | NodeWatchMessage
-  | Layer2NodesHeard
+  | MonitoredNodesReport
   | { readonly kind: "start-round" }
   | { readonly kind: "retry-probes"; readonly round: number }
   | { readonly kind: "reply"; readonly round: number; readonly node: string; readonly port?: number }
@@ -55,9 +55,9 @@ interface NodeWatchState {
   readonly nodes: Map<string, NodeFacts>
   watch: NodeWatch
   /** The next round and its start time. Undefined during a round, and before the Nodes are listed. */
-  planned: { readonly questions: Questions; readonly atMs: number } | undefined
+  planned: { readonly questions: ProbeRound; readonly atMs: number } | undefined
   /** The running round. */
-  questions: Questions | undefined
+  questions: ProbeRound | undefined
   /** Numbers the rounds, so that a late reply does not count for a later one. */
   round: number
   askedMs: number
@@ -77,12 +77,12 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
   kind: "node-watch",
   start(config, context) {
     const { api, layer2 } = config
-    context.send(layer2, { kind: "tell-nodes-heard", to: context.self })
+    context.send(layer2, { kind: "subscribe-nodes", to: context.self })
     context.spawn({ id: "api", actor: apiActor, config: { api, watched: { nodes: true }, subscriber: context.self } })
     return {
       config,
       nodes: new Map(),
-      watch: nobodyKnown,
+      watch: initialNodeWatch,
       planned: undefined,
       questions: undefined,
       round: 0,
@@ -102,15 +102,15 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
           nodesToProbe(state.nodes),
           new Set(state.nodes.keys()),
         )
-        scheduleEarlier(state, nextQuestions(state.watch, nowMs(context)), context)
+        scheduleEarlier(state, nextProbeRound(state.watch, nowMs(context)), context)
         return state
       case "synced":
-        schedule(state, nextQuestions(state.watch, nowMs(context)), context)
+        schedule(state, nextProbeRound(state.watch, nowMs(context)), context)
         return state
       case "layer2-started":
-        context.send(state.config.layer2, { kind: "tell-nodes-heard", to: context.self })
+        context.send(state.config.layer2, { kind: "subscribe-nodes", to: context.self })
         return onLinkLiveness(state, { heard: [], silent: [] }, context)
-      case "nodes-heard":
+      case "monitored-nodes":
         return onLinkLiveness(state, message, context)
       case "start-round":
         startRound(state, context)
@@ -146,20 +146,20 @@ const nodesToProbe = (nodes: ReadonlyMap<string, NodeFacts>): readonly string[] 
 
 const nowMs = (context: Context<Message>): number => context.environment.clock.monotonicMs()
 
-function onLinkLiveness(state: NodeWatchState, nodes: NodesHeard, context: Context<Message>): NodeWatchState {
-  const { watch, next } = hearWire(state.watch, nodes, nowMs(context))
+function onLinkLiveness(state: NodeWatchState, nodes: MonitoredNodes, context: Context<Message>): NodeWatchState {
+  const { watch, next } = applyHeartbeats(state.watch, nodes, nowMs(context))
   state.watch = watch
   scheduleEarlier(state, next, context)
   return state
 }
 
-function schedule(state: NodeWatchState, questions: Questions, context: Context<Message>): void {
+function schedule(state: NodeWatchState, questions: ProbeRound, context: Context<Message>): void {
   state.planned = { questions, atMs: nowMs(context) + questions.inMs }
   context.timers.set("start-round", questions.inMs, { kind: "start-round" })
 }
 
 /** Moves the next round forward. A running round is cancelled only for a thorough one. */
-function scheduleEarlier(state: NodeWatchState, next: Questions, context: Context<Message>): void {
+function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: Context<Message>): void {
   const { questions, planned } = state
   const isEarlier =
     questions === undefined
@@ -184,7 +184,7 @@ function startRound(state: NodeWatchState, context: Context<Message>): void {
     state.config.api.checkConnection()
     context.timers.set("retry-probes", probeRetryMs, { kind: "retry-probes", round })
   }
-  context.timers.set("round-timeout", answerWithinMs, { kind: "round-timeout", round })
+  context.timers.set("round-timeout", nodeProbeTimeoutMs, { kind: "round-timeout", round })
 }
 
 function sendProbes({ config, nodes, questions, answered, portOf, round }: NodeWatchState, context: Context<Message>) {
@@ -197,12 +197,12 @@ function sendProbes({ config, nodes, questions, answered, portOf, round }: NodeW
     const ports = questions.thorough ? [known, ...[quiet, ...others].filter((port) => port !== known)] : [known]
     for (const address of node.internalIPs)
       for (const port of ports)
-        probeKernel(context.environment.network, { address, port, timeoutMs: answerWithinMs }, () =>
+        probeKernel(context.environment.network, { address, port, timeoutMs: nodeProbeTimeoutMs }, () =>
           context.send(context.self, { kind: "reply", round, node: name, port }),
         )
     if (!questions.thorough) continue
     // Gossip pings the speaker, directly and through other members.
-    const verify = { kind: "verify", name, timeoutMs: answerWithinMs - probeRetryMs } as const
+    const verify = { kind: "verify", name, timeoutMs: nodeProbeTimeoutMs - probeRetryMs } as const
     context.send(config.gossip, { ...verify, replyTo: context.self })
   }
 }
@@ -220,8 +220,8 @@ function endRound(state: NodeWatchState, context: Context<Message>): void {
   context.timers.cancel("retry-probes")
   // Later replies are ignored.
   state.questions = undefined
-  const answers: Answers = { questions, answered, askedMs, nowMs: nowMs(context) }
-  const { watch, next, silence } = hear(state.watch, answers)
+  const answers: ProbeRoundResult = { questions, answered, askedMs, nowMs: nowMs(context) }
+  const { watch, next, silence } = applyProbeResults(state.watch, answers)
   state.watch = watch
   const wallMs = context.environment.clock.wallMs()
   if (silence !== undefined) config.api.reportSilentNodes({ nodeName: config.nodeName, ...silence, wallMs })

@@ -4,8 +4,8 @@ import { parseIp } from "../../protocols/ip.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
-import type { HeardAsker } from "../layer2/askers.ts"
-import type { HeardRequests, Layer2Command } from "../layer2/messages.ts"
+import type { RecentRequester } from "../layer2/requesters.ts"
+import type { RequestCountsReply, Layer2Command } from "../layer2/messages.ts"
 import { failAll, pause, succeed } from "./context.ts"
 import type { ArrivalProbeName } from "./messages.ts"
 
@@ -23,19 +23,23 @@ export async function readArrivals<Message>(
   if (probeNames.length === 0) return {}
   if (probeNames.includes("requestsHeard")) await pause(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
-  const make = (to: ActorRef<HeardRequests>): Layer2Command => ({ kind: "requests-heard", addresses, replyTo: to })
-  const asked = await context.ask<Layer2Command, HeardRequests>(layer2, make, answerWithinMs)
+  const make = (to: ActorRef<RequestCountsReply>): Layer2Command => ({
+    kind: "get-request-counts",
+    addresses,
+    replyTo: to,
+  })
+  const asked = await context.ask<Layer2Command, RequestCountsReply>(layer2, make, answerWithinMs)
   if (!asked.ok) return failAll(probeNames, "the layer 2 thread did not answer in time")
-  const { requests, askers } = asked.value
+  const { requests, requesters } = asked.value
   return omitUndefined({
     requestsHeard: probeNames.includes("requestsHeard") ? succeed(requests) : undefined,
-    clients: probeNames.includes("clients") ? succeed(clientsAmong(askers, members, nodes)) : undefined,
+    clients: probeNames.includes("clients") ? succeed(clientsAmong(requesters, members, nodes)) : undefined,
   })
 }
 
 /** Returns the requesters that are not nodes of the cluster, the latest first. */
 export function clientsAmong(
-  askers: readonly HeardAsker[],
+  requesters: readonly RecentRequester[],
   members: ServiceDetails["members"],
   nodes: ServiceDetails["nodes"],
 ): readonly ObservedClient[] {
@@ -44,7 +48,7 @@ export function clientsAmong(
     ...[...members.values()].map(({ address }) => address),
     ...[...nodes.values()].flatMap(({ internalIPs }) => internalIPs),
   ])
-  return askers
+  return requesters
     .filter(({ ip, mac }) => !macs.has(mac) && !addresses.has(ip))
     .map(({ address, ip, lastAgoMs }) => ({ address, client: ip, lastAgoMs }))
     .sort((a, b) => a.lastAgoMs - b.lastAgoMs)

@@ -7,7 +7,7 @@ import type {
   ProbeName,
 } from "../../diagnosis/observations.ts"
 import type { HostPort, NetworkError, NetworkInterface, Environment } from "../../supervision/environment.ts"
-import { judgeInterface, type NamePattern } from "../layer2/selection.ts"
+import { decideInterfaceUse, type NamePattern } from "../layer2/selection.ts"
 import type { ProbeSubject } from "./messages.ts"
 import type { RequestBudget } from "./request-budget.ts"
 
@@ -32,7 +32,7 @@ export function linksOf(
   exclude: NamePattern | undefined,
 ): readonly ProbeLink[] {
   return interfaces.map((link) => {
-    const { decision, because } = judgeInterface(link, exclude)
+    const { decision, because } = decideInterfaceUse(link, exclude)
     return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: because[0]?.rule }
   })
 }

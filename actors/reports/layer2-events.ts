@@ -1,5 +1,5 @@
 import { describeCause } from "../../cluster/liveness/judge.ts"
-import type { Layer2Happened } from "../layer2/messages.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
 import { describeGossipSplit } from "./split-texts.ts"
 
 /** A Kubernetes Event for the Services that have `ip`. */
@@ -12,30 +12,30 @@ export interface AddressEvent {
 
 /** Converts a layer 2 event into a Kubernetes Event. Returns undefined for events that are only logged. */
 export function toAddressEvent(
-  { interface: name, mac: own, happening }: Layer2Happened,
+  { interface: name, mac: own, event }: Layer2Event,
   node: string,
   handOverReason?: string,
 ): AddressEvent | undefined {
-  switch (happening.what) {
+  switch (event.what) {
     case "taken-over": {
-      const { ip, from, cause } = happening
+      const { ip, from, cause } = event
       const message = `node "${node}" answers for ${ip} on ${name} in place of "${from}": ${describeCause(cause)}`
       return { ip, type: "Normal", reason: "takenOver", message }
     }
     case "split-brain": {
-      const { ip, node: other, mac } = happening
+      const { ip, node: other, mac } = event
       const message = describeGossipSplit(node, { ip, node: other, mac, interface: name, ownMac: own })
       return { ip, type: "Warning", reason: "splitBrain", message }
     }
     case "conflict": {
-      const { ip, mac } = happening
+      const { ip, mac } = event
       const message = `${ip} is claimed on ${name} by ${mac}, which belongs to no speaker; node "${node}" has it with MAC ${own}`
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {
       // Only drains cause this Event. The new leader reports failures, and a rolling update needs no Event.
       if (handOverReason === undefined) return undefined
-      const { ip, to, mac } = happening
+      const { ip, to, mac } = event
       const drained = `node "${node}" has handed over ${ip} on ${name} (${handOverReason})`
       if (mac !== undefined)
         return { ip, type: "Normal", reason: "handedOver", message: `${drained} to ${to ? `"${to}"` : mac}` }
@@ -46,6 +46,6 @@ export function toAddressEvent(
     case "paused":
       return undefined
     default:
-      return happening satisfies never
+      return event satisfies never
   }
 }

@@ -1,7 +1,7 @@
 import type { WitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { StateUpdate } from "../../supervision/desired-state.ts"
-import type { Layer2Happened } from "../layer2/messages.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
 import type { PeersUpdate, SessionReport } from "../session/messages.ts"
 
 /** The messages of `/speaker/reports`. None has a reply. */
@@ -12,7 +12,7 @@ export type ReportsCommand =
   | { readonly kind: "sessions"; readonly sessions: readonly SessionReport[] }
   | NetworkState
   /** Forwarded from the layer 2 thread. */
-  | Layer2Happened
+  | Layer2Event
 
 /** Updates the Services that this node may announce. */
 export interface ServicesUpdate {

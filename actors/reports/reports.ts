@@ -3,7 +3,7 @@ import type { WitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ClusterApi, ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import type { Layer2Happened } from "../layer2/messages.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
 import { type SplitBrains, recordSplitBrain, renewSplitBrains, splitFindings } from "./split-brains.ts"
 import { type CounterBaselines, isReportedUnreachable, leaderFindings } from "./leader-findings.ts"
 import { noServiceReport, type LastServiceReport, reportFindings } from "./findings.ts"
@@ -104,7 +104,7 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
         return checkSessions(state, context)
       case "write-statuses":
         return writeStatuses({ ...state, writeByMs: undefined })
-      case "layer2-happened":
+      case "layer2-event":
         return onLayer2Event(state, message, context)
       case "neighbours":
         return onNetworkState(state, message, context)
@@ -153,7 +153,7 @@ function writeStatuses(state: ReportsState): ReportsState {
   return state
 }
 
-function onLayer2Event(state: ReportsState, message: Layer2Happened, context: Context<Message>): ReportsState {
+function onLayer2Event(state: ReportsState, message: Layer2Event, context: Context<Message>): ReportsState {
   const { config, neighbours, splits } = state
   const serviceEvent = toAddressEvent(message, config.nodeName, neighbours.handOverReason)
   if (serviceEvent !== undefined) recordEvent(state, serviceEvent)

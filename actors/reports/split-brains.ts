@@ -1,6 +1,6 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Layer2Happened } from "../layer2/messages.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
 import { splitBrain } from "../../decisions/service-conditions.ts"
 import type { ReportedService, NetworkState } from "./messages.ts"
 import { describeWitnessConflict, describeGossipSplit, type SplitBrainRecord } from "./split-texts.ts"
@@ -18,19 +18,19 @@ const keyOf = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "n
 /** Records a layer 2 event if it is evidence of a split brain. */
 export function recordSplitBrain(
   known: SplitBrains,
-  { happening, interface: name, mac: ownMac }: Layer2Happened,
+  { event, interface: name, mac: ownMac }: Layer2Event,
   { living }: NetworkState,
   self: string,
   nowMs: number,
 ): SplitBrains {
-  if (happening.what === "split-brain") {
-    const { ip, node, mac } = happening
+  if (event.what === "split-brain") {
+    const { ip, node, mac } = event
     const message = describeGossipSplit(self, { ip, node, mac, interface: name, ownMac })
     return addSplits(known, [{ ip, node, reason: "GossipSplit", message, seenMs: nowMs }])
   }
-  if (happening.what !== "contested" && happening.what !== "yielded") return known
-  const node = happening.what === "contested" ? happening.by : happening.to
-  const before = known.get(keyOf({ reason: "GossipSplit", ip: happening.ip, node }))
+  if (event.what !== "contested" && event.what !== "yielded") return known
+  const node = event.what === "contested" ? event.by : event.to
+  const before = known.get(keyOf({ reason: "GossipSplit", ip: event.ip, node }))
   return before === undefined || living.has(node) ? known : addSplits(known, [{ ...before, seenMs: nowMs }])
 }
 

@@ -53,7 +53,7 @@ startSystem({ name, environment: realEnvironment(), log }).spawn({
     nodeName: name,
     api: cluster,
     memberlistLabels: "component=speaker",
-    wire: { liveness: true, strangers: "defend" },
+    wire: { liveness: true, conflictPolicy: "defend" },
     threads: {
       gossip: thread("gossip.ts", gossip),
       layer2: thread("layer2.ts", layer2),

@@ -2,12 +2,12 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Detector } from "./detector.ts"
 import type { Ownership } from "./ownership.ts"
 import { defendIntervalMs } from "./settings.ts"
-import type { Claim, SegmentContext } from "./state.ts"
+import type { AddressClaim, SegmentContext } from "./state.ts"
 
 /** Recent claims by other hosts for one address of this node. */
 interface Dispute {
   /** The claim that is handled at `dueMs`. If there is none, the dispute ends at `dueMs`. */
-  claim: Claim | undefined
+  claim: AddressClaim | undefined
   dueMs: number
   defendedMs: number
   reportedMs: number
@@ -49,7 +49,7 @@ export class Conflicts {
       if (this.#context.members.get(name)?.address !== ip) this.#lookups.delete(ip)
   }
 
-  onClaim(claim: Claim): void {
+  onClaim(claim: AddressClaim): void {
     const { ip, mac, gratuitous } = claim
     const lookup = this.#lookups.get(ip)
     if (lookup !== undefined && lookup.mac !== mac) {
@@ -105,7 +105,7 @@ export class Conflicts {
     this.#detector.probe(name)
   }
 
-  #resolve(dispute: Dispute, claim: Claim, nowMs: number): void {
+  #resolve(dispute: Dispute, claim: AddressClaim, nowMs: number): void {
     const { ip, mac, gratuitous } = claim
     const name = this.#nameOf(mac)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
@@ -122,7 +122,7 @@ export class Conflicts {
   }
 
   /** Another member has announced an address that this node keeps, so this node announces it again. */
-  #onContest(dispute: Dispute, { ip, mac }: Claim, by: string, nowMs: number): void {
+  #onContest(dispute: Dispute, { ip, mac }: AddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
     // Without heartbeats between the two nodes, the better candidate announces last.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
@@ -143,7 +143,7 @@ export class Conflicts {
   }
 
   /** A host outside the cluster uses the address (RFC 5227 §2.4). */
-  #onConflict(dispute: Dispute, { ip, mac }: Claim, nowMs: number): void {
+  #onConflict(dispute: Dispute, { ip, mac }: AddressClaim, nowMs: number): void {
     const { host, counts, config } = this.#context
     counts.conflicts++
     if (nowMs - dispute.defendedMs >= defendIntervalMs || dispute.defences > 0) {
@@ -151,7 +151,7 @@ export class Conflicts {
       dispute.defences = 0
       host.announce(ip, "once")
       host.report({ what: "conflict", ip, mac, answer: "defended" })
-    } else if (config.strangers === "cease") {
+    } else if (config.conflictPolicy === "cease") {
       this.#ownership.setCeased(ip, true)
       host.report({ what: "conflict", ip, mac, answer: "ceased" })
     }

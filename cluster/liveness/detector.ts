@@ -1,6 +1,6 @@
 import { RateWindow } from "../../common/rate-window.ts"
 import type { Heartbeat, Suspect } from "../../protocols/heartbeat/message.ts"
-import { deadlineMs, type Evidence, judge, retryIntervalMs } from "./judge.ts"
+import { deadlineMs, type Evidence, judgeSilence, retryIntervalMs } from "./judge.ts"
 import { Peer, type Suspicion } from "./peer.ts"
 import {
   heartbeatIntervalMs,
@@ -11,7 +11,7 @@ import {
   monitorCount,
   pauseToleranceMs,
 } from "./settings.ts"
-import type { Member, SegmentContext } from "./state.ts"
+import type { SegmentMember, SegmentContext } from "./state.ts"
 
 /** The layer above the detector. It learns of failures, and its address queries travel in pings and acks. */
 export interface DetectorListener {
@@ -94,7 +94,7 @@ export class Detector {
   }
 
   /** Applies a change of the members or of the configuration. */
-  update(before: ReadonlyMap<string, Member>): void {
+  update(before: ReadonlyMap<string, SegmentMember>): void {
     const { config, members } = this.#context
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
@@ -301,7 +301,7 @@ export class Detector {
       port: peer.isPortOpen ? (suspicion.port ?? "no-answer") : "unknown",
       wasSeen: peer.mac !== undefined,
     }
-    const verdict = suspicion.cause === undefined ? judge(evidence) : undefined
+    const verdict = suspicion.cause === undefined ? judgeSilence(evidence) : undefined
     if (verdict !== undefined) {
       suspicion.cause = verdict
       if (isSubject && this.#sent.tryAdd(nowMs, floodLimit))

@@ -18,7 +18,7 @@ export interface Evidence {
 export const retryIntervalMs = (timeoutMs: number): number =>
   Math.min(heartbeatIntervalMs, Math.max(minTimeoutMs, timeoutMs / 4))
 
-/** Returns the duration of silence after which `judge` finds a failure. */
+/** Returns the duration of silence after which `judgeSilence` finds a failure. */
 export function deadlineMs({ timeoutMs, port, wasSeen }: Evidence): number {
   const retriesMs = 2 * timeoutMs + (minMissedPings - 2) * retryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + discoveryMs
@@ -26,7 +26,7 @@ export function deadlineMs({ timeoutMs, port, wasSeen }: Evidence): number {
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
-export function judge(evidence: Evidence): Cause | undefined {
+export function judgeSilence(evidence: Evidence): Cause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
   if (port === "refused" && missedPings >= minMissedPings - 2) return "process-dead"
   if (missedPings < minMissedPings || silentMs < deadlineMs(evidence)) return undefined

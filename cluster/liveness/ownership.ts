@@ -3,7 +3,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Detector } from "./detector.ts"
 import type { Failure, Peer } from "./peer.ts"
 import { defendIntervalMs, gossipDelayMs, handOverTimeoutMs } from "./settings.ts"
-import type { Answering, SegmentContext, Watched } from "./state.ts"
+import type { AnswerOverrides, SegmentContext, RankedAddress } from "./state.ts"
 
 /** State of an address that this node answers for or is entitled to. A plain standby address has none. */
 type Entry =
@@ -39,7 +39,7 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
 
 /** Decides which addresses this node answers for on one segment, from the election and the detector's verdicts. */
 export class Ownership {
-  readonly table = new Map<Ip, Watched>()
+  readonly table = new Map<Ip, RankedAddress>()
   /** Addresses to compare with each peer. */
   readonly queries = new Map<string, Set<Ip>>()
   /** When the next hand-over ends. */
@@ -57,7 +57,7 @@ export class Ownership {
     this.#detector = detector
   }
 
-  get answering(): Answering {
+  get answering(): AnswerOverrides {
     const { taken, yielded, handingOver } = this.#deviations
     const sets = { taken: new Set(taken), yielded: new Set(yielded) }
     return handingOver.size === 0 ? sets : { ...sets, handingOver: new Set(handingOver) }
@@ -89,7 +89,7 @@ export class Ownership {
   }
 
   /** Adds or replaces an address. `wasAnswered`: the interface answered for it before this instance started. */
-  upsert(watched: Watched, wasAnswered: boolean): void {
+  upsert(watched: RankedAddress, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
     this.table.set(watched.ip, watched)
   }
@@ -224,7 +224,7 @@ export class Ownership {
   }
 
   /** Returns why a live gossip member cannot answer for the address on this segment, or undefined if it may. */
-  #failureOf(name: string, { ip, elsewhere }: Watched): Failure | undefined {
+  #failureOf(name: string, { ip, elsewhere }: RankedAddress): Failure | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -238,7 +238,7 @@ export class Ownership {
     return isExpected && peer?.isFiltered === false ? peer.failure : undefined
   }
 
-  #acquire(watched: Watched, entry: Entry | undefined, replaced?: Failure & { from: string }): void {
+  #acquire(watched: RankedAddress, entry: Entry | undefined, replaced?: Failure & { from: string }): void {
     const { ip, role } = watched
     if (entry === undefined) return this.#succeed(watched, replaced?.from, replaced, 0)
     if (entry.state === "ceased") return
@@ -256,7 +256,7 @@ export class Ownership {
 
   /** Starts to answer, unless a better candidate is on the segment although gossip calls it dead. */
   #succeed(
-    { ip, role, ahead }: Watched,
+    { ip, role, ahead }: RankedAddress,
     from: string | undefined,
     failure: Failure | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
@@ -322,7 +322,7 @@ export class Ownership {
     return isReleased ? "released" : "none"
   }
 
-  #rank({ role, ahead, aheadIfGossipIsLate }: Watched, peer: string): "second" | "disputed" | "first" {
+  #rank({ role, ahead, aheadIfGossipIsLate }: RankedAddress, peer: string): "second" | "disputed" | "first" {
     if (ahead.includes(peer)) return "second"
     return role !== "own" || aheadIfGossipIsLate?.includes(peer) === true ? "disputed" : "first"
   }
@@ -337,7 +337,7 @@ export class Ownership {
     this.#context.host.report({ what: "yielded", ip, to, mac })
   }
 
-  #reportSplit({ ip, role }: Watched, entry: Entry & { state: "yielded" }, mac: string): void {
+  #reportSplit({ ip, role }: RankedAddress, entry: Entry & { state: "yielded" }, mac: string): void {
     const { host, counts } = this.#context
     if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipDelayMs) return
     entry.isReported = true

@@ -4,7 +4,7 @@ import type { Ownership } from "./ownership.ts"
 import type { SegmentContext } from "./state.ts"
 
 /** The results of the reachability check on one segment. */
-export interface Unheard {
+export interface ReachabilityResult {
   /** Addresses whose owner answers heartbeats but not ARP or NDP, each with the owner's name. */
   readonly addresses: ReadonlyMap<Ip, string>
   /** Members whose replies arrive on this segment. */
@@ -34,7 +34,7 @@ export class Reachability {
     this.#ownership = ownership
   }
 
-  get result(): Unheard {
+  get result(): ReachabilityResult {
     const nowMs = this.#context.host.nowMs()
     const subject = this.#subject
     if (subject === undefined || nowMs - subject.sampledMs > reportAfterMs)

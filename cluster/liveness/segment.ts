@@ -3,12 +3,12 @@ import type { Ip } from "../../protocols/ip.ts"
 import { Conflicts } from "./conflicts.ts"
 import { Detector, type DetectorListener, type DetectorOptions } from "./detector.ts"
 import { Ownership } from "./ownership.ts"
-import { Reachability, type Unheard } from "./reachability.ts"
+import { Reachability, type ReachabilityResult } from "./reachability.ts"
 import { heartbeatIntervalMs } from "./settings.ts"
 import {
-  type Answering,
-  type Claim,
-  type Desired,
+  type AnswerOverrides,
+  type AddressClaim,
+  type SegmentConfig,
   type LivenessCounts,
   noLivenessCounts,
   type SegmentContext,
@@ -33,10 +33,10 @@ export class Segment {
   readonly #ownership: Ownership
   readonly #conflicts: Conflicts
   readonly #reachability: Reachability
-  #members: Desired["members"] = []
+  #members: SegmentConfig["members"] = []
 
   constructor(host: SegmentHost, options: DetectorOptions) {
-    const config = { self: "", mac: "", liveness: false, strangers: "defend" } as const
+    const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
     this.#context = { host, config, members: new Map(), counts: { ...noLivenessCounts } }
     this.#detector = new Detector(this.#context, this.#listener(), options)
     this.#ownership = new Ownership(this.#context, this.#detector)
@@ -49,11 +49,11 @@ export class Segment {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  get answering(): Answering {
+  get answering(): AnswerOverrides {
     return this.#ownership.answering
   }
 
-  get unheard(): Unheard {
+  get unheard(): ReachabilityResult {
     return this.#reachability.result
   }
 
@@ -75,11 +75,11 @@ export class Segment {
    * Applies election results. With `removed`, `desired.addresses` holds only the changed addresses; without it, all.
    * `inherited` lists the addresses that the interface answered for before this instance started.
    */
-  update(desired: Desired, removed?: readonly Ip[], inherited?: Answering): void {
-    const { self, mac, liveness, strangers, members, addresses } = desired
+  update(desired: SegmentConfig, removed?: readonly Ip[], inherited?: AnswerOverrides): void {
+    const { self, mac, liveness, conflictPolicy, members, addresses } = desired
     const { config, members: before } = this.#context
     const ownership = this.#ownership
-    this.#context.config = { self, mac, liveness, strangers }
+    this.#context.config = { self, mac, liveness, conflictPolicy }
     const gone = removed ?? new Set(ownership.table.keys()).difference(new Set(addresses.map(({ ip }) => ip)))
     for (const ip of gone) ownership.remove(ip)
     for (const watched of addresses) {
@@ -105,7 +105,7 @@ export class Segment {
   }
 
   /** Handles a claim. The host filters out those of this node's other interfaces. */
-  onClaim(claim: Claim): void {
+  onClaim(claim: AddressClaim): void {
     if (claim.mac === this.#context.config.mac) return
     this.#reachability.onClaim(claim.ip)
     this.#conflicts.onClaim(claim)
@@ -151,9 +151,9 @@ export class Segment {
 }
 
 /** All interfaces of a node get the same array, and share its index. */
-const indexes = new WeakMap<Desired["members"], SegmentContext["members"]>()
+const indexes = new WeakMap<SegmentConfig["members"], SegmentContext["members"]>()
 
-function indexByName(members: Desired["members"]): SegmentContext["members"] {
+function indexByName(members: SegmentConfig["members"]): SegmentContext["members"] {
   const index = indexes.get(members) ?? new Map(members.map((member) => [member.name, member]))
   indexes.set(members, index)
   return index

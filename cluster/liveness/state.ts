@@ -2,20 +2,20 @@ import type { Cause, Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The gossip members and the election results for one segment. MACs are strings throughout this module. */
-export interface Desired {
+export interface SegmentConfig {
   readonly self: string
   /** MAC of this node's interface on the segment. */
   readonly mac: string
   /** Compared by identity: a new array re-evaluates every address. */
-  readonly members: readonly Member[]
-  readonly addresses: readonly Watched[]
+  readonly members: readonly SegmentMember[]
+  readonly addresses: readonly RankedAddress[]
   /** If false, gossip alone decides. Hand-overs and conflict detection still work. */
   readonly liveness: boolean
   /** Reaction to an address conflict: RFC 5227 §2.4 (c) or (b). */
-  readonly strangers: "defend" | "cease"
+  readonly conflictPolicy: "defend" | "cease"
 }
 
-export interface Member {
+export interface SegmentMember {
   readonly name: string
   /** Address and port of its gossip listener. */
   readonly address: Ip
@@ -27,7 +27,7 @@ export interface Member {
 }
 
 /** This node's place in the election for one address. */
-export interface Watched {
+export interface RankedAddress {
   readonly ip: Ip
   /** `own`: this node is elected. `standby`: it is a later candidate. `handing-over`: it is no longer a candidate. */
   readonly role: "own" | "standby" | "handing-over"
@@ -40,7 +40,7 @@ export interface Watched {
 }
 
 /** An ARP reply, an ARP announcement or a Neighbor Advertisement. Any host can send one. */
-export interface Claim {
+export interface AddressClaim {
   readonly ip: Ip
   readonly mac: string
   readonly gratuitous: boolean
@@ -52,7 +52,7 @@ export interface SegmentHost {
   /** Sends a heartbeat to `mac`, or broadcasts it. */
   send(message: Heartbeat, mac: string | undefined): void
   /** Opens a TCP connection to the member's gossip port. The result goes to `Segment.onPortProbe`. */
-  probePort(member: Member): void
+  probePort(member: SegmentMember): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all. `limited`: try again later. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /** Requests `nodeAddress` and recently seen neighbours. Any reply advances `receivedMs`. */
@@ -67,18 +67,18 @@ export interface SegmentHost {
   isOnLink(ip: Ip): boolean
   /** Signals that `Segment.answering` has changed. */
   onAnsweringChange(): void
-  onNodesChange(nodes: NodesHeard): void
-  report(event: Happening): void
+  onNodesChange(nodes: MonitoredNodes): void
+  report(event: LivenessEvent): void
 }
 
 /** The nodes that this node monitors: those that answer heartbeats, and those that have stopped. */
-export interface NodesHeard {
+export interface MonitoredNodes {
   readonly heard: readonly string[]
   readonly silent: readonly string[]
 }
 
 /** Addresses for which this node deviates from the election. All sets are empty at rest. */
-export interface Answering {
+export interface AnswerOverrides {
   /** Answered here because all better candidates are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /** Not answered here, although this node is elected. */
@@ -106,8 +106,8 @@ export interface LivenessCounts {
 export interface SegmentContext {
   readonly host: SegmentHost
   readonly counts: { -readonly [Name in keyof LivenessCounts]: LivenessCounts[Name] }
-  config: Pick<Desired, "self" | "mac" | "liveness" | "strangers">
-  members: ReadonlyMap<string, Member>
+  config: Pick<SegmentConfig, "self" | "mac" | "liveness" | "conflictPolicy">
+  members: ReadonlyMap<string, SegmentMember>
 }
 
 export const noLivenessCounts: LivenessCounts = {
@@ -122,7 +122,7 @@ export const noLivenessCounts: LivenessCounts = {
 }
 
 /** An event for logs, Events and the history. */
-export type Happening =
+export type LivenessEvent =
   | {
       readonly what: "taken-over"
       readonly ip: Ip
@@ -149,7 +149,7 @@ export type Happening =
       readonly answer: "defended" | "waited" | "ceased"
     }
   /**
-   * This node has stopped answering for an address that another node leads: it heard that node, or waited long enough.
+   * This node has stopped answering for an address that another node leads: that node has started, or the hand-over timed out.
    */
   | {
       readonly what: "handed-over"

@@ -1,79 +1,76 @@
 /**
- * Which other nodes are silent. Each speaker asks the few nodes that come after its own in the order of names. If one
- * does not answer, the speaker asks all of them, so that it can tell a dead node from a cut network.
- *
- * Pure: `actors/node-watch/` asks the questions and holds the clock.
+ * The state of dead node detection. Each speaker probes the three nodes that follow its own by name. If one does not
+ * answer, it probes up to 32, to tell a dead node from a network partition. `actors/node-watch/` sends the probes.
  */
 export interface NodeWatch {
   /** The other nodes, beginning with the one after our own. */
   readonly others: readonly string[]
-  /** When each node answered last. Silence counts only after a first answer: a firewall may drop our questions. */
+  /** When each node last answered. Silence counts only after a first answer, because a firewall may drop all probes. */
   readonly answeredMs: ReadonlyMap<string, number>
-  /** Those that did not answer when all were asked, and when that was first so. */
+  /** The nodes that failed a thorough round, and since when. */
   readonly silentSinceMs: ReadonlyMap<string, number>
-  readonly askedAllMs: number
-  /** Those that the layer 2 thread hears on the wire. They are asked rarely. */
+  readonly probedAllMs: number
+  /** The nodes that answer layer 2 heartbeats. They are probed rarely. */
   readonly heard: ReadonlySet<string>
 }
 
-/** Whom to ask next. */
-export interface Questions {
+/** The next round of probes. */
+export interface ProbeRound {
   readonly nodes: readonly string[]
-  /** All nodes, on several ports, twice, and through other speakers. */
+  /** Probe twice, on several ports, and through other speakers. */
   readonly thorough: boolean
   readonly inMs: number
 }
 
-export interface Answers {
-  readonly questions: Questions
+/** The results of a round of probes. */
+export interface ProbeRoundResult {
+  readonly questions: ProbeRound
   readonly answered: ReadonlySet<string>
   readonly askedMs: number
   readonly nowMs: number
 }
 
-/** What this speaker says of the other nodes. */
+/** The result of a thorough round, for the controller. */
 export interface Silence {
-  /** By node, for how long. Empty: all answer. */
+  /** Duration of the silence by node. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered at the same time. */
   readonly answered: readonly string[]
 }
 
-/** So long an answer is waited for. */
-export const answerWithinMs = 250
-/** Every node is asked by so many others, so that two of them can agree while one is restarted. */
+/** Timeout of one round of probes. */
+export const nodeProbeTimeoutMs = 250
+/** Number of monitors of each node. Two of them can agree while one restarts. */
 const watchedNodes = 3
-/** Of a large cluster, a cut is seen in so many nodes as well as in all. */
-const mostAsked = 32
-/** A speaker asks at most four questions a second, whomever it watches: each costs processor time. */
+/** Maximum size of a round. This sample is enough to recognise a partition. */
+const maxProbed = 32
+/** Limits routine probes to four a second. */
 const perNodeMs = 250
-/**
- * So often a node is asked that is heard on the wire. Some switches answer ARP and NDP for others, and go on when these are
- * dead.
- */
-const heardEveryMs = 5_000
+/** Probe interval for a node that answers heartbeats. */
+const withHeartbeatsEveryMs = 5_000
 const whileSilentMs = 1_000
 /** Rounds follow quickly for as long as an etcd election can delay reports: a late report counts only when it is repeated. */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
-/** Kubernetes itself has found out by then. */
+/** Kubernetes has noticed the failure by then, so probing slows down. */
 const longSilentMs = 60_000
 const rarelyMs = 15_000
-/** Who never answered is asked again after this time. */
+/** Interval of full rounds, which include nodes that have never answered. */
 const allEveryMs = 60_000
-/** A process that was held up for so long has missed answers: it accuses nobody. */
+/** A round that ends this late is discarded, because this process was paused. */
 const heldUpMs = 100
 
-export const nobodyKnown: NodeWatch = {
+/** The state before any node is known. */
+export const initialNodeWatch: NodeWatch = {
   others: [],
   answeredMs: new Map(),
   silentSinceMs: new Map(),
-  askedAllMs: Number.NEGATIVE_INFINITY,
+  probedAllMs: Number.NEGATIVE_INFINITY,
   heard: new Set(),
 }
 
 /**
- * `nodes`: all of the cluster that are worth asking. `existing`: all of the cluster. A node that Kubernetes has found dead, and
- * then alive, need not answer again before its silence counts: the network may be cut a second time before anybody asks the node.
+ * Updates the node list. `nodes` are the nodes to probe. Earlier answers are kept for all `existing` nodes, so that a
+ * node that recovers and fails again before its next probe is still reported.
  */
 export function withNodes(
   watch: NodeWatch,
@@ -88,69 +85,74 @@ export function withNodes(
   const kept = (times: ReadonlyMap<string, number>, by: ReadonlySet<string>) =>
     new Map([...times].filter(([name]) => by.has(name)))
   // A new node has to answer once: only then does its silence tell a cut network from a dead node.
-  const isNew = others.slice(0, mostAsked).some((name) => !watch.others.includes(name))
-  const askedAllMs = isNew ? Number.NEGATIVE_INFINITY : watch.askedAllMs
+  const isNew = others.slice(0, maxProbed).some((name) => !watch.others.includes(name))
+  const probedAllMs = isNew ? Number.NEGATIVE_INFINITY : watch.probedAllMs
   return {
     ...watch,
     others,
-    askedAllMs,
+    probedAllMs,
     answeredMs: kept(watch.answeredMs, existing),
     silentSinceMs: kept(watch.silentSinceMs, still),
   }
 }
 
-/** Takes in who is heard on the wire. Who has just fallen silent there is asked at once, and all others with it. */
-export function hearWire(
+/** Applies the state of layer 2 heartbeats. A node that has just stopped answering starts a thorough round at once. */
+export function applyHeartbeats(
   before: NodeWatch,
   { heard, silent }: { readonly heard: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,
-): { readonly watch: NodeWatch; readonly next: Questions } {
+): { readonly watch: NodeWatch; readonly next: ProbeRound } {
   const watch = { ...before, heard: new Set(heard) }
   const fellSilent = silent.some((name) => before.heard.has(name) && before.answeredMs.has(name))
-  return { watch, next: fellSilent ? atOnce(watch) : nextQuestions(watch, nowMs) }
+  return { watch, next: fellSilent ? immediateRound(watch) : nextProbeRound(watch, nowMs) }
 }
 
-const atOnce = ({ others }: NodeWatch): Questions => ({ nodes: others.slice(0, mostAsked), thorough: true, inMs: 0 })
+const immediateRound = ({ others }: NodeWatch): ProbeRound => ({
+  nodes: others.slice(0, maxProbed),
+  thorough: true,
+  inMs: 0,
+})
 
-export function nextQuestions(watch: NodeWatch, nowMs: number): Questions {
-  const { others, answeredMs, silentSinceMs, askedAllMs, heard } = watch
-  const all = others.slice(0, mostAsked)
+/** Returns the nodes to probe next, and the delay. */
+export function nextProbeRound(watch: NodeWatch, nowMs: number): ProbeRound {
+  const { others, answeredMs, silentSinceMs, probedAllMs, heard } = watch
+  const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
     if (silentSinceMs.values().some((sinceMs) => nowMs - sinceMs < newSilence.forMs))
-      return { ...atOnce(watch), inMs: newSilence.pauseMs }
+      return { ...immediateRound(watch), inMs: newSilence.pauseMs }
     const recent = [...silentSinceMs.values()].some((sinceMs) => nowMs - sinceMs < longSilentMs)
     return { nodes: all, thorough: true, inMs: recent ? whileSilentMs : rarelyMs }
   }
   const watched = others.slice(0, watchedNodes)
   const soonMs = nowMs + perNodeMs * Math.max(1, watched.length)
   const dueMs = (name: string) =>
-    heard.has(name) ? (answeredMs.get(name) ?? Number.POSITIVE_INFINITY) + heardEveryMs : soonMs
-  const allDueMs = askedAllMs + allEveryMs
+    heard.has(name) ? (answeredMs.get(name) ?? Number.POSITIVE_INFINITY) + withHeartbeatsEveryMs : soonMs
+  const allDueMs = probedAllMs + allEveryMs
   const atMs = Math.max(soonMs, Math.min(allDueMs, ...watched.map(dueMs)))
   const nodes = atMs >= allDueMs ? all : watched.filter((name) => dueMs(name) <= atMs)
   return { nodes, thorough: false, inMs: atMs - nowMs }
 }
 
-/** Takes in what came of the questions. `silence`: to be reported now. */
-export function hear(
+/** Applies the results of a round. If `silence` is returned, it must be reported now. */
+export function applyProbeResults(
   before: NodeWatch,
-  { questions, answered, askedMs, nowMs }: Answers,
-): { readonly watch: NodeWatch; readonly next: Questions; readonly silence?: Silence } {
+  { questions, answered, askedMs, nowMs }: ProbeRoundResult,
+): { readonly watch: NodeWatch; readonly next: ProbeRound; readonly silence?: Silence } {
   const { nodes, thorough } = questions
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
-  const heldUp = nowMs - askedMs > answerWithinMs + heldUpMs
+  const heldUp = nowMs - askedMs > nodeProbeTimeoutMs + heldUpMs
   const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node))
-  const askedAllMs = nodes.length >= Math.min(before.others.length, mostAsked) ? nowMs : before.askedAllMs
-  const watch = { ...before, answeredMs, askedAllMs }
+  const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
+  const watch = { ...before, answeredMs, probedAllMs }
   if (!thorough || heldUp) {
     // Only a thorough round that ended in time is reported. If a node is newly silent, the speaker begins such a round at once.
     const isNews = silent.some((node) => !before.silentSinceMs.has(node))
-    return { watch, next: isNews ? atOnce(watch) : nextQuestions(watch, nowMs) }
+    return { watch, next: isNews ? immediateRound(watch) : nextProbeRound(watch, nowMs) }
   }
   const silentSinceMs = new Map(silent.map((node) => [node, before.silentSinceMs.get(node) ?? askedMs]))
   const after = { ...watch, silentSinceMs }
-  const next = nextQuestions(after, nowMs)
+  const next = nextProbeRound(after, nowMs)
   if (silent.length === 0 && before.silentSinceMs.size === 0) return { watch: after, next }
   const silentForMs = new Map([...silentSinceMs].map(([node, sinceMs]) => [node, nowMs - sinceMs]))
   return { watch: after, next, silence: { silentForMs, answered: nodes.filter((node) => answered.has(node)) } }

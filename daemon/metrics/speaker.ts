@@ -1,5 +1,5 @@
 import type { PoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
-import type { Layer2WireReport } from "../../actors/layer2/messages.ts"
+import type { LivenessReport } from "../../actors/layer2/messages.ts"
 import { bfdMetrics } from "./bfd.ts"
 import { bgpMetrics } from "./bgp.ts"
 import type { Exporter, Samples } from "./exporter.ts"
@@ -102,7 +102,7 @@ function policyMetrics(to: Exporter, { state, claims }: PoliciesStatus): void {
 /** Exports the metrics of layer 2 failure detection. */
 function wireMetrics(
   to: Exporter,
-  { counts, taken, yielded }: Layer2WireReport,
+  { counts, taken, yielded }: LivenessReport,
   plain: (value: number) => Samples,
 ): void {
   to.counter(

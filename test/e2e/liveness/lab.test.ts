@@ -72,35 +72,30 @@ async function fails(how: () => Promise<void> | void): Promise<{ readonly tookMs
   return { tookMs: (moved?.atMs ?? Number.POSITIVE_INFINITY) - fromMs, causes }
 }
 
-live(
-  "kill -9, a link that goes down, a speaker that stands still: the next one answers before gossip knows",
-  async (t) => {
-    t.timeout(5 * minutes)
-    await begin()
-    const killed = await fails(async () => void (await lab.processes.kill(leader)))
-    t.true(killed.tookMs < beforeGossipMs, `${killed.tookMs}`)
-    t.deepEqual(killed.causes, ["process-dead"])
-    lab.startSpeaker(leader)
+live("after kill -9, a link failure or SIGSTOP, the standby answers before gossip notices", async (t) => {
+  t.timeout(5 * minutes)
+  await begin()
+  const killed = await fails(async () => void (await lab.processes.kill(leader)))
+  t.true(killed.tookMs < beforeGossipMs, `${killed.tookMs}`)
+  t.deepEqual(killed.causes, ["process-dead"])
+  lab.startSpeaker(leader)
 
-    await calm()
-    const port = (state: string) => ipBatch(lab.layout.switch.namespace, [`link set ${leader} ${state}`])
-    const down = await fails(() => port("down"))
-    await port("up")
-    t.true(down.tookMs < beforeGossipMs, `${down.tookMs}`)
-    t.deepEqual(down.causes, ["node-gone"])
+  await calm()
+  const port = (state: string) => ipBatch(lab.layout.switch.namespace, [`link set ${leader} ${state}`])
+  const down = await fails(() => port("down"))
+  await port("up")
+  t.true(down.tookMs < beforeGossipMs, `${down.tookMs}`)
+  t.deepEqual(down.causes, ["node-gone"])
 
-    await calm()
-    const pid = lab.processes.pid(leader) ?? 0
-    const stopped = await fails(() => void process.kill(pid, "SIGSTOP"))
-    process.kill(pid, "SIGCONT")
-    t.true(stopped.tookMs > 400 && stopped.tookMs < beforeGossipMs, `${stopped.tookMs}`)
-    t.deepEqual(stopped.causes, ["heartbeat-timeout"])
-    await until("the leader to answer again", 10_000, async () => (prober.now() === leader ? true : undefined))
-    t.log(
-      `kill ${killed.tookMs.toFixed()} ms, link ${down.tookMs.toFixed()} ms, SIGSTOP ${stopped.tookMs.toFixed()} ms`,
-    )
-  },
-)
+  await calm()
+  const pid = lab.processes.pid(leader) ?? 0
+  const stopped = await fails(() => void process.kill(pid, "SIGSTOP"))
+  process.kill(pid, "SIGCONT")
+  t.true(stopped.tookMs > 400 && stopped.tookMs < beforeGossipMs, `${stopped.tookMs}`)
+  t.deepEqual(stopped.causes, ["heartbeat-timeout"])
+  await until("the leader to answer again", 10_000, async () => (prober.now() === leader ? true : undefined))
+  t.log(`kill ${killed.tookMs.toFixed()} ms, link ${down.tookMs.toFixed()} ms, SIGSTOP ${stopped.tookMs.toFixed()} ms`)
+})
 
 live(
   "gossip is split while the segment is whole: the leader stays, and an Event names both nodes and MACs",

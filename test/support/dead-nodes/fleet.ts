@@ -1,5 +1,5 @@
 import { deadNodesActor } from "../../../actors/dead-nodes/dead-nodes.ts"
-import type { Layer2Command, Layer2NodesHeard } from "../../../actors/layer2/messages.ts"
+import type { Layer2Command, MonitoredNodesReport } from "../../../actors/layer2/messages.ts"
 import { nodeWatchActor } from "../../../actors/node-watch/node-watch.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
 import type { ClusterApi, SilentNodeReport } from "../../../config/cluster-api.ts"
@@ -18,7 +18,7 @@ const graceMs = 40_000
 const startMs = Date.UTC(2026, 0, 1)
 
 interface Layer2Thread {
-  readonly to: ActorRef<Layer2NodesHeard> | undefined
+  readonly to: ActorRef<MonitoredNodesReport> | undefined
   /** By node that has answered: the questions that it left unanswered since. */
   readonly missed: Map<string, number>
 }
@@ -92,7 +92,7 @@ export async function fleet(
       return { to: undefined, missed: new Map() }
     },
     receive({ to, missed }, message, context) {
-      if (message.kind === "tell-nodes-heard") return { to: message.to, missed }
+      if (message.kind === "subscribe-nodes") return { to: message.to, missed }
       if (message.kind !== "ask" || to === undefined) return { to, missed }
       for (const name of names) {
         const isHeard = name !== self && answers(machine(name)) && together(self, name)
@@ -100,7 +100,7 @@ export async function fleet(
       }
       const heard = [...missed.keys()].filter((name) => (missed.get(name) ?? 0) < missedUntilSilent)
       const silent = [...missed.keys()].filter((name) => !heard.includes(name))
-      context.send(to, { kind: "nodes-heard", heard, silent })
+      context.send(to, { kind: "monitored-nodes", heard, silent })
       return { to, missed }
     },
   })

@@ -127,7 +127,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2Message>
     const layer2: ThreadEntry<Layer2Command> = {
       kind: "inline",
-      actor: actor,
+      actor,
       config: options.layer2 ?? {},
     }
     const files = options.history?.(host)
@@ -158,7 +158,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
           layer2,
           bgp: { kind: "inline", actor: idle, config: undefined },
         },
-        ...(options.plainHosts?.includes(host) === true ? {} : { wire: { liveness, strangers: "defend" } }),
+        ...(options.plainHosts?.includes(host) === true ? {} : { wire: { liveness, conflictPolicy: "defend" } }),
       }),
     })
   }

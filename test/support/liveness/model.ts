@@ -1,7 +1,13 @@
 // A fast, synchronous model of one segment. Each node runs the real `Segment`. Gossip's verdicts and the election are inputs,
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
 import { Segment } from "../../../cluster/liveness/segment.ts"
-import type { Answering, Happening, Member, SegmentHost, Watched } from "../../../cluster/liveness/state.ts"
+import type {
+  AnswerOverrides,
+  LivenessEvent,
+  SegmentMember,
+  SegmentHost,
+  RankedAddress,
+} from "../../../cluster/liveness/state.ts"
 import type { Heartbeat } from "../../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { type NeighbourPacket, SimulatedSwitch, type SwitchOptions } from "../../../supervision/simulator/switch.ts"
@@ -12,7 +18,7 @@ export interface ModelOptions {
   /** For each address, the candidates' indexes, best first. An index from `nodes` on is a Node without a speaker. */
   readonly rankings: ReadonlyMap<Ip, readonly number[]>
   readonly liveness?: boolean
-  readonly strangers?: "defend" | "cease"
+  readonly conflictPolicy?: "defend" | "cease"
   readonly switch?: SwitchOptions
   /** One way. */
   readonly delayMs?: readonly [number, number]
@@ -40,9 +46,9 @@ export class Model {
   readonly switch: SimulatedSwitch
   /** The neighbour cache of a router. Its entries do not expire within a run. */
   readonly cache = new Map<string, string>()
-  readonly events: (Happening & { readonly at: string; readonly atMs: number })[] = []
+  readonly events: (LivenessEvent & { readonly at: string; readonly atMs: number })[] = []
   readonly byMac: ReadonlyMap<string, ModelNode>
-  readonly members: readonly Member[]
+  readonly members: readonly SegmentMember[]
   readonly random: () => number
   nowMs = 0
   /** Observes every frame that a node sends. */
@@ -157,7 +163,7 @@ export class ModelNode implements SegmentHost {
   readonly dead = new Set<number>()
   readonly #model: Model
   #own = new Set<Ip>()
-  #answering: Answering = { taken: new Set(), yielded: new Set() }
+  #answering: AnswerOverrides = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
   #backlog: ((segment: Segment, node: ModelNode) => void)[] | undefined
@@ -211,8 +217,8 @@ export class ModelNode implements SegmentHost {
 
   elect(): void {
     const { options, members: all } = this.#model
-    const { rankings, nodes, liveness = true, strangers = "defend" } = options
-    const addresses: Watched[] = []
+    const { rankings, nodes, liveness = true, conflictPolicy = "defend" } = options
+    const addresses: RankedAddress[] = []
     for (const [ip, ranking] of rankings) {
       if (!ranking.includes(this.index)) continue
       const ahead = ranking.slice(0, ranking.indexOf(this.index))
@@ -220,11 +226,13 @@ export class ModelNode implements SegmentHost {
       addresses.push({ ip, role: isOwn ? "own" : "standby", ahead: ahead.map(nameOf) })
     }
     const members =
-      this.dead.size === 0 ? all : all.map((each, i): Member => (this.dead.has(i) ? { ...each, state: "dead" } : each))
+      this.dead.size === 0
+        ? all
+        : all.map((each, i): SegmentMember => (this.dead.has(i) ? { ...each, state: "dead" } : each))
     this.run((segment) => {
       this.#own = new Set(addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
       this.#hasChanged = true
-      segment.update({ self: this.name, mac: this.mac, members, addresses, liveness, strangers })
+      segment.update({ self: this.name, mac: this.mac, members, addresses, liveness, conflictPolicy })
     })
   }
 
@@ -263,7 +271,7 @@ export class ModelNode implements SegmentHost {
     })
   }
 
-  probePort({ name, macs: [mac = ""] }: Member): void {
+  probePort({ name, macs: [mac = ""] }: SegmentMember): void {
     const model = this.#model
     const peer = model.byMac.get(mac)
     if (peer === undefined || !model.routes(this, peer) || !model.routes(peer, this)) return
@@ -315,7 +323,7 @@ export class ModelNode implements SegmentHost {
 
   onNodesChange(): void {}
 
-  report(event: Happening): void {
+  report(event: LivenessEvent): void {
     this.#model.events.push({ ...event, at: this.name, atMs: this.nowMs() })
   }
 }

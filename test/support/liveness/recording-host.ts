@@ -1,10 +1,10 @@
 import type { Segment } from "../../../cluster/liveness/segment.ts"
-import type { Happening, SegmentHost } from "../../../cluster/liveness/state.ts"
+import type { LivenessEvent, SegmentHost } from "../../../cluster/liveness/state.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 
 /** The host of a single `Segment` that has no network. It records the effects. */
 export class RecordingHost implements SegmentHost {
-  readonly events: Happening[] = []
+  readonly events: LivenessEvent[] = []
   readonly announced: Ip[] = []
   readonly resolved: Ip[] = []
   #nowMs = 1000
@@ -26,7 +26,7 @@ export class RecordingHost implements SegmentHost {
 
   nowMs = () => this.#nowMs
   announce = (ip: Ip) => void this.announced.push(ip)
-  report = (event: Happening) => void this.events.push(event)
+  report = (event: LivenessEvent) => void this.events.push(event)
   reserveCheckMs = () => Infinity
   isOnLink = () => true
   receivedMs = () => -Infinity

@@ -18,7 +18,7 @@ export const troupeMember = (
   mark: { version: markVersion, macs: ["02:00:00:00:00:01"], ...meta },
 })
 
-export const fastFailover = { liveness: true, strangers: "defend" } as const
+export const fastFailover = { liveness: true, conflictPolicy: "defend" } as const
 
 export const dualStack = { ...plain, pools: [poolNamed("first", { addresses: ["198.18.0.0/16", "2001:db8::/64"] })] }
 

@@ -3,7 +3,7 @@ import type {
   Layer2Command,
   Layer2Header,
   Layer2Table,
-  Layer2Wire,
+  LivenessConfig,
 } from "../../../actors/layer2/messages.ts"
 import type { BgpCommand, DesiredPeer } from "../../../actors/session/messages.ts"
 import { PeerTable } from "../../../actors/session/peer-table.ts"
@@ -15,7 +15,7 @@ import { refTo } from "../../../supervision/system.ts"
 export type Layer2Entry = Omit<Layer2Address, "role"> & { readonly ip: string; readonly role?: Layer2Address["role"] }
 
 /** Builds the command that replaces the whole table. */
-export const fullTable = (entries: readonly Layer2Entry[], wire?: Layer2Wire): Layer2Table => ({
+export const fullTable = (entries: readonly Layer2Entry[], wire?: LivenessConfig): Layer2Table => ({
   kind: "table",
   update: {
     owner: refTo("/test"),

@@ -1,6 +1,6 @@
-// What the announcer tells the layer 2 thread about those before it, the ring about itself, and people.
+// The announcer's inputs to failure detection, its node meta, and its Events.
 import test from "ava"
-import type { Layer2Happened } from "../../../../actors/layer2/messages.ts"
+import type { Layer2Event } from "../../../../actors/layer2/messages.ts"
 import type { Member } from "../../../../cluster/messages.ts"
 import { markVersion } from "../../../../cluster/speaker-mark.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -11,7 +11,7 @@ import { l2Named } from "../../../support/configuration.ts"
 import { member, plain, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 import { tablesAfter } from "../../../support/speaker/tables.ts"
 
-const wire = { liveness: true, strangers: "defend" } as const
+const wire = { liveness: true, conflictPolicy: "defend" } as const
 const macs: Readonly<Record<string, string>> = {
   alpha: "02:00:00:00:00:0a",
   bravo: "02:00:00:00:00:0b",
@@ -35,7 +35,7 @@ async function started(over: Parameters<typeof speaker>[0] = {}): Promise<Speake
   return it
 }
 
-test("standby: each address that this node would have next, with those before it", async (t) => {
+test("the table lists each standby address with its better candidates", async (t) => {
   const it = await started()
   t.deepEqual(it.addresses(), ["192.0.2.10"])
   const now = told(it)
@@ -53,7 +53,7 @@ test("standby: each address that this node would have next, with those before it
   ])
 })
 
-test("standby: those before it that announce on some interfaces only are told with them", async (t) => {
+test("the table lists the interfaces of better candidates that do not use all", async (t) => {
   const it = await started()
   const on = (name: string, node: string, interfaces?: readonly string[]) =>
     l2Named(name, omitUndefined({ nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": node } }], interfaces }))
@@ -65,7 +65,7 @@ test("standby: those before it that announce on some interfaces only are told wi
   ])
 })
 
-test("a leader that gossip calls dead stays in the order, with what it said of itself", async (t) => {
+test("a dead leader stays in the ranking with its node meta", async (t) => {
   const it = await started()
   await it.members(member("alpha", "dead"), marked("bravo"), marked("charlie"))
   t.true(it.addresses()?.includes("192.0.2.13"))
@@ -75,7 +75,7 @@ test("a leader that gossip calls dead stays in the order, with what it said of i
   t.true(told(it)?.liveness, "the dead need not take part")
 })
 
-test("a living member that says nothing of itself switches it off, and its mark switches it on", async (t) => {
+test("a live member without node meta turns liveness off", async (t) => {
   const it = await started()
   await it.members(member("alpha"), marked("bravo"), marked("charlie"))
   t.false(told(it)?.liveness)
@@ -86,16 +86,16 @@ test("a living member that says nothing of itself switches it off, and its mark 
   t.is(told(it)?.standby.length, 2)
 })
 
-test("by configuration: strangers only, or nothing at all", async (t) => {
-  const strangersOnly = await started({ wire: { liveness: false, strangers: "cease" } })
-  t.like(told(strangersOnly), { liveness: false, strangers: "cease", standby: [] })
+test("liveness and conflict detection can be turned off", async (t) => {
+  const strangersOnly = await started({ wire: { liveness: false, conflictPolicy: "cease" } })
+  t.like(told(strangersOnly), { liveness: false, conflictPolicy: "cease", standby: [] })
   const nothing = await speaker()
   await nothing.members(...all())
   t.is(told(nothing), undefined)
   t.is((await nothing.status()).liveness, undefined)
 })
 
-test("the ring hears by which MACs this node announces, again when gossip begins anew", async (t) => {
+test("the node meta lists this node's MACs, also after a gossip restart", async (t) => {
   const it = await started()
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"] })
   const marks = () => it.gossip.at(-1)?.filter((message) => message.kind === "mark")
@@ -107,7 +107,7 @@ test("the ring hears by which MACs this node announces, again when gossip begins
   t.deepEqual(marks(), [mark])
 })
 
-test("a node with a drain taint hands over as soon as somebody knows of drains", async (t) => {
+test("a node with a drain taint hands over once another speaker supports drains", async (t) => {
   const it = await started()
   const taints = [{ key: "troupe.dev/drain", value: "", effect: "NoSchedule" }]
   await it.change((cluster) => cluster.putNode(node("charlie", { taints })))
@@ -119,16 +119,16 @@ test("a node with a drain taint hands over as soon as somebody knows of drains",
   t.deepEqual(it.addresses(), [])
 })
 
-test("a member that contradicts us is asked what it knows, once for all addresses", async (t) => {
+test("a contest triggers one state exchange with the other member", async (t) => {
   const it = await started()
-  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "tell-happenings")?.to as ActorRef<Layer2Happened>
+  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")?.to as ActorRef<Layer2Event>
   const contested = (address: string, by: "alpha" | "bravo") =>
     it.system.send(to, {
-      kind: "layer2-happened",
+      kind: "layer2-event",
       atMs: 0,
       interface: "eth0",
       mac: macs["charlie"] ?? "",
-      happening: { what: "contested", ip: ip(address), by, mac: macs[by] ?? "", defended: true },
+      event: { what: "contested", ip: ip(address), by, mac: macs[by] ?? "", defended: true },
     })
   for (const address of ["192.0.2.12", "192.0.2.13"]) contested(address, "bravo")
   contested("192.0.2.12", "alpha")
@@ -142,23 +142,23 @@ test("a member that contradicts us is asked what it knows, once for all addresse
   )
 })
 
-test("what happened on the wire becomes an Event of the Service", async (t) => {
+test("a liveness event becomes an Event of the Service", async (t) => {
   const it = await started()
   await it.pass(1000)
-  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "tell-happenings")?.to as ActorRef<Layer2Happened>
-  const where = { kind: "layer2-happened", atMs: 0, interface: "eth0", mac: macs["charlie"] ?? "" } as const
+  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")?.to as ActorRef<Layer2Event>
+  const where = { kind: "layer2-event", atMs: 0, interface: "eth0", mac: macs["charlie"] ?? "" } as const
   const address = ip("192.0.2.12")
   it.system.send(to, {
     ...where,
-    happening: { what: "taken-over", ip: address, from: "bravo", cause: "process-dead", because: [] },
+    event: { what: "taken-over", ip: address, from: "bravo", cause: "process-dead", because: [] },
   })
   it.system.send(to, {
     ...where,
-    happening: { what: "conflict", ip: address, mac: "02:00:00:00:00:ee", answer: "defended" },
+    event: { what: "conflict", ip: address, mac: "02:00:00:00:00:ee", answer: "defended" },
   })
   it.system.send(to, {
     ...where,
-    happening: { what: "split-brain", ip: address, node: "bravo", mac: macs["bravo"] ?? "" },
+    event: { what: "split-brain", ip: address, node: "bravo", mac: macs["bravo"] ?? "" },
   })
   await it.quiet()
   const events = it.cluster.events.filter(({ key }) => key === "default/web-12")

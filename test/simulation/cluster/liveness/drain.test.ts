@@ -40,7 +40,7 @@ const layer2Of = ({ services }: DrainStatus) => services.find(({ protocol }) => 
 
 const taint = (key: string): Partial<NodeFacts> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
 
-test("a speaker that is stopped answers until the next one is heard, and not much longer", async (t) => {
+test("a stopping speaker answers until its successor has started", async (t) => {
   await bySeed({}, async (it, seed) => {
     const fromMs = it.sim.nowMs()
     const left = it.leave("charlie").then(() => it.sim.nowMs() - fromMs)
@@ -55,7 +55,7 @@ test("a speaker that is stopped answers until the next one is heard, and not muc
   })
 })
 
-test("nobody else is there: a speaker that is stopped does not wait", async (t) => {
+test("the only speaker stops without waiting", async (t) => {
   const it = cluster(1, { hosts: 1 })
   await it.settled()
   await it.answeredBy("alpha", 1000)
@@ -65,7 +65,7 @@ test("nobody else is there: a speaker that is stopped does not wait", async (t) 
   t.true(it.lines.some(({ fields }) => fields["message"] === "no other node can announce these services"))
 })
 
-test("drained by command: handed over without a gap, whatever dies it stays so, and back without a gap", async (t) => {
+test("a drain by command loses no request and survives actor crashes", async (t) => {
   await bySeed({}, async (it, seed) => {
     t.like(layer2Of(await it.drainStatus("charlie")), { state: "announced", to: "bravo", alone: false })
     it.drain("charlie", true)
@@ -120,7 +120,7 @@ test("an announcer that crashes during a hand-over goes on with it", async (t) =
   })
 })
 
-test("without gossip: a taint is known to all, and the next leader is heard", async (t) => {
+test("a drain taint hands over without gossip", async (t) => {
   await bySeed({ gossip: false }, async (it, seed) => {
     it.api.putNode(it.nodeOf("charlie", taint("troupe.dev/drain")))
     goesTo(t, await asking(it, 3000), "bravo", seed)
@@ -130,14 +130,14 @@ test("without gossip: a taint is known to all, and the next leader is heard", as
   })
 })
 
-test("without liveness on the wire, and without a speaker of ours next in line", async (t) => {
+test("a drain hands over without heartbeats", async (t) => {
   await bySeed({ liveness: false }, async (it, seed) => {
     it.drain("charlie", true)
     goesTo(t, await asking(it, 3000), "bravo", seed)
   })
 })
 
-test("out of service: the next one waits for nobody, and a node that is up after all is silent", async (t) => {
+test("the out-of-service taint moves the address at once", async (t) => {
   await bySeed({}, async (it, seed) => {
     it.sim.network.kill("charlie")
     it.api.putNode(it.nodeOf("charlie", taint("node.kubernetes.io/out-of-service")))
@@ -170,7 +170,7 @@ test("MetalLB's speaker is next: one of ours takes it; where there is none, the 
   t.true((await it.client.ask(web, it.sim)).includes("charlie"))
 })
 
-test("an IPv6 address: the next leader is heard by its unsolicited advertisement", async (t) => {
+test("an unsolicited advertisement ends the hand-over of an IPv6 address", async (t) => {
   const address = ip("2001:db8::10")
   const it = cluster(5, { ipv6: true, addresses: [address] })
   await it.settled()

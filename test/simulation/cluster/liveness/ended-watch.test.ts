@@ -1,4 +1,4 @@
-// A watch has ended: what it said last is about the past, and what comes for it late wakes nobody.
+// A stopped watch leaves no state behind and ignores late callbacks.
 import test from "ava"
 import { portProbeTimeoutMs } from "../../../../actors/layer2/watch.ts"
 import type { TcpHandlers, Environment } from "../../../../supervision/environment.ts"

@@ -1,4 +1,4 @@
-// Gossip has been split for so long that it has forgotten who leads: the wire has not.
+// Gossip has been split for so long that it has forgotten the leader, which still answers heartbeats.
 import test from "ava"
 import { ip } from "../../../support/arp/frames.ts"
 import { type Cluster, cluster } from "../../../support/liveness/cluster.ts"

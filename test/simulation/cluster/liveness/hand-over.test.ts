@@ -1,30 +1,30 @@
-// Make before break, rule by rule: what another node leads is answered for until that one is heard.
+// Make before break: the old leader answers until the new one has started.
 import test from "ava"
 import { Segment } from "../../../../cluster/liveness/segment.ts"
-import type { Answering, Desired, Watched } from "../../../../cluster/liveness/state.ts"
+import type { AnswerOverrides, SegmentConfig, RankedAddress } from "../../../../cluster/liveness/state.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
 const vip = ip("192.0.2.200")
 const mac = { us: "02:00:00:00:00:02", next: "02:00:00:00:00:01", stranger: "02:00:00:00:00:ee" }
-const own: Watched = { ip: vip, role: "own", ahead: [] }
-const handingOver: Watched = { ip: vip, role: "handing-over", ahead: [] }
-const standby: Watched = { ip: vip, role: "standby", ahead: ["next"] }
+const own: RankedAddress = { ip: vip, role: "own", ahead: [] }
+const handingOver: RankedAddress = { ip: vip, role: "handing-over", ahead: [] }
+const standby: RankedAddress = { ip: vip, role: "standby", ahead: ["next"] }
 
 function scene(liveness = true) {
   const host = new RecordingHost()
   const segment = new Segment(host, { session: 1, clockOffsetMs: 0 })
-  const desired = (...addresses: readonly Watched[]): Desired => ({
+  const desired = (...addresses: readonly RankedAddress[]): SegmentConfig => ({
     self: "us",
     mac: mac.us,
     members: [{ name: "next", address: ip("10.0.0.1"), port: 7946, macs: [mac.next], state: "alive" }],
     addresses,
     liveness,
-    strangers: "defend",
+    conflictPolicy: "defend",
   })
   return {
-    tell: (...addresses: readonly Watched[]) => segment.update(desired(...addresses)),
-    adopt: (adopt: Answering, ...addresses: readonly Watched[]) =>
+    tell: (...addresses: readonly RankedAddress[]) => segment.update(desired(...addresses)),
+    adopt: (adopt: AnswerOverrides, ...addresses: readonly RankedAddress[]) =>
       segment.update(desired(...addresses), undefined, adopt),
     claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
     pass: (ms: number) => host.run(segment, ms),
@@ -47,7 +47,7 @@ for (const [name, after] of [
       it.tell(after)
       t.true(it.handsOver())
       it.pass(300)
-      // Told again, for the sake of something else.
+      // An unrelated update repeats the address.
       it.tell(after)
       t.true(it.handsOver())
       it.claim(mac.next)
@@ -61,7 +61,7 @@ for (const [name, after] of [
       t.false(it.handsOver() || it.takes())
     })
 
-test("nobody is heard: two seconds, whatever else is told meanwhile", (t) => {
+test("a hand-over times out after two seconds, despite further updates", (t) => {
   const it = scene()
   it.tell(own)
   it.tell(handingOver)
@@ -84,7 +84,7 @@ test("a better node came back and is slow to begin: a candidate answers for it, 
   t.false(it.handsOver() || it.takes())
 })
 
-test("who takes it need not be known", (t) => {
+test("an announcement from an unknown MAC ends a hand-over", (t) => {
   const it = scene()
   it.tell(own)
   it.tell(handingOver)
@@ -103,7 +103,7 @@ test("our own announcement, which the segment sends back, is not the next leader
   t.true(it.handsOver())
 })
 
-test("what was not answered for is not begun", (t) => {
+test("an address that was not answered is not handed over", (t) => {
   const it = scene()
   it.tell(handingOver)
   t.false(it.handsOver() || it.takes())
@@ -113,7 +113,7 @@ test("what was not answered for is not begun", (t) => {
   t.false(other.handsOver() || other.takes())
 })
 
-test("what was taken over is handed over too", (t) => {
+test("an address that was taken over is handed over too", (t) => {
   const it = scene()
   it.adopt({ taken: new Set([vip]), yielded: new Set() }, standby)
   t.true(it.handsOver(), "it answers until the detector has a verdict")
@@ -121,7 +121,7 @@ test("what was taken over is handed over too", (t) => {
   t.true(it.handsOver())
 })
 
-test("the next leader was heard before we knew: it is not contradicted, and what it said counts", (t) => {
+test("an announcement just before the election result ends the hand-over", (t) => {
   const it = scene()
   it.tell(own)
   it.claim(mac.next)
@@ -141,14 +141,14 @@ test("the next leader was heard before we knew: it is not contradicted, and what
   t.true(other.announced())
 })
 
-test("nobody is left to hand over to: it ends at once", (t) => {
+test("a removed address is not handed over", (t) => {
   const it = scene()
   it.tell(own)
   it.tell()
   t.false(it.handsOver())
 })
 
-test("it is ours again before anybody was heard: it never stopped", (t) => {
+test("an address that returns during its hand-over is answered without a gap", (t) => {
   const it = scene()
   it.tell(own)
   it.tell(handingOver)
@@ -159,7 +159,7 @@ test("it is ours again before anybody was heard: it never stopped", (t) => {
   t.deepEqual(it.handedOver(), [])
 })
 
-test("a watch that begins anew goes on where the one before it was", (t) => {
+test("a restarted watch continues a hand-over", (t) => {
   const it = scene()
   it.adopt({ taken: new Set(), yielded: new Set(), handingOver: new Set([vip]) }, handingOver)
   t.true(it.handsOver())

@@ -1,4 +1,4 @@
-// Whole speakers by seed: what must never happen, and how soon what must happen does.
+// Fail-over with whole speakers, for several seeds.
 import test from "ava"
 import type { LivenessCounts } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"
@@ -25,7 +25,7 @@ test("the leader's speaker is killed: its machine refuses connections, and the n
       [["bravo", "process-dead"]],
       `seed ${seed}`,
     )
-    // Gossip comes to the same end: nothing moves, and nothing is announced anew.
+    // Gossip reaches the same result, so nothing moves.
     await it.sim.runFor(20_000)
     t.deepEqual(await it.client.ask(web, it.sim), ["bravo"])
     const status = await it.status("bravo")
@@ -39,7 +39,7 @@ test("the leader's speaker is killed: its machine refuses connections, and the n
   })
 })
 
-test("the leader's machine is gone: others on the segment and gossip say so", async (t) => {
+test("a dead machine is replaced by exactly one node", async (t) => {
   await bySeed({ hosts: 4 }, async (it, seed) => {
     it.sim.network.kill("charlie")
     const tookMs = await it.answeredBy("bravo", 2000)
@@ -49,7 +49,7 @@ test("the leader's machine is gone: others on the segment and gossip say so", as
   })
 })
 
-test("the first two die at once: the third answers, one step later", async (t) => {
+test("if the first two candidates die at once, the third answers", async (t) => {
   await bySeed({}, async (it, seed) => {
     it.sim.network.killProcess("charlie")
     it.sim.network.killProcess("bravo")
@@ -73,7 +73,7 @@ test("a speaker that hangs is replaced, and takes its address back when it moves
   })
 })
 
-test("pauses of 300 ms and a loss of one frame in twenty make nobody take over", async (t) => {
+test("pauses of 300 ms and 5 % loss cause no take-over", async (t) => {
   for (const size of [3, 5]) {
     for (const seed of seeds.slice(0, 3)) {
       const it = cluster(seed, { hosts: size, loss: 0.05 })
@@ -100,7 +100,7 @@ test("pauses of 300 ms and a loss of one frame in twenty make nobody take over",
   }
 })
 
-test("who is cut off accuses nobody", async (t) => {
+test("an isolated node takes nothing over", async (t) => {
   await bySeed({ hosts: 4 }, async (it) => {
     it.sim.network.setLink("bravo", "eth0", true)
     it.sim.network.partition("bravo")
@@ -126,7 +126,7 @@ test("gossip is split while the segment is whole: one answers, and both nodes an
     t.regex(event?.message ?? "", /"bravo" \(02:[0-9a-f:]+\) calls "charlie" dead.*192\.0\.2\.10.*02:/)
     t.true(it.said("splitBrain").length > 0)
 
-    // On the wire bravo goes on watching: it takes over from who dies now, though gossip has nothing to say.
+    // Heartbeats still detect the leader's death.
     it.sim.network.killProcess("charlie")
     await it.answeredBy("bravo", 1500)
   })
@@ -150,7 +150,7 @@ test("while one member does not take part, gossip alone decides", async (t) => {
   t.deepEqual(it.said("takeOver"), [])
 })
 
-test("a stranger's claim is defended against once in ten seconds, and reported", async (t) => {
+test("an address conflict is defended once in ten seconds, and reported", async (t) => {
   const it = cluster(1)
   await it.settled()
   const mac = "02:00:00:00:00:01"
@@ -189,7 +189,7 @@ test("several addresses of one leader move together, each to its own successor",
   }
 })
 
-test("IPv6 is watched by solicitations", async (t) => {
+test("an IPv6 address fails over and returns", async (t) => {
   const address = ip("2001:db8::10")
   for (const seed of seeds.slice(0, 3)) {
     const it = cluster(seed, { ipv6: true, addresses: [address] })
@@ -219,7 +219,7 @@ test("IPv6 is watched by solicitations", async (t) => {
   }
 })
 
-test("who leaves in an orderly way is followed at once, and nobody contradicts", async (t) => {
+test("a graceful shutdown causes no take-over and no contest", async (t) => {
   await bySeed({}, async (it, seed) => {
     await it.shutDown("charlie")
     await it.answeredBy("bravo", 500)

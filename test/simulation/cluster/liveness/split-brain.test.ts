@@ -1,5 +1,4 @@
-// Whole speakers, and the part of the controller that hears them: what the Service says of a split, from its beginning to
-// its end.
+// The SplitBrain condition of a Service, with whole speakers and the controller's condition actor.
 import test from "ava"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import { splitBrain } from "../../../../decisions/service-conditions.ts"
@@ -92,7 +91,7 @@ for (const seed of [1, 2]) {
   })
 }
 
-test("speakers that start anew during a split say the same again: no condition comes and goes", async (t) => {
+test("speaker restarts during a split do not make the condition flap", async (t) => {
   const it = cluster(1, { addresses: [web, ip("192.0.2.11"), ip("192.0.2.12"), ip("192.0.2.13"), ip("192.0.2.14")] })
   await it.settled()
   it.cutGossip("charlie")
@@ -113,7 +112,7 @@ test("speakers that start anew during a split say the same again: no condition c
   t.deepEqual(new Set(statuses), new Set(["True"]))
 })
 
-test("the last word of a node that is gone keeps a condition for a while, and makes none", async (t) => {
+test("a stale report keeps an existing condition for a while, but creates none", async (t) => {
   const it = speakers(1)
   const message = 'split brain: gossip of node "delta" calls "bravo" dead'
   const uid = it.api.services.get(key)?.uid ?? ""

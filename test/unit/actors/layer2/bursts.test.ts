@@ -1,6 +1,6 @@
 import test from "ava"
-import { type Bursts, heard, nextInMs, takeDue } from "../../../../actors/layer2/bursts.ts"
-import { Ledger, mergeReports, noCounts, Totals } from "../../../../actors/layer2/counts.ts"
+import { type Bursts, updateBursts, nextInMs, takeDue } from "../../../../actors/layer2/bursts.ts"
+import { FrameCounter, mergeReports, noCounts, FrameTotals } from "../../../../actors/layer2/counts.ts"
 import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/arp/frames.ts"
@@ -23,53 +23,53 @@ function play(bursts: Bursts, fromMs: number, untilMs: number, repeatMs?: number
 }
 
 test("a new address is announced five times, 1.1 seconds apart", (t) => {
-  const [said, rest] = play(heard(new Map(), set(), set(a), 1000), 1000, 60_000)
+  const [said, rest] = play(updateBursts(new Map(), set(), set(a), 1000), 1000, 60_000)
   t.deepEqual(said, [`1000 ${a}`, `2100 ${a}`, `3200 ${a}`, `4300 ${a}`, `5400 ${a}`])
   t.is(rest.size, 0)
 })
 
-test("one that is told again goes on, and when it was done it stays quiet", (t) => {
-  const [, halfway] = play(heard(new Map(), set(), set(a), 0), 0, 2500)
-  const [said, rest] = play(heard(halfway, set(a), set(a), 2500), 2500, 60_000)
+test("repeating an address does not restart its burst", (t) => {
+  const [, halfway] = play(updateBursts(new Map(), set(), set(a), 0), 0, 2500)
+  const [said, rest] = play(updateBursts(halfway, set(a), set(a), 2500), 2500, 60_000)
   t.deepEqual(said, [`3300 ${a}`, `4400 ${a}`])
-  t.is(heard(rest, set(a), set(a), 9000).size, 0)
+  t.is(updateBursts(rest, set(a), set(a), 9000).size, 0)
 })
 
-test("one that goes is not announced any more; when it comes back it begins again", (t) => {
-  const [, running] = play(heard(new Map(), set(), set(a, b), 0), 0, 1500)
-  const without = heard(running, set(a, b), set(b), 1500)
+test("a removed address is no longer announced, and starts a new burst when it returns", (t) => {
+  const [, running] = play(updateBursts(new Map(), set(), set(a, b), 0), 0, 1500)
+  const without = updateBursts(running, set(a, b), set(b), 1500)
   t.deepEqual(play(without, 1500, 2300)[0], [`2200 ${b}`])
-  const back = heard(without, set(b), set(a, b), 2000)
+  const back = updateBursts(without, set(b), set(a, b), 2000)
   t.deepEqual(play(back, 2000, 2300)[0], [`2000 ${a}`, `2200 ${b}`])
 })
 
 test("a thousand at once are announced in pieces, each of them five times", (t) => {
   const many = new Set(Array.from({ length: 1000 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
-  const bursts = heard(new Map(), set(), many, 0)
+  const bursts = updateBursts(new Map(), set(), many, 0)
   t.is(takeDue(bursts, 0).due.length, 64)
   t.is(play(bursts, 0, 60_000)[0].length, 5000)
 })
 
 test("on request an address is announced again for ever, until it goes", (t) => {
-  const [said, running] = play(heard(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
+  const [said, running] = play(updateBursts(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
   t.deepEqual(said.slice(4), [`4400 ${a}`, `14400 ${a}`, `24400 ${a}`])
-  t.is(heard(running, set(a), set(), 30_000).size, 0)
+  t.is(updateBursts(running, set(a), set(), 30_000).size, 0)
 })
 
 test("a pause of the whole machine does not end in a volley", (t) => {
-  const [, bursts] = play(heard(new Map(), set(), set(a), 0), 0, 0)
+  const [, bursts] = play(updateBursts(new Map(), set(), set(a), 0), 0, 0)
   t.deepEqual(play(bursts, 30_000, 31_000)[0], [`30000 ${a}`])
 })
 
-test("counts are taken once, and the first after that is told", (t) => {
+test("counts are taken once, and the next count triggers the callback", (t) => {
   let begun = 0
-  const ledger = new Ledger(() => begun++)
+  const ledger = new FrameCounter(() => begun++)
   t.is(ledger.take(), undefined)
   ledger.add("requestsReceived", a)
   ledger.add("requestsReceived", a)
   ledger.add("responsesSent", a)
   t.is(begun, 1)
-  const totals = new Totals(new Map())
+  const totals = new FrameTotals(new Map())
   totals.add(ledger.take() ?? noCounts)
   t.is(ledger.take(), undefined)
   ledger.add("responsesSent", a)
@@ -83,12 +83,12 @@ test("counts are taken once, and the first after that is told", (t) => {
 })
 
 test("addresses long gone are forgotten when there are too many; those announced never are", (t) => {
-  const all = new Totals(new Map([[ip("10.0.0.0"), "all"]]))
+  const all = new FrameTotals(new Map([[ip("10.0.0.0"), "all"]]))
   const totals = all.counts
   let merged: Layer2Report | undefined
   let reported = 0
   for (let i = 0; i < 5000; i++) {
-    const ledger = new Ledger(() => {})
+    const ledger = new FrameCounter(() => {})
     ledger.add("gratuitousSent", ip(`10.0.${i >> 8}.${i & 255}`))
     all.add(ledger.take() ?? noCounts)
     const changes = all.report("changes")

@@ -1,6 +1,6 @@
 import test from "ava"
 import { answerOn } from "../../../../actors/layer2/answers.ts"
-import { compilePattern, judgeInterface } from "../../../../actors/layer2/selection.ts"
+import { compilePattern, decideInterfaceUse } from "../../../../actors/layer2/selection.ts"
 import type { NetworkInterface } from "../../../../supervision/environment.ts"
 
 const linkLocal = { address: "fe80::1", prefixLength: 64, tentative: false }
@@ -39,7 +39,7 @@ const shipped = [
 function judge(change: Partial<NetworkInterface>, pattern?: string) {
   const exclude = compilePattern("excludeInterfaces", pattern)
   if (!exclude.ok) throw new Error(exclude.error.message)
-  const { decision, because } = judgeInterface({ ...ethernet, ...change }, exclude.value)
+  const { decision, because } = decideInterfaceUse({ ...ethernet, ...change }, exclude.value)
   return { ...decision, because: because.map(({ rule }) => rule).join() }
 }
 

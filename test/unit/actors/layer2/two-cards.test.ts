@@ -21,14 +21,14 @@ function scene() {
       refTo<Layer2Command>("/layer2"),
       fullTable(
         ips.map((ip) => ({ ip, role, interfaces: "all" })),
-        { self: "a", liveness: true, strangers: "cease", members: [], gossip: refTo<SubscribeKeys>("/gossip") },
+        { self: "a", liveness: true, conflictPolicy: "cease", members: [], gossip: refTo<SubscribeKeys>("/gossip") },
       ),
     )
   const said = (text: string) => log.lines.filter(({ message }) => message.startsWith(text))
   return { sim, table, said }
 }
 
-test("no card takes the other for a stranger, nor for one that has just come", async (t) => {
+test("two cards of one node cause no address conflict", async (t) => {
   const { sim, table, said } = scene()
   table([vip])
   await sim.runFor(6000)
@@ -47,5 +47,5 @@ test("no card takes the other for the next leader", async (t) => {
   table([vip], "handing-over")
   await sim.runFor(5000)
   t.deepEqual(said("another node has taken the address over"), [])
-  t.is(said("no other node was heard").length, 2)
+  t.is(said("hand-over timed out").length, 2)
 })

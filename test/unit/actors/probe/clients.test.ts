@@ -1,9 +1,9 @@
 // Which hosts have asked for an address: how many the layer 2 thread remembers, and which of them may be clients.
 import test from "ava"
 import { clientsAmong } from "../../../../actors/probe/arrivals.ts"
-import { askersFor } from "../../../../actors/layer2/askers.ts"
-import { type Counts, Ledger, noCounts, Totals } from "../../../../actors/layer2/counts.ts"
-import { requestsHeard } from "../../../../actors/layer2/requests-heard.ts"
+import { listRequesters } from "../../../../actors/layer2/requesters.ts"
+import { type FrameCounts, FrameCounter, noCounts, FrameTotals } from "../../../../actors/layer2/counts.ts"
+import { countRequests } from "../../../../actors/layer2/request-counts.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
 
@@ -11,17 +11,17 @@ const web = ip("192.0.2.200")
 const macOf = (last: number): string => `02:00:00:00:00:${last.toString(16).padStart(2, "0")}`
 
 /** Adds the requests of two seconds to those that were known. */
-function after(known: Counts, requests: readonly (readonly [from: string, atMs: number])[]): Counts {
-  const ledger = new Ledger(() => undefined)
+function after(known: FrameCounts, requests: readonly (readonly [from: string, atMs: number])[]): FrameCounts {
+  const ledger = new FrameCounter(() => undefined)
   for (const [from, atMs] of requests) {
     ledger.add("requestsReceived", web)
-    ledger.asked(web, from as Ip, () => ({ ip: from as Ip, mac: macOf(Number(from.split(".")[3])), atMs }))
+    ledger.addRequester(web, from as Ip, () => ({ ip: from as Ip, mac: macOf(Number(from.split(".")[3])), atMs }))
   }
   return sum(known, ledger.take() ?? noCounts)
 }
 
-function sum(...counts: readonly Counts[]): Counts {
-  const totals = new Totals(new Map())
+function sum(...counts: readonly FrameCounts[]): FrameCounts {
+  const totals = new FrameTotals(new Map())
   for (const more of counts) totals.add(more)
   return totals.counts
 }
@@ -33,28 +33,28 @@ test("the newest hosts that asked are kept, however many there are", (t) => {
   ])
   const again = after(first, [["192.0.2.50", 3_000]])
   t.deepEqual(
-    askersFor(again.askers, [web], 4_000).map(({ ip: from, lastAgoMs }) => [from, lastAgoMs]),
+    listRequesters(again.requesters, [web], 4_000).map(({ ip: from, lastAgoMs }) => [from, lastAgoMs]),
     [
       ["192.0.2.51", 2_500],
       ["192.0.2.50", 1_000],
     ],
   )
-  t.is(after(noCounts, [["::", 1_000]]).askers.size, 0, "a host that checks its own new address is no client")
+  t.is(after(noCounts, [["::", 1_000]]).requesters.size, 0, "a host that checks its own new address is no client")
   const flood = Array.from({ length: 5_000 }, (_, i) => [`198.18.${i >> 8}.${i & 255}`, 5_000] as const)
-  t.is(after(again, flood).askers.get(web)?.length, 8)
-  t.deepEqual(askersFor(again.askers, [ip("192.0.2.201")], 4_000), [])
+  t.is(after(again, flood).requesters.get(web)?.length, 8)
+  t.deepEqual(listRequesters(again.requesters, [ip("192.0.2.201")], 4_000), [])
 })
 
 test("requests for `troupe diagnose` are counted for each sender, and none is forgotten", (t) => {
-  const ask = (known: Counts, from: number, times: number) => {
-    const ledger = new Ledger(() => undefined)
+  const ask = (known: FrameCounts, from: number, times: number) => {
+    const ledger = new FrameCounter(() => undefined)
     ledger.add("requestsReceived", web)
     const one = { ip: web, mac: macOf(from), interface: "eth0", byBroadcast: 1, toThisNodeAlone: 0, answered: 1 }
-    for (let i = 0; i < times; i++) ledger.inquiry({ ...one, atMs: 1_000 })
+    for (let i = 0; i < times; i++) ledger.addProbe({ ...one, atMs: 1_000 })
     return sum(known, ledger.take() ?? noCounts)
   }
   const counts = ask(ask(ask(noCounts, 11, 200), 12, 3), 11, 200)
-  const [heard] = requestsHeard(counts, [web], 500_000)
+  const [heard] = countRequests(counts, [web], 500_000)
   t.deepEqual(
     heard?.probes.map(({ mac, byBroadcast, repliesSent }) => [mac, byBroadcast, repliesSent]),
     [

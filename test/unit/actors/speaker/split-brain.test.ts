@@ -2,22 +2,22 @@
 import test from "ava"
 import { maxServiceFindings, reportTtlMs } from "../../../../config/cluster-api.ts"
 import { splitBrain } from "../../../../decisions/service-conditions.ts"
-import type { Layer2Happened } from "../../../../actors/layer2/messages.ts"
+import type { Layer2Event } from "../../../../actors/layer2/messages.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
-const wire = { liveness: true, strangers: "defend" } as const
+const wire = { liveness: true, conflictPolicy: "defend" } as const
 
 async function split(it: Speaker, ...ips: readonly string[]): Promise<void> {
-  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "tell-happenings")?.to as ActorRef<Layer2Happened>
+  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")?.to as ActorRef<Layer2Event>
   for (const address of ips)
     it.system.send(to, {
-      kind: "layer2-happened",
+      kind: "layer2-event",
       atMs: 0,
       interface: "eth0",
       mac: "02:00:00:00:00:0c",
-      happening: { what: "split-brain", ip: ip(address), node: "bravo", mac: "02:00:00:00:00:0b" },
+      event: { what: "split-brain", ip: ip(address), node: "bravo", mac: "02:00:00:00:00:0b" },
     })
   await it.quiet()
 }

@@ -1,14 +1,14 @@
 import test from "ava"
 import { Segment } from "../../../../cluster/liveness/segment.ts"
-import type { Desired, Member } from "../../../../cluster/liveness/state.ts"
+import type { SegmentConfig, SegmentMember } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 
 const address = ip("192.0.2.200")
 const mac = "02:00:00:00:00:ee"
-const member: Member = { name: "other", address: ip("10.0.0.2"), port: 7946, macs: [mac], state: "dead" }
+const member: SegmentMember = { name: "other", address: ip("10.0.0.2"), port: 7946, macs: [mac], state: "dead" }
 
-function start(change: Partial<Desired>, ahead: readonly string[] = []) {
+function start(change: Partial<SegmentConfig>, ahead: readonly string[] = []) {
   const host = new RecordingHost()
   const segment = new Segment(host, { session: 1, clockOffsetMs: 0 })
   const addresses = [{ ip: address, role: "own", ahead } as const]
@@ -18,7 +18,7 @@ function start(change: Partial<Desired>, ahead: readonly string[] = []) {
     members: [],
     addresses,
     liveness: true,
-    strangers: "cease",
+    conflictPolicy: "cease",
     ...change,
   })
   const claim = (thenMs: number, gratuitous = true) => {

@@ -1,5 +1,5 @@
 import test from "ava"
-import { type Evidence, judge } from "../../../../cluster/liveness/judge.ts"
+import { type Evidence, judgeSilence } from "../../../../cluster/liveness/judge.ts"
 
 const gone: Evidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
 
@@ -15,12 +15,12 @@ const cases: readonly (readonly [string, Partial<Evidence>, string])[] = [
 for (const [title, change, cause] of cases)
   test(`${title} needs six missed pings and the full wait`, (t) => {
     const evidence = { ...gone, ...change }
-    t.is<unknown, string>(judge(evidence), cause)
-    t.is(judge({ ...evidence, silentMs: evidence.silentMs - 1 }), undefined)
-    t.is(judge({ ...evidence, missedPings: 5 }), undefined)
+    t.is<unknown, string>(judgeSilence(evidence), cause)
+    t.is(judgeSilence({ ...evidence, silentMs: evidence.silentMs - 1 }), undefined)
+    t.is(judgeSilence({ ...evidence, missedPings: 5 }), undefined)
   })
 
 test("a refused connection needs four missed pings and no wait", (t) => {
-  t.is(judge({ ...gone, port: "refused", silentMs: 0, missedPings: 4 }), "process-dead")
-  t.is(judge({ ...gone, port: "refused", missedPings: 3 }), undefined)
+  t.is(judgeSilence({ ...gone, port: "refused", silentMs: 0, missedPings: 4 }), "process-dead")
+  t.is(judgeSilence({ ...gone, port: "refused", missedPings: 3 }), undefined)
 })

@@ -132,7 +132,7 @@ test("kills and returns without a partition are no split", async (t) => {
 test("settle: while gossip reaches the other one the older claim gives way; called dead, each serves", async (t) => {
   let nowMs = 0
   const memory = new MemoryWitness(() => nowMs)
-  const wire = { liveness: false, strangers: "defend" } as const
+  const wire = { liveness: false, conflictPolicy: "defend" } as const
   const it = await speaker({ wire, witness: { store: memory.store(), onSplit: "settle" } })
   const pass = async (ms: number) => {
     for (let left = ms; left > 0; left -= 500) {

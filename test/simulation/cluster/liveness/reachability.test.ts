@@ -1,4 +1,4 @@
-// Whole speakers, and the part of the controller that hears them: what a Service says when nobody hears the node that leads.
+// The Reachable condition of a Service whose ARP replies are dropped.
 import test from "ava"
 import { reachable } from "../../../../decisions/service-conditions.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
@@ -50,7 +50,7 @@ const condition = ({ api }: Pick<Cluster, "api">, service = key) =>
 const events = ({ api }: Pick<Cluster, "api">) => api.events.filter(({ reason }) => reason === reachable.event)
 const lost = `${key} does not answer at 192.0.2.10: the ARP replies of charlie are probably lost on the way`
 
-test("replies of the leader get lost: the Service says so, and that it is over", async (t) => {
+test("lost replies set the condition, and recovery clears it", async (t) => {
   const it = cluster(1)
   await it.settled()
   await it.answeredBy("charlie", 1000)
@@ -92,7 +92,7 @@ test("replies are lost from the beginning, for many addresses", async (t) => {
   t.true(concerned.length > 10)
 })
 
-test("no word while speakers are replaced, or die, or their machines do", async (t) => {
+test("restarts and failures of speakers set no condition", async (t) => {
   const it = cluster(3, {
     addresses: [ip("192.0.2.10"), ip("192.0.2.11"), ip("192.0.2.12"), ip("192.0.2.13")],
     loss: 0.02,

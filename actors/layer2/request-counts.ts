@@ -1,10 +1,10 @@
 import type { RequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Counts } from "./counts.ts"
+import type { FrameCounts } from "./counts.ts"
 
-/** What came for these addresses, and which probes of other speakers are among it. */
-export const requestsHeard = (
-  { requestsReceived, responsesSent, inquiries }: Counts,
+/** Returns the request and reply counts of `addresses`, with the probes of other speakers. */
+export const countRequests = (
+  { requestsReceived, responsesSent, inquiries }: FrameCounts,
   addresses: readonly Ip[],
   nowMs: number,
 ): readonly RequestCounters[] =>

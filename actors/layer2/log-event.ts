@@ -1,0 +1,62 @@
+import type { LivenessEvent } from "../../cluster/liveness/state.ts"
+import type { Log } from "../../supervision/actor.ts"
+
+/** Logs a liveness event. `where` holds the log fields for the interface and its MAC. */
+export function logLivenessEvent(event: LivenessEvent, where: Readonly<Record<string, string>>, log: Log): void {
+  switch (event.what) {
+    case "taken-over": {
+      const { ip, from, cause, because } = event
+      const fields = { event: "takeOver", ip, from, cause, because, ...where }
+      return log.warn("taking over the address of a failed node", fields)
+    }
+    case "yielded":
+      return log.info("yielding the address to a better candidate", {
+        event: "yield",
+        ip: event.ip,
+        to: event.to,
+        mac: event.mac,
+        ...where,
+      })
+    case "contested": {
+      const { ip, by, mac, defended } = event
+      return log.warn("another member claims an address of this node", {
+        event: "contest",
+        ip,
+        by,
+        mac,
+        defended,
+        ...where,
+      })
+    }
+    case "split-brain": {
+      const { ip, node, mac } = event
+      return log.error("split brain: a node that gossip cannot reach answers for the address", {
+        event: "splitBrain",
+        ip,
+        node,
+        mac,
+        ...where,
+      })
+    }
+    case "conflict": {
+      const { ip, mac, answer } = event
+      return log.error("address conflict: a host outside the cluster claims an address of this node", {
+        event: "conflict",
+        ip,
+        mac,
+        answer,
+        ...where,
+      })
+    }
+    case "handed-over": {
+      const { ip, to, mac, afterMs } = event
+      const fields = { event: "handOver", ip, to, mac, afterMs: Math.round(afterMs), ...where }
+      if (mac === undefined) return log.warn("hand-over timed out before another node announced the address", fields)
+      return log.info("another node has taken the address over", fields)
+    }
+    case "paused":
+      return log.debug("this thread was paused, restarting heartbeat timeouts", { lateMs: event.lateMs, ...where })
+    default:
+      return event satisfies never
+  }
+}
