@@ -190,6 +190,6 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["what"]>([
 const isActive = (entry: HistoryEntry | RecordedFact): boolean =>
   entry.what === "fact" ? entry.is !== undefined : !endings.has(entry.what)
 
-/** Compares entries without their times. A restarted actor sends its state again. */
+/** Compares entries without their times. A restarted actor sends its state again. Each overwritten status is a new event. */
 const isDuplicate = (a: HistoryEntry | RecordedFact, b: HistoryEntry | RecordedFact): boolean =>
-  isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })
+  !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })
