@@ -72,6 +72,7 @@ for (const [architecture, triplet, loader, node] of [
           (name) => `app/${name}.mjs`,
         ),
         ...["index.js", "package.json", `linux_${node}/koffi.node`].map((file) => `${native}/${file}`),
+        "app/address-probe.mjs",
         "app/page.json",
         "app/log-call-sites.json",
         "bin/node",
