@@ -16,7 +16,7 @@ import { startEmbeddedApi } from "../api-server/index.ts"
 import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
 import { frrConfigurationSpec } from "../protocols/frr/object.ts"
-import { frrConf } from "../protocols/frr/text.ts"
+import { renderFrrConf } from "../protocols/frr/text.ts"
 import { besideFrr } from "../test/support/frr/beside.ts"
 import { namespace, nodeName, startFrrK8s } from "../test/support/frr/frr-k8s/start.ts"
 import { frrAndRouter, routesAt, type Site } from "../test/support/frr/network.ts"
@@ -142,7 +142,7 @@ else {
   const { configuration } = buildFrrConfiguration([routerPeer(others)])
   const kib = (content: string) => (content.length / 1024).toFixed(1)
   console.log(`
-frr.conf: ${kib(frrConf(configuration, { hostname: "node", logLevel: "error" }))} KiB
+frr.conf: ${kib(renderFrrConf(configuration, { hostname: "node", logLevel: "error" }))} KiB
 FRRConfiguration: ${kib(JSON.stringify(frrConfigurationSpec(configuration, "node")))} KiB`)
 }
 process.exit()

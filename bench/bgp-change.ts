@@ -7,7 +7,7 @@
 // Beside it, without the thread: what the difference costs alone, from the new set to the bytes.
 import { setTimeout as sleep } from "node:timers/promises"
 import type { DesiredPeer, RouteGroup } from "../actors/session/messages.ts"
-import { difference, outUpdates, type RouteContext } from "../protocols/bgp/rib-out.ts"
+import { diffRibOut, buildUpdates, type RouteContext } from "../protocols/bgp/rib-out.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
@@ -67,12 +67,12 @@ function alone(): number[] {
   }
   const sent = new Map<string, string>()
   const tookMs: number[] = []
-  let whole = difference([], sent, context).whole
+  let whole = diffRibOut([], sent, context).whole
   for (let i = 0; i < changes + warmUp; i++) {
     const wanted = [setAt(i)]
     const startMs = performance.now()
-    const diff = difference(wanted, sent, context, whole)
-    for (const { key, prefixes: said } of outUpdates(diff, context)) {
+    const diff = diffRibOut(wanted, sent, context, whole)
+    for (const { key, prefixes: said } of buildUpdates(diff, context)) {
       for (const { text } of said) {
         if (key === undefined) sent.delete(text)
         else sent.set(text, key)

@@ -3,11 +3,11 @@ import { encryptionOverheadBytes, metallbKeys } from "../protocols/memberlist/en
 import { err, ok, type Result } from "../common/result.ts"
 import { type ProfileName, type Settings, settingsOf } from "./swim/settings.ts"
 import type { Endpoint } from "./swim/state.ts"
-import type { SpeakerMark } from "./speaker-mark.ts"
+import type { NodeMeta } from "./node-meta.ts"
 
-/** Plain data: it is sent to a worker thread. */
+/** The gossip actor's configuration. It must survive structured cloning. */
 export interface GossipConfig {
-  /** Name in the ring; with MetalLB's speakers about, the Kubernetes node name. */
+  /** The member name. MetalLB's speakers require the Kubernetes node name. */
   readonly name: string
   readonly bindAddress: string
   /** UDP and TCP. 0: any port that is free for both. */
@@ -17,26 +17,22 @@ export interface GossipConfig {
    * `::`.
    */
   readonly advertise?: { readonly address?: string; readonly port?: number }
-  /**
-   * MetalLB's secret, byte for byte as its file has it; text counts as UTF-8. AES-256's key is made of it the way
-   * MetalLB makes it. Absent or empty: no encryption.
-   */
+  /** The raw content of MetalLB's secret, from which the AES-256 key is derived. Absent or empty disables encryption. */
   readonly secretKey?: Uint8Array | string
-  /** Overrides stand over the LAN profile. */
+  /** A profile name, or overrides of the LAN profile. */
   readonly profile: ProfileName | Partial<Settings>
   /**
-   * This node neither sends nor listens before the first `peers`. Without it, a speaker that has not reached the API
-   * server yet would be a living member: others would take it for the leader of addresses that it does not know.
-   * Absent: it listens at once.
+   * Ignores all traffic until the first `peers` message. Otherwise a speaker that has not reached the API server could
+   * be elected for addresses that it does not know.
    */
   readonly silentUntilPeers?: boolean
-  /** What this node tells the ring about itself at first. Absent: nothing, as MetalLB. */
-  readonly mark?: SpeakerMark
+  /** The initial node metadata. Absent: none, as in MetalLB. */
+  readonly mark?: NodeMeta
   /** Rings with different labels do not mix. At most 255 bytes of UTF-8. */
   readonly label?: string
 }
 
-export interface Resolved {
+export interface ResolvedGossipConfig {
   readonly name: string
   readonly bind: Endpoint
   /** The port is 0 where the bound one is meant. */
@@ -46,12 +42,12 @@ export interface Resolved {
   readonly label: Uint8Array
   readonly settings: Settings
   readonly overheadBytes: number
-  readonly mark: SpeakerMark | undefined
+  readonly mark: NodeMeta | undefined
   readonly silentUntilPeers: boolean
 }
 
-/** The text names field and rule, never the key. */
-export function resolveConfig(config: GossipConfig): Result<Resolved, string> {
+/** Validates the configuration and derives the keys. An error names the field and the rule, never the key. */
+export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossipConfig, string> {
   const { name, bindAddress, bindPort, advertise, secretKey, profile } = config
   if (name === "") return err("gossip: name must not be empty")
   const bind = parseIp(bindAddress)
@@ -74,8 +70,8 @@ export function resolveConfig(config: GossipConfig): Result<Resolved, string> {
   if (label.length > 255) return err(`gossip: label has ${label.length} bytes; 255 is the most`)
 
   const settings = settingsOf(profile)
-  const fault = faultIn(settings)
-  if (fault) return err(`gossip: ${fault}`)
+  const error = validateSettings(settings)
+  if (error) return err(`gossip: ${error}`)
   const encrypts = keys.length > 0 && settings.gossipVerifyOutgoing
   const overheadBytes = (encrypts ? encryptionOverheadBytes : 0) + (label.length > 0 ? 2 + label.length : 0)
   return ok({
@@ -92,7 +88,7 @@ export function resolveConfig(config: GossipConfig): Result<Resolved, string> {
   })
 }
 
-function faultIn(settings: Settings): string | undefined {
+function validateSettings(settings: Settings): string | undefined {
   for (const [field, value] of Object.entries(settings)) {
     if (typeof value === "boolean") continue
     if (!Number.isFinite(value) || value < 0) return `${field} must be a number of at least 0, not ${value}`
@@ -102,7 +98,7 @@ function faultIn(settings: Settings): string | undefined {
   return undefined
 }
 
-/** `192.0.2.1`, `192.0.2.1:7946`, `2001:db8::1`, `[2001:db8::1]:7946`. */
+/** Parses `192.0.2.1`, `192.0.2.1:7946`, `2001:db8::1` or `[2001:db8::1]:7946`. Returns undefined for other text. */
 export function parsePeer(text: string, defaultPort: number): Endpoint | undefined {
   const bare = parseIp(text)
   if (bare) return { address: bare, port: defaultPort }

@@ -3,7 +3,7 @@ import { metallbKeys, type Sealing } from "../protocols/memberlist/encryption.ts
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { NetworkError, TcpListener, UdpPort } from "../supervision/environment.ts"
-import { type GossipConfig, parsePeer, type Resolved, resolveConfig } from "./gossip-config.ts"
+import { type GossipConfig, parsePeer, type ResolvedGossipConfig, resolveGossipConfig } from "./gossip-config.ts"
 import {
   addressText,
   type Effect,
@@ -15,102 +15,101 @@ import {
 } from "./swim/state.ts"
 import { step } from "./swim/step.ts"
 import { KnownRing } from "./known-ring.ts"
-import type { GossipCommand, GossipCounters, GossipKeys, Members, Verify } from "./messages.ts"
+import type { GossipCommand, GossipCounters, GossipKeys, Members, VerifyRequest } from "./messages.ts"
 import { openSockets } from "./sockets.ts"
-import { encodeMark } from "./speaker-mark.ts"
-import { SpokenKeys } from "./spoken-keys.ts"
+import { encodeNodeMeta } from "./node-meta.ts"
+import { PeerKeys } from "./peer-keys.ts"
 import { Streams } from "./streams.ts"
-import { Tally } from "./tally.ts"
+import { ErrorCounter } from "./error-counter.ts"
 
-/** What the actor says to itself. */
+/** Messages from the actor's own sockets and timers. */
 type Internal =
   | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: Endpoint; readonly number: number }
   | { readonly kind: "machine"; readonly event: Event }
   | { readonly kind: "stream-deadline"; readonly exchange: string }
   | { readonly kind: "fault"; readonly what: string; readonly detail: string }
   | { readonly kind: "listener-failed"; readonly error: NetworkError }
-  | { readonly kind: "tell-members" }
+  | { readonly kind: "publish-members" }
 
 export type GossipMessage = GossipCommand | Internal
 
 interface GossipState {
-  readonly config: Resolved
+  readonly config: ResolvedGossipConfig
   /** Shared with `streams`. The keys are replaced in place during a rotation. */
   readonly security: Omit<PacketSecurity, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: MachineState
-  /** Closed: this node ignores everybody, until it is told of peers. */
-  readonly door: { open: boolean }
+  /** While closed, all inbound traffic is ignored. The first `peers` message opens it. */
+  readonly inbound: { open: boolean }
   readonly udp: UdpPort
   readonly listener: TcpListener
   readonly streams: Streams
   readonly ring: KnownRing
-  readonly spoken: SpokenKeys
-  readonly tally: Tally
+  readonly spoken: PeerKeys
+  readonly tally: ErrorCounter
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
   readonly datagrams: { came: number; read: number }
   readonly secrets: readonly Uint8Array[]
   readonly keySubscriber: ActorRef<GossipKeys> | undefined
   readonly subscriber: ActorRef<Members> | undefined
-  /** When the subscriber was last told the members. */
-  readonly toldMs: number
+  /** When the member list was last published. */
+  readonly publishedMs: number
   readonly leavers: readonly ActorRef<{ readonly kind: "left" }>[]
-  /** Questions whether a member answers, by the id that the state machine has for them. */
-  readonly verifying: ReadonlyMap<string, Verify>
-  readonly asked: number
+  /** Pending verification requests by ID. */
+  readonly verifying: ReadonlyMap<string, VerifyRequest>
+  readonly lastVerifyId: number
   readonly packetsReceived: number
   readonly packetsSent: number
 }
 
 type Gossip = Context<GossipMessage>
 
-/** The most datagrams that may wait to be handled. In a ring of thousands of nodes some dozen arrive in a second. */
-const mostWaiting = 256
+/** Maximum number of queued datagrams. Even thousands of members send only a few dozen per second. */
+const maxQueuedDatagrams = 256
 
 /**
- * This node in the ring: sockets and timers for the state machine. It starts alone, and `peers` tells it whom to join.
- * A restarted actor begins at incarnation 1. From the first exchange of tables it learns what the others say about this
- * node, and contradicts what is wrong.
+ * Runs the SWIM state machine with sockets and timers. `peers` lists the nodes to join. After a restart it begins at
+ * incarnation 1, and refutes stale state that it learns in the first push/pull.
  */
 export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
   kind: "gossip",
 
-  async start(given, context) {
-    const config = resolveConfig(given)
+  async start(options, context) {
+    const config = resolveGossipConfig(options)
     if (!config.ok) throw new Error(config.error)
     if (config.value.keys.length === 0)
       context.log.warn("no ml-secret-key set, memberlist traffic will not be encrypted")
-    return begin(config.value, context)
+    return initialize(config.value, context)
   },
 
   receive(state, message, context) {
     switch (message.kind) {
       case "datagram":
         state.datagrams.read = message.number
-        return state.door.open ? packet(state, message.bytes, message.from, context) : state
+        return state.inbound.open ? onPacket(state, message.bytes, message.from, context) : state
       case "machine":
         return advance(state, message.event, context)
       case "stream-deadline":
         state.streams.expire(message.exchange)
         return state
       case "fault":
-        note(state, message.what, message.detail, context)
+        recordError(state, message.what, message.detail, context)
         return state
       case "listener-failed":
         throw new Error(`gossip: the TCP listener failed: ${message.error.message}`)
       case "peers":
-        state.door.open = true
+        state.inbound.open = true
         return advance(state, { kind: "peers", peers: peersOf(state, message.addresses, context) }, context)
       case "subscribe":
-        return tellMembers({ ...state, subscriber: message.subscriber }, context)
+        return publishMembers({ ...state, subscriber: message.subscriber }, context)
       case "subscribe-keys":
         return publishKeys({ ...state, keySubscriber: message.subscriber }, context)
-      case "tell-members":
-        return tellMembers(state, context)
+      case "publish-members":
+        return publishMembers(state, context)
       case "leave":
         context.log.info("leaving memberlist cluster", { op: "shutdown" })
         return advance({ ...state, leavers: [...state.leavers, message.replyTo] }, { kind: "leave" }, context)
       case "mark":
-        return advance(state, { kind: "meta", meta: encodeMark(message.mark) }, context)
+        return advance(state, { kind: "meta", meta: encodeNodeMeta(message.mark) }, context)
       case "keyring": {
         const active = message.keyring.active.flatMap(metallbKeys)
         state.security.keys = [...active, ...message.keyring.retired.flatMap(metallbKeys)]
@@ -137,15 +136,15 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
   },
 }
 
-async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
+async function initialize(config: ResolvedGossipConfig, context: Gossip): Promise<GossipState> {
   const { environment, log, self, timers } = context
   const { settings, keys, label } = config
   const security = { keys, label, acceptPlain: !settings.gossipVerifyIncoming }
-  const door = { open: !config.silentUntilPeers }
-  const tell = (event: Event) => context.send(self, { kind: "machine", event })
+  const inbound = { open: !config.silentUntilPeers }
+  const dispatch = (event: Event) => context.send(self, { kind: "machine", event })
   const ring = new KnownRing()
-  const spoken = new SpokenKeys(keys)
-  const tally = new Tally(log)
+  const spoken = new PeerKeys(keys)
+  const tally = new ErrorCounter(log)
   const datagrams = { came: 0, read: 0 }
   const streams = new Streams({
     network: environment.network,
@@ -157,9 +156,9 @@ async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
     inboundTimeoutMs: settings.tcpTimeoutMs,
     ring,
     on: {
-      request: (exchange, message) => tell({ kind: "request", exchange, message }),
-      reply: (exchange, message) => tell({ kind: "reply", exchange, message }),
-      noReply: (exchange, reason) => tell({ kind: "no-reply", exchange, reason }),
+      request: (exchange, message) => dispatch({ kind: "request", exchange, message }),
+      reply: (exchange, message) => dispatch({ kind: "reply", exchange, message }),
+      noReply: (exchange, reason) => dispatch({ kind: "no-reply", exchange, reason }),
       fault: (what, detail) => context.send(self, { kind: "fault", what, detail }),
       deadline: (exchange, afterMs) => timers.set(`stream/${exchange}`, afterMs, { kind: "stream-deadline", exchange }),
       settled: (exchange) => timers.cancel(`stream/${exchange}`),
@@ -170,7 +169,7 @@ async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
     config.bind,
     {
       datagram(bytes, from) {
-        if (datagrams.came - datagrams.read < mostWaiting)
+        if (datagrams.came - datagrams.read < maxQueuedDatagrams)
           context.send(self, { kind: "datagram", bytes, from, number: ++datagrams.came })
         else
           tally.note("too-many-packets", environment.clock.monotonicMs(), `too-many-packets: from ${from.address}`, {})
@@ -179,7 +178,7 @@ async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
     },
     {
       connection(connection) {
-        if (door.open) return streams.accept(connection)
+        if (inbound.open) return streams.accept(connection)
         connection.destroy()
         return { opened() {}, data() {}, closed() {} }
       },
@@ -195,9 +194,9 @@ async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
       advertise,
       settings,
       overheadBytes: config.overheadBytes,
-      meta: config.mark && encodeMark(config.mark),
+      meta: config.mark && encodeNodeMeta(config.mark),
     }),
-    door,
+    inbound,
     udp,
     listener,
     streams,
@@ -208,10 +207,10 @@ async function begin(config: Resolved, context: Gossip): Promise<GossipState> {
     secrets: config.secrets,
     keySubscriber: undefined,
     subscriber: undefined,
-    toldMs: Number.NEGATIVE_INFINITY,
+    publishedMs: Number.NEGATIVE_INFINITY,
     leavers: [],
     verifying: new Map(),
-    asked: 0,
+    lastVerifyId: 0,
     packetsReceived: 0,
     packetsSent: 0,
   }
@@ -223,22 +222,22 @@ function publishKeys(state: GossipState, context: Gossip): GossipState {
   return state
 }
 
-function verify(state: GossipState, question: Verify, context: Gossip): GossipState {
-  const asked = state.asked + 1
-  const id = String(asked)
-  const verifying = new Map([...state.verifying, [id, question]])
-  const { name, at, timeoutMs } = question
+function verify(state: GossipState, request: VerifyRequest, context: Gossip): GossipState {
+  const lastVerifyId = state.lastVerifyId + 1
+  const id = String(lastVerifyId)
+  const verifying = new Map([...state.verifying, [id, request]])
+  const { name, at, timeoutMs } = request
   const event: Event = { kind: "verify", id, node: name, ...(at && { at }), timeoutMs }
-  return advance({ ...state, asked, verifying }, event, context)
+  return advance({ ...state, lastVerifyId, verifying }, event, context)
 }
 
 const isUnspecified = (address: string): boolean => address === "0.0.0.0" || address === "::"
 
-function packet(state: GossipState, bytes: Uint8Array, from: Endpoint, context: Gossip): GossipState {
+function onPacket(state: GossipState, bytes: Uint8Array, from: Endpoint, context: Gossip): GossipState {
   const next = { ...state, packetsReceived: state.packetsReceived + 1 }
   const decoded = decodePacket(bytes, { ...state.security, fits: (key) => state.spoken.heard(from.address, key) })
   const faults = decoded.ok ? decoded.value.faults : [decoded.error]
-  for (const { kind } of faults) note(next, `packet-${kind}`, `from ${from.address}`, context)
+  for (const { kind } of faults) recordError(next, `packet-${kind}`, `from ${from.address}`, context)
   if (!decoded.ok) return next
   return advance(next, { kind: "packet", messages: decoded.value.messages, from }, context)
 }
@@ -254,7 +253,7 @@ function advance(state: GossipState, event: Event, context: Gossip): GossipState
   const changed = effects.some(({ kind }) => kind === "members-changed")
   state.ring.update(machine, changed || event.kind === "peers")
   for (const effect of effects) next = perform(next, effect, context)
-  return changed ? tellSoon(next, context) : next
+  return changed ? schedulePublish(next, context) : next
 }
 
 function perform(state: GossipState, effect: Effect, context: Gossip): GossipState {
@@ -288,15 +287,15 @@ function perform(state: GossipState, effect: Effect, context: Gossip): GossipSta
       for (const leaver of state.leavers) context.send(leaver, { kind: "left" })
       return { ...state, leavers: [] }
     case "refused":
-      note(state, effect.what, effect.detail, context)
+      recordError(state, effect.what, effect.detail, context)
       return state
     case "late-success":
-      note(state, "tcp-only", `${effect.node} answers over TCP but not over UDP`, context)
+      recordError(state, "tcp-only", `${effect.node} answers over TCP but not over UDP`, context)
       return state
     case "verified": {
-      const question = state.verifying.get(effect.id)
-      if (question === undefined) return state
-      context.send(question.replyTo, { kind: "verified", name: question.name, outcome: effect.outcome })
+      const request = state.verifying.get(effect.id)
+      if (request === undefined) return state
+      context.send(request.replyTo, { kind: "verified", name: request.name, outcome: effect.outcome })
       return { ...state, verifying: new Map([...state.verifying].filter(([id]) => id !== effect.id)) }
     }
     case "member-event":
@@ -306,7 +305,7 @@ function perform(state: GossipState, effect: Effect, context: Gossip): GossipSta
       logJoin(effect, context)
       return state
     case "members-changed":
-      return state // told once, after the step
+      return state // Published once, after the step.
     default:
       return unreachable(effect)
   }
@@ -321,7 +320,7 @@ function logMemberEvent(
 ): void {
   const address = addressText(node.addr)
   if (event === "conflict")
-    return note(state, "name-conflict", `${node.name} is also claimed at ${address} port ${node.port}`, context)
+    return recordError(state, "name-conflict", `${node.name} is also claimed at ${address} port ${node.port}`, context)
   context.log.info("node event - forcing sync", {
     "node addr": address,
     "node event": nodeEvents[event],
@@ -335,7 +334,11 @@ function logJoin({ expected, joined, errors }: Extract<Effect, { kind: "join-end
   else context.log.info("memberlist join successfully", { op: "Member detection", "number of other nodes": joined })
 }
 
-function sealing({ settings }: Resolved, key: Uint8Array | undefined, context: Gossip): Sealing | undefined {
+function sealing(
+  { settings }: ResolvedGossipConfig,
+  key: Uint8Array | undefined,
+  context: Gossip,
+): Sealing | undefined {
   return key && settings.gossipVerifyOutgoing ? { key, nonce: context.environment.random.bytes(12) } : undefined
 }
 
@@ -345,7 +348,7 @@ function peersOf(state: GossipState, addresses: readonly string[], context: Goss
     const peer = parsePeer(text, state.machine.advertise.port)
     if (peer) peers.set(`${peer.address} ${peer.port}`, peer)
     // A pod that has no address yet is listed as an empty text.
-    else if (text !== "") note(state, "bad-peer", `"${text}" is not an address`, context)
+    else if (text !== "") recordError(state, "bad-peer", `"${text}" is not an address`, context)
   }
   return [...peers.values()]
 }
@@ -354,26 +357,26 @@ function peersOf(state: GossipState, addresses: readonly string[], context: Goss
  * The first change is reported at once, and those that follow are reported together. Otherwise a thousand changes would
  * send the whole list a thousand times.
  */
-const gatherMs = 50
+const batchMs = 50
 
-function tellSoon(state: GossipState, context: Gossip): GossipState {
-  const waitMs = state.toldMs + gatherMs - context.environment.clock.monotonicMs()
-  if (waitMs <= 0) return tellMembers(state, context)
-  context.timers.set("tell-members", waitMs, { kind: "tell-members" })
+function schedulePublish(state: GossipState, context: Gossip): GossipState {
+  const waitMs = state.publishedMs + batchMs - context.environment.clock.monotonicMs()
+  if (waitMs <= 0) return publishMembers(state, context)
+  context.timers.set("publish-members", waitMs, { kind: "publish-members" })
   return state
 }
 
-function tellMembers(state: GossipState, context: Gossip): GossipState {
+function publishMembers(state: GossipState, context: Gossip): GossipState {
   if (state.subscriber) context.send(state.subscriber, { kind: "members", members: membersOf(state.machine) })
-  context.timers.cancel("tell-members")
-  return { ...state, toldMs: context.environment.clock.monotonicMs() }
+  context.timers.cancel("publish-members")
+  return { ...state, publishedMs: context.environment.clock.monotonicMs() }
 }
 
-/** The detail may contain what a stranger has sent, at any length. */
-const mostDetail = 300
+/** Limits log details, which can contain untrusted input. */
+const maxDetailLength = 300
 
-function note(state: GossipState, what: string, detail: string, context: Gossip): void {
-  const message = `${what}: ${detail.slice(0, mostDetail)}`
+function recordError(state: GossipState, what: string, detail: string, context: Gossip): void {
+  const message = `${what}: ${detail.slice(0, maxDetailLength)}`
   state.tally.note(what, context.environment.clock.monotonicMs(), message, { fault: what })
 }
 

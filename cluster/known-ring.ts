@@ -1,17 +1,14 @@
 import { endpointOf, type State } from "./swim/state.ts"
 
-/**
- * Knows which addresses belong to the ring: members, and nodes that should be members. Needed when a stranger opens a
- * stream.
- */
+/** The addresses of members and expected peers. Their streams are evicted last. */
 export class KnownRing {
   #machine: State | undefined
-  /** Computed only when it is asked for, since it changes with each member. */
+  /** Computed lazily, because every membership change invalidates it. */
   #addresses: ReadonlySet<string> | undefined
 
-  update(machine: State, othersThanBefore: boolean): void {
+  update(machine: State, hasMembershipChanged: boolean): void {
     this.#machine = machine
-    if (othersThanBefore) this.#addresses = undefined
+    if (hasMembershipChanged) this.#addresses = undefined
   }
 
   get size(): number {

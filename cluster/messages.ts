@@ -1,28 +1,25 @@
 import type { Ip } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import type { SpeakerMark } from "./speaker-mark.ts"
+import type { NodeMeta } from "./node-meta.ts"
 
-/** What the gossip actor hears. */
+/** Messages to the gossip actor. */
 export type GossipCommand =
-  /**
-   * Nodes to join, as addresses (`192.0.2.1` or `192.0.2.1:7946`). Those that are no members yet are asked again and
-   * again.
-   */
+  /** The nodes to join, as `192.0.2.1` or `192.0.2.1:7946`. Joins are retried until they are members. */
   | { readonly kind: "peers"; readonly addresses: readonly string[] }
-  /** Who is told the members: at once, and after each change. Replaces the subscriber before. */
+  /** Requests the member list, now and after each change. Replaces the previous subscriber. */
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Members> }
   /**
    * Leaves the ring with a good-bye, so that the others need not suspect this node. The answer comes when that was
    * sent, or after a second.
    */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<{ readonly kind: "left" }> }
-  /** What this node tells the ring about itself from now on. */
-  | { readonly kind: "mark"; readonly mark: SpeakerMark }
+  /** Replaces this node's metadata. */
+  | { readonly kind: "mark"; readonly mark: NodeMeta }
   /** Exchanges whole tables with that member now. Ignored if gossip does not know the member. */
   | { readonly kind: "sync"; readonly name: string }
   /** Replaces the keys that were derived from `secretKey`. */
   | { readonly kind: "keyring"; readonly keyring: Keyring }
-  | Verify
+  | VerifyRequest
   | SubscribeKeys
   | { readonly kind: "counters"; readonly replyTo: ActorRef<GossipCounters> }
 
@@ -37,21 +34,19 @@ export interface GossipKeys {
   readonly keys: readonly Uint8Array[]
 }
 
-/**
- * Asks whether that member answers within the time, directly or through others. The answer changes nothing in the ring.
- */
-export interface Verify {
+/** Pings a member directly and indirectly. The result does not affect membership. */
+export interface VerifyRequest {
   readonly kind: "verify"
   readonly name: string
-  /** Where the member is, in case gossip has forgotten it. Absent: a member that gossip does not know is not asked. */
+  /** The address to use if the member is no longer known. */
   readonly at?: { readonly address: Ip; readonly port: number }
   readonly timeoutMs: number
-  readonly replyTo: ActorRef<Verified>
+  readonly replyTo: ActorRef<VerifyResult>
 }
-export interface Verified {
+export interface VerifyResult {
   readonly kind: "verified"
   readonly name: string
-  /** `unknown`: there is no such member and nowhere to ask, or too much is asked already. */
+  /** `unknown`: the member has no known address, or too many verifications are pending. */
   readonly outcome: "alive" | "silent" | "unknown"
 }
 
@@ -63,7 +58,7 @@ export interface Keyring {
   readonly retired: readonly Uint8Array[]
 }
 
-/** Since the actor's start. */
+/** Gossip counters since the actor started. */
 export interface GossipCounters {
   readonly kind: "gossip-counters"
   readonly packetsReceived: number
@@ -72,11 +67,11 @@ export interface GossipCounters {
   readonly streamsOpened: number
   /** Messages that were refused, and errors, by reason. */
   readonly faults: Readonly<Record<string, number>>
-  /** 0 is healthy; above, our own probes fail or others doubt us. */
+  /** The local health score. 0 is healthy; it rises when probes fail or other members suspect this node. */
   readonly healthScore: number
 }
 
-/** Always the whole list, this node included. */
+/** The complete member list, including this node. */
 export interface Members {
   readonly kind: "members"
   readonly members: readonly Member[]
@@ -87,6 +82,6 @@ export interface Member {
   readonly address: string
   readonly port: number
   readonly state: "alive" | "suspect" | "dead" | "left"
-  /** Absent: the member is no speaker of Troupe, or takes no part in liveness on the wire. */
-  readonly mark?: SpeakerMark
+  /** Troupe's node metadata. Absent for a member that publishes none, such as MetalLB's speaker. */
+  readonly mark?: NodeMeta
 }

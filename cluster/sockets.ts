@@ -8,7 +8,7 @@ import type {
 } from "../supervision/environment.ts"
 
 /** With port 0 the system picks one for UDP, which may be taken for TCP: then it picks again. */
-const MOST_PICKS = 20
+const MAX_BIND_ATTEMPTS = 20
 
 export interface Sockets {
   readonly udp: UdpPort
@@ -16,7 +16,8 @@ export interface Sockets {
 }
 
 /**
- * Opens UDP and TCP on the same port. Throws if that is impossible: without its sockets this node cannot be a member.
+ * Opens UDP and TCP on the same port.
+ * @throws {Error} if either cannot be bound.
  */
 export async function openSockets(
   network: Network,
@@ -31,7 +32,7 @@ export async function openSockets(
     const listener = await network.listenTcp({ address: bind.address, port }, onTcp)
     if (listener.ok) return { udp: udp.value, listener: listener.value }
     udp.value.close()
-    if (bind.port !== 0 || listener.error.code !== "EADDRINUSE" || pick === MOST_PICKS)
+    if (bind.port !== 0 || listener.error.code !== "EADDRINUSE" || pick === MAX_BIND_ATTEMPTS)
       throw new Error(`gossip: cannot listen on TCP ${bind.address} port ${port}: ${listener.error.message}`)
   }
 }

@@ -1,19 +1,19 @@
-import { largestRing, streamLimits } from "../protocols/memberlist/numbers.ts"
+import { maxRingSize, streamLimits } from "../protocols/memberlist/numbers.ts"
 import type { Sealing } from "../protocols/memberlist/encryption.ts"
 import type { PushPull, StreamMessage } from "../protocols/memberlist/message.ts"
 import type { PacketSecurity } from "../protocols/memberlist/packet.ts"
 import {
-  answerTo,
+  errorReplyFor,
   packStream,
   StreamDecoder,
   type StreamDirection,
   wrapStream,
 } from "../protocols/memberlist/stream.ts"
 import type { Network, TcpConnection, TcpHandlers } from "../supervision/environment.ts"
-import { type Guest, streamRoom, whoGivesWay } from "./crowding.ts"
+import { type StreamUsage, inboundStreamLimits, selectEviction } from "./stream-eviction.ts"
 import type { KnownRing } from "./known-ring.ts"
 import type { Endpoint } from "./swim/state.ts"
-import type { SpokenKeys } from "./spoken-keys.ts"
+import type { PeerKeys } from "./peer-keys.ts"
 
 export interface StreamsOptions {
   readonly network: Network
@@ -21,7 +21,7 @@ export interface StreamsOptions {
   readonly compress: boolean
   /** The source address of streams that this node opens. */
   readonly sourceAddress: string | undefined
-  readonly spoken: SpokenKeys
+  readonly spoken: PeerKeys
   /** The key and a new nonce for each message. Undefined: no encryption. */
   readonly sealing: (key: Uint8Array | undefined) => Sealing | undefined
   readonly inboundTimeoutMs: number
@@ -41,34 +41,34 @@ export interface StreamsHandlers {
 }
 
 interface Stream {
-  /** Set as soon as there is one. */
+  /** Undefined until the connection is created. */
   connection: TcpConnection | undefined
   readonly inbound: boolean
-  /** One message is all there is to a direction. */
+  /** The single incoming message was received, or is no longer expected. */
   heard: boolean
 }
 
-interface InboundStream extends Stream, Guest {
+interface InboundStream extends Stream, StreamUsage {
   readonly exchange: string
   heldBytes: number
   /** Bytes that came after the message, or after this node has refused it. */
-  unheardBytes: number
+  excessBytes: number
 }
-const mostUnheardBytes = 256 << 10
+const maxExcessBytes = 256 << 10
 
 const isSameTable = (a: PushPull, b: PushPull): boolean =>
   a.join === b.join && a.nodes.length === b.nodes.length && a.nodes.every((node, i) => node === b.nodes[i])
 
-/** The TCP side: one request and at most one reply a connection, each with a deadline. */
+/** Manages gossip's TCP streams. Each has one request, at most one reply, and a deadline. */
 export class Streams {
   readonly #options: StreamsOptions
   readonly #streams = new Map<string, Stream>()
-  /** In the order in which they came. */
+  /** In arrival order. */
   readonly #inbound = new Map<string, InboundStream>()
   #heldBytes = 0
   /** The table that was sent last, already encoded. */
   #table: { readonly message: PushPull; readonly packed: Uint8Array } | undefined
-  /** Closed for good: nobody hears events any more. */
+  /** After `closeAll`, no more messages are delivered. */
   #closed = false
   accepted = 0
   opened = 0
@@ -80,9 +80,9 @@ export class Streams {
   accept(connection: TcpConnection): TcpHandlers {
     const { on, inboundTimeoutMs, ring } = this.#options
     const { address } = connection.remote
-    this.#makePlaceFor(address)
+    this.#enforceLimits(address)
     const exchange = `in/${++this.accepted}`
-    const counts = { heldBytes: 0, unheardBytes: 0 }
+    const counts = { heldBytes: 0, excessBytes: 0 }
     const stream: InboundStream = { exchange, address, connection, inbound: true, heard: false, ...counts }
     const decoder = new StreamDecoder(this.#securityFor(address), "request", streamLimits(ring.size))
     this.#inbound.set(exchange, stream)
@@ -92,9 +92,9 @@ export class Streams {
       data: (bytes) => {
         if (this.#closed) return
         if (stream.heard) {
-          // The other side goes on sending after its message: it does not follow the protocol.
-          stream.unheardBytes += bytes.length
-          if (stream.unheardBytes > mostUnheardBytes) connection.destroy()
+          // Data after the message violates the protocol.
+          stream.excessBytes += bytes.length
+          if (stream.excessBytes > maxExcessBytes) connection.destroy()
           return
         }
         const result = decoder.push(bytes)
@@ -103,21 +103,21 @@ export class Streams {
         stream.heard = true
         if (result.ok) return on.request(exchange, result.value)
         on.fault(`stream-${result.error.kind}`, `from ${address}`)
-        const words = answerTo(result.error)
-        if (words === undefined) connection.end()
-        else this.answer(exchange, { kind: "error", error: words })
+        const errorText = errorReplyFor(result.error)
+        if (errorText === undefined) connection.end()
+        else this.answer(exchange, { kind: "error", error: errorText })
       },
       closed: () => this.#remove(exchange),
     }
   }
 
-  #makePlaceFor(address: string): void {
-    const guests = [...this.#inbound.values()]
-    const neighbours = guests.filter((guest) => guest.address === address)
-    if (neighbours.length >= streamRoom.ofOneAddress) this.#sendAway(neighbours[0], "streams-of-one-address")
-    else if (guests.length >= streamRoom.streams)
-      this.#sendAway(
-        this.#leastWelcome(() => 1),
+  #enforceLimits(address: string): void {
+    const inbound = [...this.#inbound.values()]
+    const neighbours = inbound.filter((stream) => stream.address === address)
+    if (neighbours.length >= inboundStreamLimits.ofOneAddress) this.#evict(neighbours[0], "streams-of-one-address")
+    else if (inbound.length >= inboundStreamLimits.streams)
+      this.#evict(
+        this.#selectEviction(() => 1),
         "too-many-streams",
       )
   }
@@ -125,20 +125,20 @@ export class Streams {
   #hold(stream: InboundStream, bytes: number): void {
     this.#heldBytes += bytes - stream.heldBytes
     stream.heldBytes = bytes
-    while (this.#heldBytes > streamRoom.bytes) {
-      const largest = this.#leastWelcome(({ heldBytes }) => heldBytes)
+    while (this.#heldBytes > inboundStreamLimits.bytes) {
+      const largest = this.#selectEviction(({ heldBytes }) => heldBytes)
       if (largest === undefined) return
-      this.#sendAway(largest, "streams-too-large")
+      this.#evict(largest, "streams-too-large")
     }
   }
 
-  #leastWelcome(weigh: (guest: Guest) => number): InboundStream | undefined {
-    return whoGivesWay([...this.#inbound.values()], weigh, (address) => this.#options.ring.has(address))
+  #selectEviction(weigh: (stream: StreamUsage) => number): InboundStream | undefined {
+    return selectEviction([...this.#inbound.values()], weigh, (address) => this.#options.ring.has(address))
   }
 
-  #sendAway(stream: InboundStream | undefined, why: string): void {
+  #evict(stream: InboundStream | undefined, reason: string): void {
     if (stream === undefined) return
-    this.#options.on.fault(why, `from ${stream.address}`)
+    this.#options.on.fault(reason, `from ${stream.address}`)
     stream.heard = true
     stream.connection?.destroy()
     this.#remove(stream.exchange)
@@ -159,15 +159,15 @@ export class Streams {
     }
     const target = { ...to, timeoutMs: Math.max(1, timeoutMs), ...(sourceAddress ? { sourceAddress } : {}) }
     const connect = (attempt: 1 | 2): TcpConnection => {
-      // This node has chosen whom it asks. So the answer may be large, even if this node knows no other member yet.
-      const decoder = new StreamDecoder(this.#securityFor(to.address), "reply", streamLimits(largestRing))
+      // This node chose the peer, so it accepts a reply of the maximum size.
+      const decoder = new StreamDecoder(this.#securityFor(to.address), "reply", streamLimits(maxRingSize))
       const key = spoken.of(to.address)
       let isReplaced = false
       return network.connectTcp(target, {
         opened: () => stream.connection?.send(this.#encode(message, "request", to.address)),
         data: (bytes) => {
           const result = stream.heard || isReplaced ? undefined : decoder.push(bytes)
-          // The other node cannot read this key, and says so with the key that it knows.
+          // The peer rejected our key, and its error used another one. Retry with that key.
           if (result?.ok && result.value.kind === "error" && attempt === 1 && spoken.of(to.address) !== key) {
             isReplaced = true
             stream.connection?.destroy()
@@ -215,7 +215,7 @@ export class Streams {
     stream.connection?.destroy()
   }
 
-  /** For good. */
+  /** Closes all streams permanently. */
   closeAll(): void {
     this.#closed = true
     for (const { connection } of this.#streams.values()) connection?.destroy()
@@ -227,10 +227,7 @@ export class Streams {
     return wrapStream(this.#pack(message), { direction, label: security.label, ...(seal ? { sealing: seal } : {}) })
   }
 
-  /**
-   * Requests are small, and an old one may be sent again by an attacker. To encode the table of 5000 nodes takes 50 ms,
-   * so the encoded table is kept.
-   */
+  /** Caches the encoded state. Encoding 5000 nodes takes 50 ms, and an attacker can replay small requests. */
   #pack(message: StreamMessage): Uint8Array {
     const { compress } = this.#options
     if (message.kind !== "push-pull") return packStream(message, compress)

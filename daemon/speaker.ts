@@ -6,8 +6,8 @@ import type { ProbeReply } from "../actors/probe/messages.ts"
 import type { RoutesReport } from "../actors/session/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors/speaker.ts"
 import type { GossipCounters } from "../cluster/messages.ts"
-import { resolveConfig } from "../cluster/gossip-config.ts"
-import { markVersion } from "../cluster/speaker-mark.ts"
+import { resolveGossipConfig } from "../cluster/gossip-config.ts"
+import { nodeMetaVersion } from "../cluster/node-meta.ts"
 import { descriptorTable } from "../io/descriptors.ts"
 import { disableParallelGc } from "../io/priority.ts"
 import { createAccessCheck } from "../kubernetes/client/access.ts"
@@ -343,9 +343,9 @@ function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): 
     bindPort: port === "" ? 7946 : Number(port),
     profile: memberlistFromFile() ?? (flags.boolean("ml-wan-config") ? "wan" : "lan"),
     silentUntilPeers: true,
-    mark: { version: markVersion, macs: [], ...(flags.boolean("layer2-liveness") ? {} : { deaf: true }) },
+    mark: { version: nodeMetaVersion, macs: [], ...(flags.boolean("layer2-liveness") ? {} : { deaf: true }) },
   }
-  const resolved = resolveConfig(config)
+  const resolved = resolveGossipConfig(config)
   if (!resolved.ok) throw new UserError(resolved.error)
   return config
 }

@@ -1,4 +1,4 @@
-import { drainVersion } from "../../cluster/speaker-mark.ts"
+import { drainVersion } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { policiesVersion, type SpeakerMark } from "../../cluster/speaker-mark.ts"
+import { policiesVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import {
@@ -38,7 +38,7 @@ export function collectElectionFacts(
   { spread }: SpreadState,
 ): ElectionFacts | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
-  const metas = new Map<string, SpeakerMark>()
+  const metas = new Map<string, NodeMeta>()
   for (const { name, state: is, mark } of members.byName.values()) {
     const isAlive = is === "alive" || is === "suspect"
     if (mark !== undefined) metas.set(name, mark)

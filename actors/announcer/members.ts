@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { Member } from "../../cluster/messages.ts"
-import type { DownLinks, SpeakerMark } from "../../cluster/speaker-mark.ts"
+import type { DownLinks, NodeMeta } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
@@ -181,7 +181,7 @@ function membersFromPods(
 }
 
 /** Returns a member's metadata. A restarted or dead member keeps its previous subnets and claims. */
-function mergeNodeMeta(member: Member, before: SpeakerMark | undefined): SpeakerMark | undefined {
+function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta | undefined {
   const { mark } = member
   if (mark === undefined) return memberStateOf(member) === "alive" ? undefined : before
   const subnets = mark.subnets ?? before?.subnets

@@ -1,4 +1,4 @@
-import { addressTag, type MarkClaim, markVersion, type SpeakerMark } from "../../cluster/speaker-mark.ts"
+import { addressTag, type MetaClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { relevantDownLinks } from "../../decisions/announcement/down-links.ts"
@@ -16,7 +16,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
 export interface StickyClaims {
   /** Undefined before the first table is published. */
   readonly claiming: ClaimState | undefined
-  readonly mark: SpeakerMark | undefined
+  readonly mark: NodeMeta | undefined
 }
 
 export const initialStickyClaims: StickyClaims = { claiming: undefined, mark: undefined }
@@ -31,7 +31,7 @@ export interface HeldAddress {
 
 export interface ClaimState {
   /** Sorted by importance, because the node metadata drops claims that do not fit. */
-  readonly claims: readonly MarkClaim[]
+  readonly claims: readonly MetaClaim[]
   /** Since when each address is answered for without a break. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /** The time at which the next claim is due, or infinity. */
@@ -114,7 +114,7 @@ const ownClaims = (
   claiming: ClaimState | undefined,
   nodeName: string,
   { byName, membership }: ClaimFacts["members"],
-): SpeakerMark["claims"] =>
+): NodeMeta["claims"] =>
   claiming?.claims ??
   byName.get(nodeName)?.mark?.claims ??
   membership.heard?.find(({ name }) => name === nodeName)?.mark?.claims
@@ -147,12 +147,12 @@ export function buildOwnNodeMeta(
   report: Layer2Report | undefined,
   drained: boolean,
   view: ClusterView | undefined,
-): SpeakerMark | undefined {
+): NodeMeta | undefined {
   if (config.gossip === undefined || config.wire === undefined || report?.macs === undefined) return undefined
   // Wait for gossip, which has the claims of the previous announcer.
   if (claiming === undefined && members.membership.heard === undefined) return undefined
   return omitUndefined({
-    version: markVersion,
+    version: nodeMetaVersion,
     macs: report.macs,
     subnets: report.subnets,
     downLinks: view && report.down && relevantDownLinks(report.down, view),

@@ -1,4 +1,4 @@
-import { comesBefore } from "../../cluster/witness/judge.ts"
+import { outranksClaim } from "../../cluster/witness/claims.ts"
 import type { WitnessCommand, WitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
@@ -39,7 +39,7 @@ export function selectAddressesToYield(
     const { ownEpoch } = conflict
     if (ownEpoch === undefined) return before.has(conflict.ip)
     const isLong = onSplit === "fence" || (reached ?? 0) >= settleAfterMs
-    return isLong && comesBefore(conflict, { node: self, epoch: ownEpoch })
+    return isLong && outranksClaim(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())
 }

@@ -1,4 +1,4 @@
-import { encodeEcho, readFrame } from "../../protocols/bfd/echo.ts"
+import { encodeEcho, decodeBfdFrame } from "../../protocols/bfd/echo.ts"
 import { familyOf, type Ip } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { PacketSocket, Environment } from "../../supervision/environment.ts"
@@ -65,7 +65,7 @@ export class EchoLink {
   }
 
   private onFrame(bytes: Uint8Array, returned: (sequence: number) => void): void {
-    const frame = readFrame(bytes)
+    const frame = decodeBfdFrame(bytes)
     if (frame?.kind === "control" && frame.from === this.place.peer) this.#neighbourMac = frame.mac
     if (frame?.kind !== "echo" || frame.discriminator !== this.place.discriminator) return
     if (frame.address === this.place.own) returned(frame.sequence)

@@ -1,5 +1,5 @@
 import { describeDiagnostic, diagnostic } from "../../protocols/bfd/iana.ts"
-import type { Remote, Session } from "../../protocols/bfd/state.ts"
+import type { RemoteState, Session } from "../../protocols/bfd/state.ts"
 import { detectionTimeUs, transmitIntervalUs } from "../../protocols/bfd/timing.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { zeroBfdCounters } from "./counters.ts"
@@ -52,7 +52,7 @@ export function buildBfdSessionReport({
 export const buildUnstartedReport = (desired: DesiredBfdSession, sinceMs: number, error: string): BfdSessionReport =>
   buildBfdSessionReport({ desired, sinceMs, counters: zeroBfdCounters, error })
 
-const remoteReport = (remote: Remote): BfdRemoteReport => ({
+const remoteReport = (remote: RemoteState): BfdRemoteReport => ({
   discriminator: remote.discriminator,
   state: remote.state,
   diagnostic: describeDiagnostic(remote.diagnostic),
@@ -93,7 +93,7 @@ export function hasSameStatus(a: Session | undefined, b: Session | undefined): b
   )
 }
 
-function sameRemote(a: Remote | undefined, b: Remote | undefined): boolean {
+function sameRemote(a: RemoteState | undefined, b: RemoteState | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
-  return (Object.keys(a) as (keyof Remote)[]).every((key) => a[key] === b[key])
+  return (Object.keys(a) as (keyof RemoteState)[]).every((key) => a[key] === b[key])
 }

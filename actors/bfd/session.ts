@@ -1,6 +1,13 @@
 import { port } from "../../protocols/bfd/iana.ts"
 import { encode, type Packet } from "../../protocols/bfd/packet.ts"
-import { type Effect, type Event, farewellMs, newSession, step, type Timer } from "../../protocols/bfd/session.ts"
+import {
+  type Effect,
+  type Event,
+  adminDownLingerMs,
+  newSession,
+  step,
+  type Timer,
+} from "../../protocols/bfd/session.ts"
 import type { Session } from "../../protocols/bfd/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
@@ -184,7 +191,7 @@ function openSender(
 }
 
 function close(state: BfdSessionActorState, context: Self): BfdSessionActorState {
-  const waitMs = state.session === undefined ? 0 : farewellMs(state.session)
+  const waitMs = state.session === undefined ? 0 : adminDownLingerMs(state.session)
   const next = advance({ ...state, closing: true }, { kind: "disable" }, context)
   context.timers.cancel("open")
   context.timers.set("close-timeout", waitMs, { kind: "close-timeout" })

@@ -7,7 +7,7 @@ import {
   type Neighbour,
 } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { whyUnsayable } from "../../protocols/frr/words.ts"
+import { validateFrrNeighbour } from "../../protocols/frr/validate.ts"
 import type { DesiredPeer, RouteGroup } from "../session/messages.ts"
 
 export interface FrrTranslation {
@@ -32,7 +32,7 @@ export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrTransla
         ? `${apiGroup}/tcp-ao-secret: FRR has no TCP-AO`
         : passive === true
           ? `${apiGroup}/passive: FRR does not listen beside a speaker`
-          : whyUnsayable(neighbour, peer.session)
+          : validateFrrNeighbour(neighbour, peer.session)
     if (reason !== undefined) {
       leftOut.set(peer.name, reason)
       continue

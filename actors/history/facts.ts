@@ -1,4 +1,4 @@
-import { addressTag } from "../../cluster/speaker-mark.ts"
+import { addressTag } from "../../cluster/node-meta.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { addressTag } from "../../cluster/speaker-mark.ts"
+import { addressTag } from "../../cluster/node-meta.ts"
 import type { NodeFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"

@@ -1,6 +1,6 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { LivenessEvent, LivenessCounts, SegmentMember, MonitoredNodes } from "../../cluster/liveness/state.ts"
-import type { MarkSubnets } from "../../cluster/speaker-mark.ts"
+import type { MetaSubnets } from "../../cluster/node-meta.ts"
 import type { SubscribeKeys } from "../../cluster/messages.ts"
 import type { RequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -95,9 +95,9 @@ export interface Layer2Report {
   /** The MACs of the interfaces that can answer now. */
   readonly macs?: readonly string[]
   /** The subnets of those interfaces. */
-  readonly subnets?: MarkSubnets
+  readonly subnets?: MetaSubnets
   /** The interfaces that are down, and the subnets that only they reach. Absent if all are up. */
-  readonly down?: { readonly interfaces: readonly string[]; readonly subnets: MarkSubnets["list"] }
+  readonly down?: { readonly interfaces: readonly string[]; readonly subnets: MetaSubnets["list"] }
   /** The three totals list only the addresses that changed since the last report. A total of 0 removes the address. */
   readonly isPartial?: true
   readonly requestsReceived: Readonly<Record<string, number>>

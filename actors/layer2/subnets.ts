@@ -1,4 +1,4 @@
-import { interfaceTag, type MarkSubnets } from "../../cluster/speaker-mark.ts"
+import { interfaceTag, type MetaSubnets } from "../../cluster/node-meta.ts"
 import { memoize } from "../../common/collections.ts"
 import { familyOf, parseIp } from "../../protocols/ip.ts"
 import { bitsOf, type Prefix, prefixAround } from "../../protocols/prefix.ts"
@@ -8,7 +8,7 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
  * The subnets of these interfaces. Link-local ones are left out, since every link has them. So are single addresses
  * (/32, /128).
  */
-export function subnetsOf(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): MarkSubnets {
+export function subnetsOf(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): MetaSubnets {
   return { list: [...links].flatMap(subnetsOfLink), complete: true }
 }
 

@@ -1,4 +1,4 @@
-import type { GossipCommand, Verified } from "../../cluster/messages.ts"
+import type { GossipCommand, VerifyResult } from "../../cluster/messages.ts"
 import {
   type ProbeRoundResult,
   nodeProbeTimeoutMs,
@@ -48,7 +48,7 @@ type Message =
   | { readonly kind: "retry-probes"; readonly round: number }
   | { readonly kind: "reply"; readonly round: number; readonly node: string; readonly port?: number }
   | { readonly kind: "round-timeout"; readonly round: number }
-  | Verified
+  | VerifyResult
 
 interface NodeWatchState {
   readonly config: NodeWatchConfig

@@ -1,14 +1,14 @@
 import { refreshSubtype } from "../../protocols/bgp/iana.ts"
 import { afiSafiOf } from "../../protocols/bgp/family.ts"
 import {
-  difference,
+  diffRibOut,
   type OutUpdate,
-  outUpdates,
-  type Refusal,
+  buildUpdates,
+  type RefusedRoute,
   type RouteContext,
-  type Whole,
+  type RibBaseline,
 } from "../../protocols/bgp/rib-out.ts"
-import { saidAgain } from "../../protocols/bgp/rib-view.ts"
+import { refreshPendingKey } from "../../protocols/bgp/rib-view.ts"
 import { endOfRib } from "../../protocols/bgp/update.ts"
 import type { Family } from "../../protocols/ip.ts"
 import type { BgpConnection } from "./connection.ts"
@@ -28,11 +28,11 @@ export interface AdjRibOut {
   readonly refreshEndDue: readonly Family[]
   /** Per family, the time of the last route refresh and whether another is scheduled. Mutated in place. */
   readonly lastRefresh: Map<Family, { readonly atMs: number; due: boolean }>
-  readonly refused: readonly Refusal[]
+  readonly refused: readonly RefusedRoute[]
   readonly wanted: number
   /** The whole set of routes that the peer has once `pending` is sent. */
-  readonly aimed?: Whole
-  readonly whole?: Whole
+  readonly aimed?: RibBaseline
+  readonly whole?: RibBaseline
 }
 
 export interface UpdateBatchResult {
@@ -61,10 +61,10 @@ export const createAdjRibOut = (context: RouteContext, endOfRibDue: readonly Fam
 export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[]): AdjRibOut {
   const { whole: before, aimed: _, ...rest } = ribOut
   const { context, sent } = rest
-  const diff = difference(routes, sent, context, before)
+  const diff = diffRibOut(routes, sent, context, before)
   const { refused, wanted, whole } = diff
   const aimed = whole === undefined ? {} : { aimed: whole }
-  return { ...rest, ...aimed, pending: outUpdates(diff, context), refused, wanted }
+  return { ...rest, ...aimed, pending: buildUpdates(diff, context), refused, wanted }
 }
 
 /**
@@ -78,7 +78,8 @@ export function markForRefresh(
   connection: BgpConnection,
 ): AdjRibOut {
   const { sent, refreshEndDue } = ribOut
-  for (const prefix of sent.keys()) if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, saidAgain)
+  for (const prefix of sent.keys())
+    if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, refreshPendingKey)
   const { whole: _, ...rest } = ribOut
   if (!enhanced) return rest
   connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.begin })

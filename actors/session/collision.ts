@@ -1,7 +1,7 @@
-import { collide } from "../../protocols/bgp/collision.ts"
+import { resolveCollision as collide } from "../../protocols/bgp/collision.ts"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { cease } from "../../protocols/bgp/notification.ts"
-import { type Effect, type Event, rearm, type Session, stableMs } from "../../protocols/bgp/session.ts"
+import { type Effect, type Event, restartSessionTimers, type Session, stableMs } from "../../protocols/bgp/session.ts"
 import { type BgpConnection, adoptConnection } from "./connection.ts"
 import type { InboundConnection } from "./incoming.ts"
 import {
@@ -119,7 +119,7 @@ function replaceFirst(state: PeerState, second: SecondSession, context: PeerCont
   const session: Session = { ...second.session, config, failures }
   const effects: readonly Effect[] = [
     { kind: "cancel-timers" },
-    ...rearm(session, context.environment.random.u32()),
+    ...restartSessionTimers(session, context.environment.random.u32()),
     { kind: "state-changed", from: before.state, to: session.state },
   ]
   const next: PeerState = { ...rest, session, connection: second.connection, byPeer: true }

@@ -1,7 +1,7 @@
 import { FrameReader } from "../../protocols/bgp/framing.ts"
 import type { Notification } from "../../protocols/bgp/notification.ts"
 import { speaksFourOctetAs } from "../../protocols/bgp/open.ts"
-import { decode, encode, type Message, type Received } from "../../protocols/bgp/packet.ts"
+import { decode, encode, type Message, type ReceivedMessage } from "../../protocols/bgp/packet.ts"
 import type { Event } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
@@ -242,7 +242,7 @@ function createConnection(
   }
 }
 
-function asEvent(message: Received): Event {
+function asEvent(message: ReceivedMessage): Event {
   switch (message.kind) {
     case "open":
       return { kind: "open", open: message }

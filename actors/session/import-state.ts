@@ -2,13 +2,13 @@ import type { PeerImport } from "../../config/snapshot.ts"
 import { ceaseSubcode, errorCode } from "../../protocols/bgp/iana.ts"
 import { afiSafiOf } from "../../protocols/bgp/family.ts"
 import { parsePrefixRange } from "../../protocols/bgp/import-filter.ts"
-import type { Negotiated } from "../../protocols/bgp/negotiation.ts"
+import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
 import { type Notification, notification } from "../../protocols/bgp/notification.ts"
 import {
   emptyRibIn,
   type ImportContext,
   type ImportPolicy,
-  type Rejected,
+  type RejectionCounts,
   type RibIn,
 } from "../../protocols/bgp/rib-in.ts"
 import { u16, u32 } from "../../protocols/bgp/writer.ts"
@@ -31,8 +31,8 @@ export interface ImportState {
 export function createImportState(
   { import: settings, myASN }: SessionSettings,
   local: Ip,
-  negotiated: Negotiated,
-  rejected: Rejected,
+  negotiated: NegotiatedParameters,
+  rejected: RejectionCounts,
 ): ImportState | undefined {
   if (settings === undefined) return undefined
   const ranges = settings.prefixes.map((text) => parsePrefixRange(text))
@@ -56,7 +56,7 @@ export function importsOf(
   peer: string,
   { interface: device }: SessionSettings,
   importing: ImportState | undefined,
-  negotiated: Negotiated | undefined,
+  negotiated: NegotiatedParameters | undefined,
 ): PeerImports | undefined {
   if (importing === undefined || negotiated === undefined || importing.rib.routes.size === 0) return undefined
   const { settings, context, rib } = importing
@@ -80,7 +80,7 @@ export function maxPrefixesNotification(family: Family, maximum: number): Notifi
 export const importReport = (
   { maximum }: PeerImport,
   importing: ImportState | undefined,
-  rejected: Rejected,
+  rejected: RejectionCounts,
 ): ImportReport => ({
   accepted: importing?.rib.routes.size ?? 0,
   maximum,

@@ -1,4 +1,4 @@
-import { bestPaths, type Candidate } from "../../protocols/bgp/best-path.ts"
+import { bestPaths, type PathCandidate } from "../../protocols/bgp/best-path.ts"
 import type { InRoute } from "../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -72,8 +72,11 @@ export function planKernel(
   announced: readonly PolicySources[],
   reach: NextHopResolver,
 ): KernelPlan {
-  const candidates = new Map<string, { readonly table: number; readonly prefix: string; readonly by: Candidate[] }>()
-  const hops = new Map<Candidate, NextHop>()
+  const candidates = new Map<
+    string,
+    { readonly table: number; readonly prefix: string; readonly by: PathCandidate[] }
+  >()
+  const hops = new Map<PathCandidate, NextHop>()
   let unreachable = 0
   let because: string | undefined
   for (const { peer, table, external, peerRouterId, device, routes } of imports) {

@@ -1,7 +1,7 @@
 import type { Effect } from "../../protocols/bgp/session.ts"
-import type { Refusal } from "../../protocols/bgp/rib-out.ts"
+import type { RefusedRoute } from "../../protocols/bgp/rib-out.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
-import { describeWhy } from "../../protocols/bgp/why.ts"
+import { describeDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { DesiredPeer } from "./messages.ts"
 
@@ -20,7 +20,7 @@ export function logStateChange(log: Log, peer: DesiredPeer, change: Extract<Effe
     const error = describeNotification(why.notification)
     log.error("peer sent notification, closing session", { event: "peerNotification", ...keys(peer), error })
   }
-  const error = describeWhy(why)
+  const error = describeDownReason(why)
   if (from === "established") log.warn("BGP session down", { event: "sessionDown", ...keys(peer), error })
   else if (why.kind !== "stopped" && why.kind !== "restarting")
     log.error("failed to connect to peer", { op: "connect", ...keys(peer), error })
@@ -33,7 +33,12 @@ export const logUnsent = (log: Log, peer: DesiredPeer, error: string): void =>
 /** Maximum number of refused prefixes that are logged individually. */
 const refusalsLogged = 10
 
-export function logRefused(log: Log, peer: DesiredPeer, before: readonly Refusal[], now: readonly Refusal[]): void {
+export function logRefused(
+  log: Log,
+  peer: DesiredPeer,
+  before: readonly RefusedRoute[],
+  now: readonly RefusedRoute[],
+): void {
   const known = new Set(before.map(({ prefix, because }) => `${prefix} ${because}`))
   const fresh = now.filter(({ prefix, because }) => !known.has(`${prefix} ${because}`))
   for (const { prefix, because } of fresh.slice(0, refusalsLogged)) {

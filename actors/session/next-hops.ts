@@ -1,4 +1,4 @@
-import type { Negotiated } from "../../protocols/bgp/negotiation.ts"
+import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
 import type { NextHop } from "../../protocols/bgp/rib-out.ts"
 import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
 import { prefixAround } from "../../protocols/prefix.ts"
@@ -13,7 +13,7 @@ interface Facts {
   readonly interfaceAddresses: readonly string[]
   /** Configured address families. */
   readonly families: readonly Family[]
-  readonly negotiated: Pick<Negotiated, "families" | "extendedNextHop">
+  readonly negotiated: Pick<NegotiatedParameters, "families" | "extendedNextHop">
 }
 
 /** Selects the next hop for each family (RFC 4271 §5.1.3, RFC 4760 §3, RFC 2545 §3, RFC 8950 §3). */

@@ -1,5 +1,5 @@
 import { type Effect, type Event, step } from "../../protocols/bgp/session.ts"
-import { describeWhy, type Why } from "../../protocols/bgp/why.ts"
+import { describeDownReason, type SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { Family } from "../../protocols/ip.ts"
 import { setDesiredRoutes, type AdjRibOut, createAdjRibOut, sendUpdateBatch, markForRefresh } from "./adj-rib-out.ts"
 import { type BgpConnection, type ConnectionHandlers, openConnection } from "./connection.ts"
@@ -116,9 +116,9 @@ function onStateChanged(
  * Many routers refuse connections for a while after a NOTIFICATION. The error then still names that NOTIFICATION, which
  * is the cause.
  */
-function withLastError(state: PeerState, why: Why | undefined): PeerState {
+function withLastError(state: PeerState, why: SessionDownReason | undefined): PeerState {
   if (why === undefined) return state
-  const text = describeWhy(why)
+  const text = describeDownReason(why)
   if (why.kind !== "connect-failed" && why.kind !== "connection-lost") return { ...state, lastError: text, cause: text }
   return { ...state, lastError: state.cause === undefined ? text : `${text}; before that: ${state.cause}` }
 }

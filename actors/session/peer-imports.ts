@@ -1,6 +1,6 @@
 import { afiSafiOf } from "../../protocols/bgp/family.ts"
 import { refreshSubtype } from "../../protocols/bgp/iana.ts"
-import { learn } from "../../protocols/bgp/rib-in.ts"
+import { importUpdate as learn } from "../../protocols/bgp/rib-in.ts"
 import type { ReceivedUpdate } from "../../protocols/bgp/update.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family } from "../../protocols/ip.ts"

@@ -1,5 +1,5 @@
 import type { Notification } from "../../protocols/bgp/notification.ts"
-import type { Rejected } from "../../protocols/bgp/rib-in.ts"
+import type { RejectionCounts } from "../../protocols/bgp/rib-in.ts"
 import type { Event, Session, Timer } from "../../protocols/bgp/session.ts"
 import type { Family } from "../../protocols/ip.ts"
 import type { Context } from "../../supervision/actor.ts"
@@ -94,7 +94,7 @@ export interface PeerState {
   readonly ribOut?: AdjRibOut
   readonly importing?: ImportState
   /** Counts routes that were refused, over all sessions with this peer. Changed in place. */
-  readonly rejected: Rejected
+  readonly rejected: RejectionCounts
   /** Withdrawn soon; sent with GRACEFUL_SHUTDOWN first (RFC 8326 §4). */
   readonly gracefulShutdownRoutes?: readonly RouteGroup[]
   readonly closing: boolean

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { cease, type Notification } from "../../protocols/bgp/notification.ts"
-import { nothingRejected } from "../../protocols/bgp/rib-in.ts"
+import { emptyRejectionCounts } from "../../protocols/bgp/rib-in.ts"
 import { newSession } from "../../protocols/bgp/session.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { createMessageCounters } from "./counters.ts"
@@ -37,7 +37,7 @@ export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
     ups: 0,
     downs: 0,
     opens: {},
-    rejected: nothingRejected(),
+    rejected: emptyRejectionCounts(),
   }),
   receive: (state, message, context) => report(handle(state, message, context), context),
   /** If the actor ends without `close`, it will be restarted. The connection closes without a NOTIFICATION. */

@@ -1,9 +1,9 @@
-import type { Rejected } from "../../protocols/bgp/rib-in.ts"
+import type { RejectionCounts } from "../../protocols/bgp/rib-in.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
 import { capabilityCodeOf, describeCapability } from "../../protocols/bgp/capability-text.ts"
 import type { Open } from "../../protocols/bgp/open.ts"
 import { keepaliveSecondsOf, type Session } from "../../protocols/bgp/session.ts"
-import type { Why } from "../../protocols/bgp/why.ts"
+import type { SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { MessageCounters } from "./counters.ts"
@@ -35,7 +35,7 @@ interface ReportInput {
   readonly downs: number
   readonly opens: OpenCapabilities
   readonly importing?: ImportState
-  readonly rejected: Rejected
+  readonly rejected: RejectionCounts
   /** Both ends of the session's connection. */
   readonly local?: Endpoint | undefined
   readonly remote?: Endpoint | undefined
@@ -75,7 +75,7 @@ export function buildSessionReport({ name, desired, ribOut, session, counters, .
 function importedIn(
   { import: settings }: SessionSettings,
   importing: ImportState | undefined,
-  rejected: Rejected,
+  rejected: RejectionCounts,
 ): Pick<SessionReport, "imported"> {
   return settings === undefined ? {} : { imported: importReport(settings, importing, rejected) }
 }
@@ -124,7 +124,10 @@ function agreedIn(session: Session | undefined): Pick<SessionReport, "agreed"> {
 }
 
 /** The NOTIFICATION behind a change of state, if there was one. */
-export function notificationIn(why: Why | undefined, atMs: number): Pick<SessionReport, "lastNotification"> {
+export function notificationIn(
+  why: SessionDownReason | undefined,
+  atMs: number,
+): Pick<SessionReport, "lastNotification"> {
   if (why === undefined || !("notification" in why)) return {}
   const { code, subcode } = why.notification
   const direction = why.kind === "notification-received" ? "received" : "sent"

@@ -1,4 +1,4 @@
-import type { Negotiated } from "../../protocols/bgp/negotiation.ts"
+import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
 import { extendedLength, maximumLength } from "../../protocols/bgp/packet.ts"
 import type { RouteContext } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -15,7 +15,7 @@ interface Ends {
 export const buildRouteContext = (
   settings: SessionSettings,
   { local, interfaceAddresses }: Ends,
-  negotiated: Negotiated,
+  negotiated: NegotiatedParameters,
 ): RouteContext => ({
   myASN: settings.myASN,
   peerASN: negotiated.peerASN,

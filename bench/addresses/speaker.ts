@@ -4,7 +4,7 @@ import type { Layer2ThreadConfig } from "../../daemon/threads/layer2.ts"
 import type { GossipThreadConfig } from "../../daemon/threads/gossip.ts"
 import { speakerActor } from "../../actors/speaker.ts"
 import type { BgpCommand } from "../../actors/session/messages.ts"
-import { markVersion } from "../../cluster/speaker-mark.ts"
+import { nodeMetaVersion } from "../../cluster/node-meta.ts"
 import { descriptorTable } from "../../io/descriptors.ts"
 import { layout } from "../../lab/layout.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
@@ -43,7 +43,7 @@ const gossip: GossipThreadConfig = {
   bindPort: 7946,
   profile: "lan",
   silentUntilPeers: true,
-  mark: { version: markVersion, macs: [] },
+  mark: { version: nodeMetaVersion, macs: [] },
 }
 const layer2: Layer2ThreadConfig = { logLevel: "error", descriptors: descriptorTable(), excludeInterfaces: "^lo$" }
 startSystem({ name, environment: realEnvironment(), log }).spawn({

@@ -4,7 +4,7 @@ import net from "node:net"
 import { createInterface } from "node:readline"
 import { takeFrames } from "../../protocols/bgp/framing.ts"
 import { messageType } from "../../protocols/bgp/iana.ts"
-import { openFor } from "../../protocols/bgp/open.ts"
+import { buildOpen } from "../../protocols/bgp/open.ts"
 import { encode } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
@@ -32,7 +32,7 @@ function serve(socket: net.Socket, address: string): void {
     const nowMs = performance.now()
     for (const frame of frames.messages) {
       if (frame[18] === messageType.open) {
-        socket.write(encode(openFor(64513, holdSeconds, address as Ip), { fourOctet: true }))
+        socket.write(encode(buildOpen(64513, holdSeconds, address as Ip), { fourOctet: true }))
         socket.write(keepalive)
         beating = setInterval(() => socket.write(keepalive), (holdSeconds * 1000) / 3)
       } else gapsMs.push(nowMs - heardMs)

@@ -2,7 +2,7 @@ import net from "node:net"
 import { once } from "node:events"
 import { takeFrames } from "../../protocols/bgp/framing.ts"
 import { messageType } from "../../protocols/bgp/iana.ts"
-import { openFor } from "../../protocols/bgp/open.ts"
+import { buildOpen } from "../../protocols/bgp/open.ts"
 import { encode } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
@@ -35,7 +35,7 @@ export class Sink {
       rest = frames.rest
       for (const frame of frames.messages) {
         if (frame[18] === messageType.open) {
-          socket.write(encode(openFor(this.#asn, 90, "192.0.2.200" as Ip), { fourOctet: true }))
+          socket.write(encode(buildOpen(this.#asn, 90, "192.0.2.200" as Ip), { fourOctet: true }))
           socket.write(encode({ kind: "keepalive" }, { fourOctet: true }))
         } else if (frame[18] === messageType.update) {
           this.updates++

@@ -1,22 +1,22 @@
 /** A message that waits to be gossiped, already encoded. */
 export interface Broadcast {
-  /** Queueing one replaces what waits under the same key. */
+  /** A new broadcast replaces a queued one with the same key. */
   readonly key: string
   readonly bytes: Uint8Array
   readonly transmits: number
-  /** Later is larger. */
+  /** Increases with each queued broadcast. */
   readonly order: number
-  /** This node's good-bye. Somebody waits until it has been sent. */
+  /** This node's leave message. The leave completes when it has been sent. */
   readonly farewell: boolean
-  /** That another is suspect or dead. */
+  /** It declares another node suspect or dead. */
   readonly accuses: boolean
 }
 
 const LENGTH_BYTES = 2
-/** One place in a compound is the message that the gossip rides on. */
-const MOST_PARTS = 254
+/** One of a compound's 255 parts is the message on which the gossip is piggybacked. */
+const MAX_PARTS = 254
 
-export interface Taken {
+export interface BroadcastBatch {
   readonly messages: Uint8Array[]
   readonly queue: Broadcast[]
   /** Broadcasts that have been sent often enough, and have left the queue. */
@@ -27,17 +27,17 @@ export interface Taken {
  * Takes the broadcasts that fit into a packet: first those sent least often, of these the longest, then the newest.
  * None is twice in a packet.
  */
-export function takeBroadcasts(queue: readonly Broadcast[], budgetBytes: number, limit: number): Taken {
-  const inTurn = [...queue].sort(
+export function takeBroadcasts(queue: readonly Broadcast[], budgetBytes: number, limit: number): BroadcastBatch {
+  const ordered = [...queue].sort(
     (a, b) => a.transmits - b.transmits || b.bytes.length - a.bytes.length || b.order - a.order,
   )
   let budget = budgetBytes
   const messages: Uint8Array[] = []
   const kept: Broadcast[] = []
   const finished: Broadcast[] = []
-  for (const broadcast of inTurn) {
+  for (const broadcast of ordered) {
     const cost = broadcast.bytes.length + LENGTH_BYTES
-    if (cost > budget || messages.length === MOST_PARTS) {
+    if (cost > budget || messages.length === MAX_PARTS) {
       kept.push(broadcast)
       continue
     }

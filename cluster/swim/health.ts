@@ -1,10 +1,7 @@
-import type { Turn } from "./turn.ts"
+import type { StepContext } from "./step-context.ts"
 
-/**
- * If the probes of this node fail, or if others suspect it, this node itself may be slow. Then it gives the others more
- * time.
- */
-export function changeScore(turn: Turn, delta: number): void {
-  const most = turn.draft.settings.awarenessMaxMultiplier - 1
-  turn.draft.score = Math.min(most, Math.max(0, turn.draft.score + delta))
+/** Adjusts the local health score (Lifeguard). A higher score lengthens this node's probe deadlines. */
+export function adjustHealthScore(context: StepContext, delta: number): void {
+  const maxScore = context.draft.settings.awarenessMaxMultiplier - 1
+  context.draft.score = Math.min(maxScore, Math.max(0, context.draft.score + delta))
 }

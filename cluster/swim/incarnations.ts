@@ -1,42 +1,36 @@
-import type { Leeway, Node, State } from "./state.ts"
+import type { IncarnationBudget, Node, State } from "./state.ts"
 
 /**
- * An incarnation is a counter of 32 bits that belongs to a node. The node raises it by one with each statement about
- * itself. Whoever accuses the node repeats the number. A false accusation with the highest number of all could never be
- * contradicted. So this node believes a number only if the other node can have reached it.
+ * An incarnation is a node's 32-bit counter, which it raises to refute suspicion. A forged message with the maximum
+ * value could never be refuted, so only incarnations that the node could have reached are accepted.
  */
 
-/**
- * Near the end of the counter. Higher numbers are neither sent nor believed. memberlist itself would continue with 0,
- * and others would ignore it.
- */
-export const lastIncarnation = 0xffff_0000
-/** The highest number that is believed of a node that is heard for the first time, or of this node after a restart. */
+/** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
+export const maxIncarnation = 0xffff_0000
+/** The highest incarnation accepted for a new node, or for this node after a restart. */
 const halfWay = 0x8000_0000
-/**
- * Far more than a node says about itself in a second. At this pace the second half of the counter lasts eight months.
- */
+/** The accepted growth rate. At this rate, half of the counter lasts eight months. */
 const perSecond = 100
-const atOnce = 1000
-/** A node leaves this room when it answers an accusation, so that the others believe its answer. */
+const burst = 1000
+/** Headroom that ensures other members accept this node's refutation. */
 const reserve = 500
 
 const stepsNow = ({ leeway }: Node, nowMs: number): number =>
-  Math.min(atOnce, leeway.steps + ((nowMs - leeway.atMs) / 1000) * perSecond)
+  Math.min(burst, leeway.steps + ((nowMs - leeway.atMs) / 1000) * perSecond)
 
-/** After the node's incarnation has become this one. */
-export function leewayAfter(known: Node | undefined, incarnation: number, nowMs: number): Leeway {
-  const full: Leeway = { steps: atOnce, atMs: nowMs }
+/** Returns the node's remaining budget after its incarnation has risen to `incarnation`. */
+export function leewayAfter(known: Node | undefined, incarnation: number, nowMs: number): IncarnationBudget {
+  const full: IncarnationBudget = { steps: burst, atMs: nowMs }
   if (!known || incarnation <= known.incarnation) return known?.leeway ?? full
   const steps = stepsNow(known, nowMs) - (incarnation - known.incarnation)
   return steps < 0 ? full : { steps, atMs: nowMs }
 }
 
 /**
- * `vouched`: the statement comes over a stream that this node has opened, so the sender's address is genuine. About
- * another node, that node itself says it. About this node, a peer that it was told to join says it.
+ * Returns the highest acceptable incarnation of a node. `vouched`: the message came over a stream that we opened, from
+ * that node itself or, for our own incarnation, from a configured peer.
  */
-export function highestBelievable(
+export function maxAcceptedIncarnation(
   { name: self }: Pick<State, "name">,
   name: string,
   known: Node | undefined,
@@ -44,8 +38,8 @@ export function highestBelievable(
   nowMs: number,
 ): number {
   const isSelf = name === self
-  if (vouched && !isSelf) return lastIncarnation
+  if (vouched && !isSelf) return maxIncarnation
   if (!known) return halfWay
   const near = known.incarnation + Math.max(0, stepsNow(known, nowMs) - (isSelf ? reserve : 0))
-  return Math.min(lastIncarnation, vouched ? Math.max(near, halfWay) : near)
+  return Math.min(maxIncarnation, vouched ? Math.max(near, halfWay) : near)
 }

@@ -7,34 +7,44 @@ import {
   type Suspect,
 } from "../../protocols/memberlist/message.ts"
 import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
-import { changeScore } from "./health.ts"
-import { reap, suspect } from "./membership.ts"
-import { verified } from "./verify.ts"
+import { adjustHealthScore } from "./health.ts"
+import { reapDeadNodes, onSuspect } from "./membership.ts"
+import { onVerifyAck } from "./verify.ts"
 import { addressText, type Endpoint, endpointOf, isMember, machineLimits, type Node } from "./state.ts"
-import { nextSeqNo, open, pickRandom, refuse, sendWithGossip, setTimer, shuffle, source, type Turn } from "./turn.ts"
+import {
+  nextSeqNo,
+  openStream,
+  pickRandom,
+  rejectMessage,
+  sendWithGossip,
+  setTimer,
+  shuffle,
+  pingSource,
+  type StepContext,
+} from "./step-context.ts"
 
-/** Once per interval; ticks stay on whole intervals after the start, however long a probe takes. */
-export function probeTick(turn: Turn): void {
-  const { draft, nowMs } = turn
+/** Starts the next probe. Ticks stay aligned to the interval, regardless of how long a probe takes. */
+export function probeTick(context: StepContext): void {
+  const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings
   const late = Math.max(0, nowMs - draft.nextProbeMs)
   draft.nextProbeMs += (Math.floor(late / probeIntervalMs) + 1) * probeIntervalMs
-  setTimer(turn, "probe", draft.nextProbeMs - nowMs)
+  setTimer(context, "probe", draft.nextProbeMs - nowMs)
   if (draft.probe) draft.probeOwed = true
-  else probeNext(turn)
+  else probeNext(context)
 }
 
 /**
  * Probes the next node in the order. At its end, nodes that are dead for long are forgotten, and the order is shuffled.
  */
-function probeNext(turn: Turn): void {
-  const { draft } = turn
+function probeNext(context: StepContext): void {
+  const { draft } = context
   let considered = 0
   while (considered < draft.ring.length) {
     const name = draft.ring[draft.ringIndex]
     if (name === undefined) {
-      reap(turn)
-      shuffle(draft.ring, turn.random)
+      reapDeadNodes(context)
+      shuffle(draft.ring, context.random)
       draft.ringIndex = 0
       considered++
       continue
@@ -42,34 +52,32 @@ function probeNext(turn: Turn): void {
     draft.ringIndex++
     considered++
     const node = draft.nodes.get(name)
-    if (node && name !== draft.name && isMember(node)) return probe(turn, node)
+    if (node && name !== draft.name && isMember(node)) return probe(context, node)
   }
 }
 
-function probe(turn: Turn, target: Node): void {
-  const { draft, nowMs } = turn
+function probe(context: StepContext, target: Node): void {
+  const { draft, nowMs } = context
   const { probeIntervalMs, probeTimeoutMs } = draft.settings
-  const seqNo = nextSeqNo(turn)
+  const seqNo = nextSeqNo(context)
   const lastsMs = probeIntervalMs * (draft.score + 1)
   const { name, incarnation } = target
-  const counts = { nacksAsked: 0, nacksHeard: 0, tcpWorked: false }
+  const counts = { nacksExpected: 0, nacksReceived: 0, tcpWorked: false }
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + lastsMs, ...counts }
-  const ping: Ping = { kind: "ping", node: name, seqNo, ...source(turn) }
+  const ping: Ping = { kind: "ping", node: name, seqNo, ...pingSource(context) }
   if (target.state === "suspect") {
-    // The suspected node is told first, so that it can contradict.
+    // Send the suspicion along, so that the node can refute it.
     const accusation: Suspect = { kind: "suspect", node: name, incarnation, from: draft.name }
     const payload = encodeCompound([encodeMessage(ping), encodeMessage(accusation)])
-    turn.effects.push({ kind: "send", to: endpointOf(target), payload, checksum: takesChecksum(target) })
-  } else sendWithGossip(turn, endpointOf(target), ping)
-  setTimer(turn, "probe-timeout", probeTimeoutMs)
-  setTimer(turn, "probe-deadline", lastsMs)
+    context.effects.push({ kind: "send", to: endpointOf(target), payload, checksum: supportsChecksum(target) })
+  } else sendWithGossip(context, endpointOf(target), ping)
+  setTimer(context, "probe-timeout", probeTimeoutMs)
+  setTimer(context, "probe-deadline", lastsMs)
 }
 
-/**
- * There was no answer to the ping. Now other nodes try, and this node tries TCP, in case the network loses only UDP.
- */
-export function probeTimeout(turn: Turn): void {
-  const { draft, nowMs } = turn
+/** Sends indirect pings and a TCP ping after the direct ping has timed out. */
+export function probeTimeout(context: StepContext): void {
+  const { draft, nowMs } = context
   const { probe } = draft
   const target = probe && draft.nodes.get(probe.target)
   if (!probe || !target) return
@@ -77,110 +85,111 @@ export function probeTimeout(turn: Turn): void {
   const others = [...draft.nodes.values()].filter(
     (node) => node.state === "alive" && node.name !== draft.name && node.name !== target.name,
   )
-  let nacksAsked = 0
-  for (const relay of pickRandom(others, draft.settings.indirectChecks, turn.random)) {
+  let nacksExpected = 0
+  for (const relay of pickRandom(others, draft.settings.indirectChecks, context.random)) {
     const nack = highestProtocol(relay) >= 4
-    if (nack) nacksAsked++
+    if (nack) nacksExpected++
     const { addr, port, name } = target
-    sendWithGossip(turn, endpointOf(relay), {
+    sendWithGossip(context, endpointOf(relay), {
       kind: "indirect-ping",
       seqNo,
       target: addr,
       port,
       node: name,
       nack,
-      ...source(turn),
+      ...pingSource(context),
     })
   }
-  draft.probe = { ...probe, nacksAsked }
+  draft.probe = { ...probe, nacksExpected }
   if (!draft.settings.disableTcpPings && highestProtocol(target) >= 3) {
-    const ping: Ping = { kind: "ping", node: target.name, seqNo, ...source(turn) }
-    open(turn, { kind: "ping", seqNo }, endpointOf(target), ping, deadlineMs - nowMs)
+    const ping: Ping = { kind: "ping", node: target.name, seqNo, ...pingSource(context) }
+    openStream(context, { kind: "ping", seqNo }, endpointOf(target), ping, deadlineMs - nowMs)
   }
 }
 
-export function probeDeadline(turn: Turn): void {
-  const { draft, nowMs } = turn
+export function probeDeadline(context: StepContext): void {
+  const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
-  const { target, incarnation, deadlineMs, nacksAsked, nacksHeard, tcpWorked } = probe
+  const { target, incarnation, deadlineMs, nacksExpected, nacksReceived, tcpWorked } = probe
   if (tcpWorked) {
-    turn.effects.push({ kind: "late-success", node: target })
-    return endProbe(turn, -1)
+    context.effects.push({ kind: "late-success", node: target })
+    return endProbe(context, -1)
   }
-  // The timer fired long after its deadline, so this node was asleep. It suspects nobody.
-  if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(turn, 1)
-  suspect(turn, { kind: "suspect", node: target, incarnation, from: draft.name })
-  // If the other nodes answer that they heard nothing, this node's own network works.
-  endProbe(turn, nacksAsked > 0 ? nacksAsked - nacksHeard : 1)
+  // The timer fired late, so this process was paused. Do not suspect the target.
+  if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
+  onSuspect(context, { kind: "suspect", node: target, incarnation, from: draft.name })
+  // Nacks show that this node's own network works.
+  endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
-function endProbe(turn: Turn, scoreChange: number): void {
-  const { draft } = turn
-  changeScore(turn, scoreChange)
+function endProbe(context: StepContext, scoreChange: number): void {
+  const { draft } = context
+  adjustHealthScore(context, scoreChange)
   draft.probe = undefined
-  for (const timer of ["probe-timeout", "probe-deadline"]) turn.effects.push({ kind: "cancel-timer", timer })
+  for (const timer of ["probe-timeout", "probe-deadline"]) context.effects.push({ kind: "cancel-timer", timer })
   if (!draft.probeOwed) return
   draft.probeOwed = false
-  probeNext(turn)
+  probeNext(context)
 }
 
-/** An answer is matched by its number alone, wherever it comes from. */
-export function acked(turn: Turn, { seqNo }: Ack): void {
-  const { draft } = turn
-  if (draft.probe?.seqNo === seqNo) return endProbe(turn, -1)
-  if (verified(turn, seqNo)) return
+/** Handles an ack. It is matched by sequence number only. */
+export function onAck(context: StepContext, { seqNo }: Ack): void {
+  const { draft } = context
+  if (draft.probe?.seqNo === seqNo) return endProbe(context, -1)
+  if (onVerifyAck(context, seqNo)) return
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   draft.relays.delete(seqNo)
-  turn.effects.push({ kind: "cancel-timer", timer: `relay/${seqNo}` })
-  sendWithGossip(turn, relay.requester, { kind: "ack", seqNo: relay.requesterSeqNo, payload: undefined })
+  context.effects.push({ kind: "cancel-timer", timer: `relay/${seqNo}` })
+  sendWithGossip(context, relay.requester, { kind: "ack", seqNo: relay.requesterSeqNo, payload: undefined })
 }
 
-export function nacked(turn: Turn, { seqNo }: Nack): void {
-  const { probe } = turn.draft
+export function onNack(context: StepContext, { seqNo }: Nack): void {
+  const { probe } = context.draft
   if (probe?.seqNo === seqNo)
-    turn.draft.probe = { ...probe, nacksHeard: Math.min(probe.nacksAsked, probe.nacksHeard + 1) }
+    context.draft.probe = { ...probe, nacksReceived: Math.min(probe.nacksExpected, probe.nacksReceived + 1) }
 }
 
-export function tcpPinged(turn: Turn, seqNo: number, worked: boolean): void {
-  const { probe } = turn.draft
-  if (worked && probe?.seqNo === seqNo) turn.draft.probe = { ...probe, tcpWorked: true }
+export function onTcpPingResult(context: StepContext, seqNo: number, worked: boolean): void {
+  const { probe } = context.draft
+  if (worked && probe?.seqNo === seqNo) context.draft.probe = { ...probe, tcpWorked: true }
 }
 
-export function pinged(turn: Turn, ping: Ping, from: Endpoint): void {
-  if (!isForUs(turn, ping)) return refuse(turn, "not-for-me", `ping for ${ping.node} from ${from.address}`)
-  sendWithGossip(turn, replyTo(ping, from), { kind: "ack", seqNo: ping.seqNo, payload: undefined })
+export function onPing(context: StepContext, ping: Ping, from: Endpoint): void {
+  if (!isForUs(context, ping)) return rejectMessage(context, "not-for-me", `ping for ${ping.node} from ${from.address}`)
+  sendWithGossip(context, replyTo(ping, from), { kind: "ack", seqNo: ping.seqNo, payload: undefined })
 }
 
-export const isForUs = (turn: Turn, ping: Ping): boolean => ping.node === "" || ping.node === turn.draft.name
+export const isForUs = (context: StepContext, ping: Ping): boolean =>
+  ping.node === "" || ping.node === context.draft.name
 
-/** Another node asks this one to ping a third. */
-export function askedToPing(turn: Turn, request: IndirectPing, from: Endpoint): void {
-  const { draft, nowMs } = turn
+/** Pings a node on behalf of another member. */
+export function onIndirectPing(context: StepContext, request: IndirectPing, from: Endpoint): void {
+  const { draft, nowMs } = context
   const address = addressText(request.target ?? new Uint8Array())
-  if (address === "") return refuse(turn, "bad-address", `indirect ping from ${from.address}`)
-  if (draft.relays.size >= machineLimits.relays) return refuse(turn, "relays-full", from.address)
+  if (address === "") return rejectMessage(context, "bad-address", `indirect ping from ${from.address}`)
+  if (draft.relays.size >= machineLimits.relays) return rejectMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
-  const seqNo = nextSeqNo(turn)
+  const seqNo = nextSeqNo(context)
   const { nack, node } = request
   const requester = replyTo(request, from)
   draft.relays.set(seqNo, { requester, requesterSeqNo: request.seqNo, nack, deadlineMs: nowMs + probeTimeoutMs })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
-  sendWithGossip(turn, to, { kind: "ping", node, seqNo, ...source(turn) })
+  sendWithGossip(context, to, { kind: "ping", node, seqNo, ...pingSource(context) })
   // The requester's own deadline is about as long from now: a nack after the whole timeout would come too late.
-  setTimer(turn, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
+  setTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
-export function relayTimer(turn: Turn, seqNo: number): void {
-  const { draft, nowMs } = turn
+export function relayTimer(context: StepContext, seqNo: number): void {
+  const { draft, nowMs } = context
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   if (!relay.nack) return void draft.relays.delete(seqNo)
   // The third node has not answered yet. If it does so later, the answer is still passed on.
-  sendWithGossip(turn, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
+  sendWithGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
   draft.relays.set(seqNo, { ...relay, nack: false })
-  setTimer(turn, `relay/${seqNo}`, relay.deadlineMs - nowMs)
+  setTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
 }
 
 /** The address that the sender names, or else the one that the datagram came from. */
@@ -191,4 +200,4 @@ function replyTo({ sourceAddr, sourcePort }: Ping | IndirectPing, from: Endpoint
 
 const highestProtocol = (node: Node): number => node.vsn[1] ?? 0
 /** Packets to a node that understands protocol version 5 carry a checksum, where memberlist would send one. */
-export const takesChecksum = (node: Node): boolean => highestProtocol(node) >= 5
+export const supportsChecksum = (node: Node): boolean => highestProtocol(node) >= 5

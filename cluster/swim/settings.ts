@@ -1,10 +1,10 @@
-/** memberlist's knobs, by their names, units added. */
+/** memberlist's configuration, with units added to the names. */
 export interface Settings {
   /** One member is probed every so often. */
   readonly probeIntervalMs: number
-  /** How long the direct ping may take before others are asked to try. */
+  /** Timeout of the direct ping, after which indirect pings are sent. */
   readonly probeTimeoutMs: number
-  /** How many others are asked. */
+  /** Number of members that relay an indirect ping. */
   readonly indirectChecks: number
   readonly disableTcpPings: boolean
   /** Suspicion lasts suspicionMult · max(1, log₁₀ N) · probeInterval, or up to suspicionMaxTimeoutMult times that. */
@@ -14,7 +14,7 @@ export interface Settings {
   readonly awarenessMaxMultiplier: number
   readonly gossipIntervalMs: number
   readonly gossipNodes: number
-  /** Dead nodes are told of their death for so long, and forgotten after it. */
+  /** How long dead nodes still receive gossip. They are reaped afterwards. */
   readonly gossipToTheDeadMs: number
   /** A message is sent retransmitMult · ⌈log₁₀(N + 1)⌉ times. */
   readonly retransmitMult: number
@@ -79,7 +79,7 @@ export const profiles: Readonly<Record<ProfileName, Settings>> = {
   },
 }
 
-/** Overrides stand over the LAN profile, as those of MetalLB's configuration file do. */
+/** Returns a named profile, or the LAN profile with overrides, as MetalLB's configuration file does. */
 export function settingsOf(profile: ProfileName | Partial<Settings>): Settings {
   return typeof profile === "string" ? profiles[profile] : { ...lan, ...profile }
 }

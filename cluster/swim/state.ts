@@ -1,8 +1,8 @@
 import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
 import type { PacketMessage, StreamMessage } from "../../protocols/memberlist/message.ts"
-import { largestRing } from "../../protocols/memberlist/numbers.ts"
+import { maxRingSize } from "../../protocols/memberlist/numbers.ts"
 import type { Member } from "../messages.ts"
-import { decodeMark } from "../speaker-mark.ts"
+import { decodeNodeMeta } from "../node-meta.ts"
 import type { Broadcast } from "./broadcasts.ts"
 import type { Settings } from "./settings.ts"
 
@@ -12,7 +12,7 @@ export interface Endpoint {
 }
 
 /** An endpoint whose address has been checked. */
-export interface Place extends Endpoint {
+export interface IpEndpoint extends Endpoint {
   readonly address: Ip
 }
 
@@ -22,7 +22,7 @@ export interface Random {
   u32(): number
 }
 
-/** One node as this one knows it. `addr`, `meta` and `vsn` are passed on exactly as they came. */
+/** An entry of the member table. `addr`, `meta` and `vsn` are forwarded unchanged. */
 export interface Node {
   readonly name: string
   readonly addr: Uint8Array
@@ -30,7 +30,7 @@ export interface Node {
   readonly meta: Uint8Array | undefined
   readonly vsn: Uint8Array
   readonly incarnation: number
-  readonly leeway: Leeway
+  readonly leeway: IncarnationBudget
   readonly state: Member["state"]
   readonly changedMs: number
 }
@@ -42,7 +42,7 @@ export interface Suspicion {
   readonly dueMs: number
   /** Confirmations that bring it down to its minimum; 0: it lasts the minimum anyway. */
   readonly k: number
-  /** Who suspected the node first, then who confirmed it. */
+  /** The member that raised the suspicion, then those that confirmed it. */
   readonly accusers: readonly string[]
   /**
    * The `changedMs` of the suspected node at that time. If its entry has changed since, the suspicion no longer holds.
@@ -55,12 +55,12 @@ export interface Probe {
   readonly incarnation: number
   readonly seqNo: number
   readonly deadlineMs: number
-  readonly nacksAsked: number
-  readonly nacksHeard: number
+  readonly nacksExpected: number
+  readonly nacksReceived: number
   readonly tcpWorked: boolean
 }
 
-/** A ping sent for somebody else. */
+/** An indirect ping that this node sends for another member. */
 export interface Relay {
   readonly requester: Endpoint
   readonly requesterSeqNo: number
@@ -68,8 +68,8 @@ export interface Relay {
   readonly deadlineMs: number
 }
 
-/** What a stream that we opened is for. */
-export type Purpose =
+/** The purpose of an outbound stream. */
+export type StreamPurpose =
   | { readonly kind: "ping"; readonly seqNo: number }
   | { readonly kind: "sync"; readonly peer: Endpoint }
   | { readonly kind: "join"; readonly peer: Endpoint }
@@ -84,11 +84,11 @@ export interface JoinRound {
 
 export interface MachineConfig {
   readonly name: string
-  readonly advertise: Place
+  readonly advertise: IpEndpoint
   readonly settings: Settings
-  /** What encryption and label add to each packet, to be kept free. */
+  /** Bytes that encryption and the label add to each packet. */
   readonly overheadBytes: number
-  /** What we say of ourselves besides; MetalLB's speakers say nothing. */
+  /** This node's metadata. MetalLB's speakers have none. */
   readonly meta?: Uint8Array | undefined
 }
 
@@ -101,26 +101,26 @@ export interface State extends MachineConfig {
   readonly seqNo: number
   /** 0 is healthy. */
   readonly score: number
-  /** `away`: not for good, see `startOver`. */
+  /** `away`: the node has left temporarily to reset its incarnation. */
   readonly leaving: "no" | "under way" | "done" | "away"
   readonly suspicions: ReadonlyMap<string, Suspicion>
-  /** When another node was last heard. */
-  readonly heardMs: number
+  /** When the last message was received. */
+  readonly lastReceivedMs: number
   readonly queue: readonly Broadcast[]
   readonly queued: number
-  /** When what waits is gossiped next, … */
+  /** When queued broadcasts are sent next. */
   readonly nextGossipMs: number
-  /** … and whether a timer is set for it: while nothing waits there is none. */
+  /** The gossip timer is running. It stops while the queue is empty. */
   readonly gossiping: boolean
   readonly probe: Probe | undefined
   readonly nextProbeMs: number
   /** The time for a probe came while the one before was still under way. So the next one follows at once. */
   readonly probeOwed: boolean
   readonly relays: ReadonlyMap<number, Relay>
-  /** Pings for those who asked whether a node answers, by number. */
+  /** The IDs of pending verifications, by ping sequence number. */
   readonly verifications: ReadonlyMap<number, string>
-  readonly exchanges: ReadonlyMap<string, Purpose>
-  /** No sooner: of `catchUp`. */
+  readonly exchanges: ReadonlyMap<string, StreamPurpose>
+  /** The earliest time for the next `catchUp`. */
   readonly nextCatchUpMs: number
   readonly opened: number
   readonly peers: readonly Endpoint[]
@@ -131,14 +131,14 @@ export interface State extends MachineConfig {
 export type Event =
   | { readonly kind: "start" }
   | { readonly kind: "packet"; readonly messages: readonly PacketMessage[]; readonly from: Endpoint }
-  /** A stream that somebody else opened. */
+  /** A request on an inbound stream. */
   | { readonly kind: "request"; readonly exchange: string; readonly message: StreamMessage }
   /** The end of a stream that an `open` effect asked for. */
   | { readonly kind: "reply"; readonly exchange: string; readonly message: StreamMessage }
   | { readonly kind: "no-reply"; readonly exchange: string; readonly reason: string }
   | { readonly kind: "timer"; readonly timer: string }
   | { readonly kind: "peers"; readonly peers: readonly Endpoint[] }
-  /** What we say of ourselves from now on. */
+  /** Replaces this node's metadata. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
   /** To exchange tables with that node. */
   | { readonly kind: "sync"; readonly node: string }
@@ -147,14 +147,14 @@ export type Event =
       readonly kind: "verify"
       readonly id: string
       readonly node: string
-      /** Where to ask a node that is not in the table. */
-      readonly at?: Place
+      /** The address to use if the node is not in the table. */
+      readonly at?: IpEndpoint
       readonly timeoutMs: number
     }
   | { readonly kind: "leave" }
 
 /** Why a message was refused. */
-export type Refusal =
+export type GossipRejection =
   | "bad-versions"
   | "bad-address"
   | "meta-too-long"
@@ -186,25 +186,22 @@ export type Effect =
   | { readonly kind: "member-event"; readonly event: "join" | "leave" | "update" | "conflict"; readonly node: Node }
   /** The list of members is not what it was. */
   | { readonly kind: "members-changed" }
-  /** All peers that this node was told of have been asked to let it join. */
+  /** A join was attempted with every missing peer. */
   | {
       readonly kind: "join-ended"
       readonly expected: number
       readonly joined: number
       readonly errors: readonly string[]
     }
-  | { readonly kind: "refused"; readonly what: Refusal; readonly detail: string; readonly node?: string }
+  | { readonly kind: "refused"; readonly what: GossipRejection; readonly detail: string; readonly node?: string }
   | { readonly kind: "late-success"; readonly node: string }
   | { readonly kind: "verified"; readonly id: string; readonly outcome: "alive" | "silent" | "unknown" }
   /** The good-bye was sent. `complete`: false if the time was not enough for all of it. */
   | { readonly kind: "left"; readonly complete: boolean }
 
 export const machineLimits = {
-  nodes: largestRing,
-  /**
-   * The most unknown names in the table, beyond twice the number of known peers. Without a key anybody can invent
-   * names.
-   */
+  nodes: maxRingSize,
+  /** Maximum number of members beyond twice the configured peers. Without encryption, names can be forged. */
   strangers: 1024,
   relays: 1024,
   verifications: 1024,
@@ -212,7 +209,7 @@ export const machineLimits = {
   concurrentJoins: 4,
 } as const
 
-/** Before `start`: nobody is known, not even oneself. */
+/** Returns the state before the `start` event, with an empty member table. */
 export function initialState(config: MachineConfig): State {
   return {
     ...config,
@@ -224,7 +221,7 @@ export function initialState(config: MachineConfig): State {
     score: 0,
     leaving: "no",
     suspicions: new Map(),
-    heardMs: Number.NEGATIVE_INFINITY,
+    lastReceivedMs: Number.NEGATIVE_INFINITY,
     queue: [],
     queued: 0,
     nextGossipMs: 0,
@@ -243,11 +240,11 @@ export function initialState(config: MachineConfig): State {
   }
 }
 
-/** What everybody but the machine needs of it: by name, so that the same members are the same list. */
+/** Returns the members sorted by name. */
 export function membersOf(state: State): Member[] {
   return [...state.nodes.values()]
     .map(({ name, addr, port, state: is, meta }) => {
-      const mark = decodeMark(meta)
+      const mark = decodeNodeMeta(meta)
       return { name, address: addressText(addr), port, state: is, ...(mark === undefined ? {} : { mark }) }
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -261,8 +258,8 @@ export const endpointOf = (node: Pick<Node, "addr" | "port">): Endpoint => ({
 /** Alive or suspect: still a member. */
 export const isMember = (node: Node): boolean => node.state === "alive" || node.state === "suspect"
 
-/** How far a node's incarnation may rise now. Each rise uses some of it up, and it grows back with time. */
-export interface Leeway {
+/** A token bucket that limits how fast a node's incarnation may rise. */
+export interface IncarnationBudget {
   readonly steps: number
   readonly atMs: number
 }

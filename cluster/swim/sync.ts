@@ -1,112 +1,113 @@
 import type { PushPull, PushPullNode, StreamMessage } from "../../protocols/memberlist/message.ts"
 import { nodeState } from "../../protocols/memberlist/numbers.ts"
 import { pushPullDelayMs } from "./formulas.ts"
-import { merge } from "./membership.ts"
-import { isForUs, tcpPinged } from "./probe.ts"
+import { mergeRemoteState } from "./membership.ts"
+import { isForUs, onTcpPingResult } from "./probe.ts"
 import { type Endpoint, endpointOf, isMember, type JoinRound, machineLimits, type Node } from "./state.ts"
-import { open, pickRandom, pushPullNodes, refuse, setTimer, type Turn } from "./turn.ts"
+import { openStream, pickRandom, pushPullNodes, rejectMessage, setTimer, type StepContext } from "./step-context.ts"
 
-/** Exchanges whole tables with another node: when joining, and now and then, to correct what gossip has missed. */
-export function syncTick(turn: Turn): void {
-  const { draft, random } = turn
-  setTimer(turn, "push-pull", pushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
+/** Starts the periodic push/pull with a random member. */
+export function syncTick(context: StepContext): void {
+  const { draft, random } = context
+  setTimer(context, "push-pull", pushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
   const others = [...draft.nodes.values()].filter((node) => node.state === "alive" && node.name !== draft.name)
   const [partner] = pickRandom(others, 1, random)
-  if (partner) exchangeTables(turn, partner)
+  if (partner) exchangeTables(context, partner)
 }
 
 /** Exchanges tables with that node now. */
-export function syncWith(turn: Turn, name: string): void {
-  const node = turn.draft.nodes.get(name)
-  if (node && isMember(node) && name !== turn.draft.name) exchangeTables(turn, node)
+export function syncWith(context: StepContext, name: string): void {
+  const node = context.draft.nodes.get(name)
+  if (node && isMember(node) && name !== context.draft.name) exchangeTables(context, node)
 }
 
-/**
- * Of all nodes that see a node come back, about this many exchange tables with it, however large the ring is. Each does
- * so only once in a while.
- */
+/** About this many members start a push/pull with a returning node, regardless of the cluster's size. */
 const catchingUp = 8
 const catchUpEveryMs = 1000
 
 /**
- * A node that was dead for this one is heard again. So this node was probably dead for it too, and each has missed what
- * the other said meanwhile. They exchange tables.
+ * Starts a rate-limited push/pull with a node that was considered dead, because both sides have probably missed
+ * updates.
  */
-export function catchUp(turn: Turn, name: string): void {
-  const { draft, nowMs, random } = turn
+export function catchUp(context: StepContext, name: string): void {
+  const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchingUp) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
-  syncWith(turn, name)
+  syncWith(context, name)
 }
 
-const exchangeTables = (turn: Turn, partner: Node): void =>
-  open(
-    turn,
+const exchangeTables = (context: StepContext, partner: Node): void =>
+  openStream(
+    context,
     { kind: "sync", peer: endpointOf(partner) },
     endpointOf(partner),
-    ownTable(turn, false),
-    turn.draft.settings.tcpTimeoutMs,
+    ownTable(context, false),
+    context.draft.settings.tcpTimeoutMs,
   )
 
-const ownTable = (turn: Turn, join: boolean): PushPull => ({
+const ownTable = (context: StepContext, join: boolean): PushPull => ({
   kind: "push-pull",
   join,
-  nodes: pushPullNodes(turn),
+  nodes: pushPullNodes(context),
   userState: new Uint8Array(),
 })
 
-/** A stream that another node opened. */
-export function requested(turn: Turn, exchange: string, message: StreamMessage): void {
+/** Handles a request on an inbound stream. */
+export function onStreamRequest(context: StepContext, exchange: string, message: StreamMessage): void {
   if (message.kind === "push-pull") {
     // The answer is the table of this node before it takes in the other one.
-    turn.effects.push({ kind: "answer", exchange, message: ownTable(turn, message.join) })
-    const fault = takeTable(turn, message.nodes)
-    if (fault) refuse(turn, "incompatible-versions", fault)
-  } else if (message.kind === "ping" && isForUs(turn, message)) {
-    turn.effects.push({ kind: "answer", exchange, message: { kind: "ack", seqNo: message.seqNo, payload: undefined } })
+    context.effects.push({ kind: "answer", exchange, message: ownTable(context, message.join) })
+    const error = takeTable(context, message.nodes)
+    if (error) rejectMessage(context, "incompatible-versions", error)
+  } else if (message.kind === "ping" && isForUs(context, message)) {
+    context.effects.push({
+      kind: "answer",
+      exchange,
+      message: { kind: "ack", seqNo: message.seqNo, payload: undefined },
+    })
   } else {
-    turn.effects.push({ kind: "close", exchange })
-    if (message.kind === "ping") refuse(turn, "not-for-me", `stream ping for ${message.node}`)
+    context.effects.push({ kind: "close", exchange })
+    if (message.kind === "ping") rejectMessage(context, "not-for-me", `stream ping for ${message.node}`)
   }
 }
 
-/** What a stream brought that we opened; a reason instead of a message when it brought nothing. */
-export function replied(
-  turn: Turn,
+/** Handles the reply on an outbound stream, or its absence. */
+export function onStreamReply(
+  context: StepContext,
   exchange: string,
   result: StreamMessage | { kind: "nothing"; reason: string },
 ): void {
-  const purpose = turn.draft.exchanges.get(exchange)
+  const purpose = context.draft.exchanges.get(exchange)
   if (!purpose) return
-  turn.draft.exchanges.delete(exchange)
+  context.draft.exchanges.delete(exchange)
   if (purpose.kind === "ping") {
-    return tcpPinged(turn, purpose.seqNo, result.kind === "ack" && result.seqNo === purpose.seqNo)
+    return onTcpPingResult(context, purpose.seqNo, result.kind === "ack" && result.seqNo === purpose.seqNo)
   }
-  let fault: string | undefined
-  if (result.kind === "push-pull") fault = takeTable(turn, result.nodes, purpose.peer)
-  else if (result.kind === "nothing") fault = result.reason
-  else if (result.kind === "error") fault = `the other side says: ${result.error}`
-  else fault = `answered with ${result.kind}`
-  if (purpose.kind === "join") joinAnswered(turn, purpose.peer, fault)
-  else if (fault && result.kind !== "nothing") refuse(turn, "incompatible-versions", fault)
+  let error: string | undefined
+  if (result.kind === "push-pull") error = takeTable(context, result.nodes, purpose.peer)
+  else if (result.kind === "nothing") error = result.reason
+  else if (result.kind === "error") error = `the other side says: ${result.error}`
+  else error = `answered with ${result.kind}`
+  if (purpose.kind === "join") onJoinResult(context, purpose.peer, error)
+  else if (error && result.kind !== "nothing") rejectMessage(context, "incompatible-versions", error)
 }
 
 /**
- * Takes in a whole table, or nothing of it. Returns why not. `asked`: the node whose table this is, if this node asked
- * for it.
+ * Merges remote state, or returns an error message and merges nothing. `remote` is set if this node initiated the
+ * exchange.
  */
-function takeTable(turn: Turn, nodes: readonly PushPullNode[], asked?: Endpoint): string | undefined {
-  const fault = incompatibility(turn, nodes)
-  if (!fault) merge(turn, nodes, asked)
-  return fault
+function takeTable(context: StepContext, nodes: readonly PushPullNode[], remote?: Endpoint): string | undefined {
+  const error = checkVersions(context, nodes)
+  if (!error) mergeRemoteState(context, nodes, remote)
+  return error
 }
 
 /**
- * Between the highest minimum and the lowest maximum of all that are alive, here and there, every node's version must
- * lie, the protocol's and the application's alike.
+ * Returns an error message if a node's protocol or application version is outside the range that all live nodes
+ * support.
  */
-export function incompatibility(turn: Turn, remote: readonly PushPullNode[]): string | undefined {
-  const all = [...pushPullNodes(turn), ...remote]
+export function checkVersions(context: StepContext, remote: readonly PushPullNode[]): string | undefined {
+  const all = [...pushPullNodes(context), ...remote]
   for (const [what, at] of [
     ["protocol", 0],
     ["application", 3],
@@ -127,71 +128,71 @@ export function incompatibility(turn: Turn, remote: readonly PushPullNode[]): st
   return undefined
 }
 
-/** Who should be a member; those that are not yet are asked to let us in, again and again. */
-export function setPeers(turn: Turn, peers: readonly Endpoint[]): void {
-  const { draft } = turn
+/** Sets the expected members. Joins are retried for those that are missing. */
+export function setPeers(context: StepContext, peers: readonly Endpoint[]): void {
+  const { draft } = context
   const known = new Set(draft.peers.map(key))
   draft.peers = peers.slice(0, machineLimits.peers)
   draft.failedRounds = 0
-  if (!draft.round) return joinRound(turn)
-  // The round under way asks the new ones as well. The next one may be a minute away.
-  const added = missing(turn).filter((peer) => !known.has(key(peer)))
+  if (!draft.round) return joinRound(context)
+  // Add new peers to the current round, because the next may be a minute away.
+  const added = missing(context).filter((peer) => !known.has(key(peer)))
   const { waiting, expected } = draft.round
-  advanceRound(turn, { ...draft.round, waiting: [...waiting, ...added], expected: expected + added.length })
+  advanceRound(context, { ...draft.round, waiting: [...waiting, ...added], expected: expected + added.length })
 }
 
 const RETRY_MS = 1000
-/** As often as MetalLB's speakers look for peers that are not members. */
+/** The interval at which MetalLB's speakers retry missing peers. */
 const ROUND_MS = 60_000
 
-export function joinRound(turn: Turn): void {
-  const { draft } = turn
-  // A node that has left for a while asks again when it is back.
-  if (draft.leaving === "away") return setTimer(turn, "join", ROUND_MS)
+export function joinRound(context: StepContext): void {
+  const { draft } = context
+  // Retry after the temporary leave.
+  if (draft.leaving === "away") return setTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
-  const waiting = missing(turn)
-  if (waiting.length === 0) return setTimer(turn, "join", ROUND_MS)
+  const waiting = missing(context)
+  if (waiting.length === 0) return setTimer(context, "join", ROUND_MS)
   draft.round = { waiting, active: 0, expected: waiting.length, joined: 0, errors: [] }
-  advanceRound(turn, draft.round)
+  advanceRound(context, draft.round)
 }
 
-function joinAnswered(turn: Turn, peer: Endpoint, fault: string | undefined): void {
-  const { round } = turn.draft
+function onJoinResult(context: StepContext, peer: Endpoint, error: string | undefined): void {
+  const { round } = context.draft
   if (!round) return
-  const errors = fault ? [...round.errors, `${peer.address}:${peer.port}: ${fault}`] : round.errors
-  advanceRound(turn, { ...round, active: round.active - 1, joined: round.joined + (fault ? 0 : 1), errors })
+  const errors = error ? [...round.errors, `${peer.address}:${peer.port}: ${error}`] : round.errors
+  advanceRound(context, { ...round, active: round.active - 1, joined: round.joined + (error ? 0 : 1), errors })
 }
 
-function advanceRound(turn: Turn, round: JoinRound): void {
-  const { draft, random } = turn
-  const stillMissing = new Set(missing(turn).map(key))
+function advanceRound(context: StepContext, round: JoinRound): void {
+  const { draft, random } = context
+  const stillMissing = new Set(missing(context).map(key))
   let { waiting, active, joined } = round
   while (active < machineLimits.concurrentJoins) {
     const [peer, ...rest] = waiting
     if (!peer) break
     waiting = rest
     if (!stillMissing.has(key(peer))) {
-      // Another node has told this one of the peer meanwhile, or it is no peer any more.
+      // The peer has become a member meanwhile, or was removed.
       joined++
       continue
     }
     active++
-    open(turn, { kind: "join", peer }, peer, ownTable(turn, true), draft.settings.tcpTimeoutMs)
+    openStream(context, { kind: "join", peer }, peer, ownTable(context, true), draft.settings.tcpTimeoutMs)
   }
   draft.round = { ...round, waiting, active, joined }
   if (active > 0) return
   draft.round = undefined
   const { expected, errors } = round
-  turn.effects.push({ kind: "join-ended", expected, joined, errors })
+  context.effects.push({ kind: "join-ended", expected, joined, errors })
   draft.failedRounds = joined < expected ? draft.failedRounds + 1 : 0
   const retryMs = Math.min(ROUND_MS, RETRY_MS * 2 ** Math.min(10, draft.failedRounds - 1))
   const delayMs = draft.failedRounds > 0 ? retryMs * (0.8 + (0.4 * random.u32()) / 2 ** 32) : ROUND_MS
-  setTimer(turn, "join", delayMs)
+  setTimer(context, "join", delayMs)
 }
 
 /** Peers at whose address there is no member. */
-function missing(turn: Turn): Endpoint[] {
-  const { nodes, peers, advertise } = turn.draft
+function missing(context: StepContext): Endpoint[] {
+  const { nodes, peers, advertise } = context.draft
   const taken = new Set([...nodes.values()].filter(isMember).map((node) => key(endpointOf(node))))
   taken.add(key(advertise))
   return peers.filter((peer) => !taken.has(key(peer)))

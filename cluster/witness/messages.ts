@@ -1,18 +1,14 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
- * The store behind the witness. All speakers reach it by another way than the network on which they announce. For each
- * address it has an epoch, which grows with each new claim. It keeps the claims of all nodes as long as they are
- * renewed. All times are those of the store.
+ * An external store of address claims, reached over a network other than the announced one. Each new claim increments
+ * the address's epoch, and claims expire unless renewed. All times use the store's clock.
  */
 export interface WitnessStore {
-  /** For people; without a password. */
+  /** The store's address for display, without the password. */
   readonly where: string
-  /**
-   * Returns an answer for each question, in their order. Rejects if the store does not answer, or answers with an
-   * error.
-   */
-  exchange(by: Claimant, questions: readonly WitnessQuestion[]): Promise<readonly WitnessAnswer[]>
+  /** Returns one response per request, in order. Rejects if the store fails. */
+  exchange(by: Claimant, questions: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]>
   /** Ends the connection; nothing waits for it. */
   close(): void
 }
@@ -25,7 +21,7 @@ export interface Claimant {
   readonly ttlMs: number
 }
 
-export interface WitnessQuestion {
+export interface WitnessRequest {
   readonly ip: string
   /** claim: announced here; `epoch` is the one it was claimed with before. watch: announced elsewhere. */
   readonly what:
@@ -34,10 +30,10 @@ export interface WitnessQuestion {
     | { readonly kind: "release" }
 }
 
-export interface WitnessAnswer {
-  /** After a claim. */
+export interface WitnessResponse {
+  /** This node's claim. Set in the response to a claim. */
   readonly own?: WitnessClaim
-  /** The living claims of other nodes, a few at most. */
+  /** A limited number of unexpired claims of other nodes. */
   readonly others: readonly WitnessClaim[]
 }
 
@@ -49,7 +45,7 @@ export interface WitnessClaim {
   readonly renewedMs: number
 }
 
-/** What the witness actor hears. */
+/** Messages to the witness actor. */
 export type WitnessCommand =
   /**
    * The addresses that this node answers for, and those that it has given up because of the witness. Always the whole
@@ -64,11 +60,11 @@ export type WitnessCommand =
   /** Replaces the one before. */
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<WitnessReport> }
 
-/** At once, and whenever it has changed. */
+/** The witness's state. Sent on subscription and after each change. */
 export interface WitnessReport {
   readonly kind: "witness-report"
   readonly where: string
-  /** Undefined: not known yet. */
+  /** Whether the store is reachable. Undefined before the first exchange. */
   readonly up: boolean | undefined
   /** Addresses claimed here. */
   readonly claims: number
@@ -92,7 +88,7 @@ export interface WitnessConflict {
 }
 
 export interface WitnessCounts {
-  /** Exchanges without an answer, or with none that makes sense. */
+  /** Number of failed exchanges. */
   readonly failures: number
   /** Times that two nodes were seen to announce one address. */
   readonly splits: number

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { rivalOf } from "./judge.ts"
+import { findConflictingClaim } from "./claims.ts"
 import type {
-  WitnessAnswer,
+  WitnessResponse,
   WitnessCommand,
   WitnessConflict,
   WitnessCounts,
-  WitnessQuestion,
+  WitnessRequest,
   WitnessReport,
   WitnessStore,
 } from "./messages.ts"
@@ -22,7 +22,7 @@ export interface WitnessConfig {
 export interface WitnessSettings {
   /** How often claims are renewed. */
   readonly everyMs: number
-  /** How long a claim lives without. */
+  /** How long a claim lasts without renewal. */
   readonly ttlMs: number
   /** The longest time for an exchange. A later answer is ignored. */
   readonly withinMs: number
@@ -31,12 +31,12 @@ export interface WitnessSettings {
 }
 
 const defaults: WitnessSettings = { everyMs: 1000, ttlMs: 5000, withinMs: 2000, mostPauseMs: 15_000 }
-const mostClaims = 4096
+const maxClaims = 4096
 
 export type WitnessMessage =
   | WitnessCommand
   | { readonly kind: "due" }
-  | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly WitnessAnswer[] }
+  | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly WitnessResponse[] }
   | { readonly kind: "failed"; readonly exchange: number; readonly why: string }
 
 type Announced = Omit<Extract<WitnessCommand, { readonly kind: "announced" }>, "kind">
@@ -45,11 +45,11 @@ interface WitnessState {
   readonly config: WitnessConfig
   readonly settings: WitnessSettings
   readonly announced: Announced
-  /** By address, of those claimed here. */
+  /** The epoch of each address that this node claims. */
   readonly epochs: ReadonlyMap<string, number>
   /** Addresses that were claimed, and are not announced any more. */
   readonly released: ReadonlySet<string>
-  readonly underWay: { readonly exchange: number; readonly questions: readonly WitnessQuestion[] } | undefined
+  readonly underWay: { readonly exchange: number; readonly requests: readonly WitnessRequest[] } | undefined
   /** Something has changed during the present exchange, so another one follows at once. */
   readonly again: boolean
   readonly exchanges: number
@@ -58,14 +58,13 @@ interface WitnessState {
   readonly conflicts: readonly WitnessConflict[]
   readonly counts: WitnessCounts
   readonly subscriber: ActorRef<WitnessReport> | undefined
-  readonly said: WitnessReport | undefined
+  readonly lastSent: WitnessReport | undefined
 }
 type Self = Context<WitnessMessage>
 
 /**
- * Claims, in a store outside the network, what this node announces, and looks who else claims it. Nobody waits for this
- * actor: it is told what is announced afterwards, and reports what it finds to the announcer. If the store does not
- * answer, there is a warning and nothing else.
+ * Claims this node's addresses in an external store, and reports conflicting claims to the announcer. Announcements
+ * never wait for it, and an unreachable store only causes a warning.
  */
 export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = {
   kind: "witness",
@@ -83,7 +82,7 @@ export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = 
     conflicts: [],
     counts: { failures: 0, splits: 0 },
     subscriber: undefined,
-    said: undefined,
+    lastSent: undefined,
   }),
   receive(state, message, context) {
     switch (message.kind) {
@@ -92,13 +91,13 @@ export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = 
         return exchange(release({ ...state, announced }), context)
       }
       case "due":
-        return expired(state, context)
+        return onTimer(state, context)
       case "answered":
-        return message.exchange === state.underWay?.exchange ? answered(state, message.answers, context) : state
+        return message.exchange === state.underWay?.exchange ? onResponses(state, message.answers, context) : state
       case "failed":
-        return message.exchange === state.underWay?.exchange ? failed(state, message.why, context) : state
+        return message.exchange === state.underWay?.exchange ? onFailure(state, message.why, context) : state
       case "subscribe":
-        return report({ ...state, subscriber: message.subscriber, said: undefined }, context)
+        return report({ ...state, subscriber: message.subscriber, lastSent: undefined }, context)
     }
   },
 }
@@ -110,62 +109,63 @@ function release(state: WitnessState): WitnessState {
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
   // Claims end by themselves after a few seconds. So there is a limit to what is released.
-  const bounded = new Set([...released].slice(-mostClaims))
+  const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
 
-function questionsOf({ announced, epochs, released }: WitnessState): readonly WitnessQuestion[] {
-  const claims = announced.claim.slice(0, mostClaims).map((ip): WitnessQuestion => {
+function buildRequests({ announced, epochs, released }: WitnessState): readonly WitnessRequest[] {
+  const claims = announced.claim.slice(0, maxClaims).map((ip): WitnessRequest => {
     const epoch = epochs.get(ip)
     return { ip, what: { kind: "claim", ...(epoch !== undefined && { epoch }) } }
   })
-  const watched = announced.watch.slice(0, mostClaims).map((ip): WitnessQuestion => ({ ip, what: { kind: "watch" } }))
-  return [...claims, ...watched, ...[...released].map((ip): WitnessQuestion => ({ ip, what: { kind: "release" } }))]
+  const watched = announced.watch.slice(0, maxClaims).map((ip): WitnessRequest => ({ ip, what: { kind: "watch" } }))
+  return [...claims, ...watched, ...[...released].map((ip): WitnessRequest => ({ ip, what: { kind: "release" } }))]
 }
 
-/** One exchange at a time. While the store does not answer, only when the pause is over. */
+/** Starts an exchange, or defers it during another exchange or a backoff. */
 function exchange(state: WitnessState, context: Self): WitnessState {
   if (state.underWay !== undefined || state.failuresInARow > 0) return { ...state, again: true }
-  return begin(state, context)
+  return startExchange(state, context)
 }
 
-function begin(state: WitnessState, context: Self): WitnessState {
+function startExchange(state: WitnessState, context: Self): WitnessState {
   const { config, settings, announced } = state
   const number = state.exchanges + 1
-  const questions = questionsOf(state)
+  const requests = buildRequests(state)
   context.timers.set("due", settings.withinMs, { kind: "due" })
   const by = { node: config.nodeName, macs: announced.macs, ttlMs: settings.ttlMs }
-  const say = (message: WitnessMessage) => context.send(context.self, message)
-  config.store.exchange(by, questions).then(
-    (answers) => say({ kind: "answered", exchange: number, answers }),
-    (error: unknown) => say({ kind: "failed", exchange: number, why: error instanceof Error ? error.message : "" }),
+  const sendToSelf = (message: WitnessMessage) => context.send(context.self, message)
+  config.store.exchange(by, requests).then(
+    (answers) => sendToSelf({ kind: "answered", exchange: number, answers }),
+    (error: unknown) =>
+      sendToSelf({ kind: "failed", exchange: number, why: error instanceof Error ? error.message : "" }),
   )
-  return { ...state, exchanges: number, underWay: { exchange: number, questions }, again: false }
+  return { ...state, exchanges: number, underWay: { exchange: number, requests }, again: false }
 }
 
 /** Either an exchange has taken too long, or the next one is due. */
-function expired(state: WitnessState, context: Self): WitnessState {
-  if (state.underWay === undefined) return begin(state, context)
-  return failed(state, `no answer within ${state.settings.withinMs} ms`, context)
+function onTimer(state: WitnessState, context: Self): WitnessState {
+  if (state.underWay === undefined) return startExchange(state, context)
+  return onFailure(state, `no answer within ${state.settings.withinMs} ms`, context)
 }
 
-function answered(state: WitnessState, answers: readonly WitnessAnswer[], context: Self): WitnessState {
+function onResponses(state: WitnessState, answers: readonly WitnessResponse[], context: Self): WitnessState {
   const { underWay, settings, config } = state
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
   const claimed = new Set(state.announced.claim)
   const conflicts: WitnessConflict[] = []
-  for (const [i, { ip, what }] of (underWay?.questions ?? []).entries()) {
+  for (const [i, { ip, what }] of (underWay?.requests ?? []).entries()) {
     const answer = answers[i]
     if (answer === undefined) continue
     const { own } = answer
-    // What has changed during the exchange is said in the next one.
+    // Changes during this exchange are sent in the next one.
     if (what.kind === "release") released.delete(ip)
     if (what.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
     }
-    const rival = what.kind === "release" ? undefined : rivalOf(answer)
+    const rival = what.kind === "release" ? undefined : findConflictingClaim(answer)
     if (rival === undefined) continue
     const { node, macs, epoch } = rival
     conflicts.push({ ip, node, macs, epoch, ...(own !== undefined && { ownEpoch: own.epoch }) })
@@ -186,15 +186,15 @@ function answered(state: WitnessState, answers: readonly WitnessAnswer[], contex
   context.timers.set("due", settings.everyMs, { kind: "due" })
   const counts = { ...state.counts, splits: state.counts.splits + fresh.length }
   const next = { ...state, epochs, released, conflicts, counts, underWay: undefined, failuresInARow: 0, up: true }
-  const told = report(next, context)
-  return state.again ? begin(told, context) : told
+  const published = report(next, context)
+  return state.again ? startExchange(published, context) : published
 }
 
 const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
 /** Nothing is withdrawn when the store does not answer. The claims of others hold until they would have ended. */
-function failed(state: WitnessState, why: string, context: Self): WitnessState {
+function onFailure(state: WitnessState, why: string, context: Self): WitnessState {
   const { settings, config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
   const pauseMs = Math.min(settings.mostPauseMs, settings.everyMs * 2 ** (failuresInARow - 1))
@@ -211,17 +211,17 @@ function failed(state: WitnessState, why: string, context: Self): WitnessState {
 }
 
 function report(state: WitnessState, context: Self): WitnessState {
-  const { subscriber, announced, config, up, conflicts, epochs, counts, said } = state
+  const { subscriber, announced, config, up, conflicts, epochs, counts, lastSent } = state
   const now: WitnessReport = {
     kind: "witness-report",
     where: config.store.where,
     up,
     claims: epochs.size,
-    unclaimed: Math.max(0, announced.claim.length - mostClaims),
+    unclaimed: Math.max(0, announced.claim.length - maxClaims),
     conflicts,
     counts,
   }
-  if (subscriber === undefined || isDeepStrictEqual(now, said)) return state
+  if (subscriber === undefined || isDeepStrictEqual(now, lastSent)) return state
   context.send(subscriber, now)
-  return { ...state, said: now }
+  return { ...state, lastSent: now }
 }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { FrrHost, FrrStatus, FrrSession } from "../../config/frr-host.ts"
 import type { Time } from "../../kubernetes/client/time.ts"
 import { type FrrConfiguration, neighbourId, prefixesOf } from "../../protocols/frr/configuration.ts"
-import { frrConf } from "../../protocols/frr/text.ts"
+import { renderFrrConf } from "../../protocols/frr/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
@@ -68,7 +68,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   let lastPublished: FrrStatus | undefined
 
   const textOf = (configuration: FrrConfiguration): string =>
-    frrConf(configuration, omitUndefined({ hostname, logLevel, extras }))
+    renderFrrConf(configuration, omitUndefined({ hostname, logLevel, extras }))
 
   function changed(): void {
     if (wanted === undefined || extras === undefined) return

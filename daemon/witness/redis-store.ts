@@ -1,9 +1,9 @@
 import type { Redis, RedisOptions } from "ioredis"
 import type {
   Claimant,
-  WitnessAnswer,
+  WitnessResponse,
   WitnessClaim,
-  WitnessQuestion,
+  WitnessRequest,
   WitnessStore,
 } from "../../cluster/witness/messages.ts"
 import { claimScript } from "./script.ts"
@@ -46,7 +46,7 @@ export async function redisStore({ where, prefix, ...connection }: WitnessAddres
     await connecting
     if (redis.status !== "ready") throw new Error(lastError)
   }
-  const runScripts = async (by: Claimant, queries: readonly WitnessQuestion[]): Promise<readonly WitnessAnswer[]> => {
+  const runScripts = async (by: Claimant, queries: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]> => {
     await ready()
     if (queries.length === 0) await redis.ping()
     // The scripts are pipelined, so an exchange takes one round trip. Each is short, so that Redis can serve other clients.
@@ -68,7 +68,7 @@ export async function redisStore({ where, prefix, ...connection }: WitnessAddres
   }
 }
 
-function scriptArguments(prefix: string, { node, macs, ttlMs }: Claimant, queries: readonly WitnessQuestion[]) {
+function scriptArguments(prefix: string, { node, macs, ttlMs }: Claimant, queries: readonly WitnessRequest[]) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   const wants = queries.map(({ what }) => {
     if (what.kind === "claim") return what.epoch ?? 0
@@ -85,7 +85,7 @@ function redactError(error: unknown, password: string | undefined): string {
 }
 
 /** Validates the reply, because another program may use the same keys. */
-function readAnswers(reply: unknown, expected: number): readonly WitnessAnswer[] {
+function readAnswers(reply: unknown, expected: number): readonly WitnessResponse[] {
   if (!Array.isArray(reply) || reply.length !== expected) throw new Error("unexpected reply from Redis")
   return reply.map((one: unknown) => {
     const [own, others] = Array.isArray(one) ? (one as unknown[]) : []

@@ -1,4 +1,4 @@
-import type { DownLinks } from "../../cluster/speaker-mark.ts"
+import type { DownLinks } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import type { ElectionFacts } from "./policies.ts"

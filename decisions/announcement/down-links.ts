@@ -1,4 +1,4 @@
-import { type DownLinks, interfaceTag } from "../../cluster/speaker-mark.ts"
+import { type DownLinks, interfaceTag } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ClusterView } from "./cluster-view.ts"

@@ -1,4 +1,4 @@
-import { addressTag, interfaceTag, type SpeakerMark } from "../../cluster/speaker-mark.ts"
+import { addressTag, interfaceTag, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -117,7 +117,7 @@ export function findSubnetMismatch(
 }
 
 /** Builds the election facts from the metadata of all members. */
-export function buildElectionFacts(metas: ReadonlyMap<string, SpeakerMark>, spread: Spread): ElectionFacts {
+export function buildElectionFacts(metas: ReadonlyMap<string, NodeMeta>, spread: Spread): ElectionFacts {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
   for (const [node, meta] of metas) {

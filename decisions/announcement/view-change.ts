@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { addressTag } from "../../cluster/speaker-mark.ts"
+import { addressTag } from "../../cluster/node-meta.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"

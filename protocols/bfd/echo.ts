@@ -2,12 +2,10 @@ import { internetChecksum } from "../checksum.ts"
 import { type Ip, ipToBytes } from "../ip.ts"
 import { port } from "./iana.ts"
 
-/*
- * RFC 5881 §4: an echo packet is addressed to its own sender and handed to the neighbour, whose forwarding plane sends
- * it back. No socket of the kernel's does that (a packet to one's own address never leaves), so it is a whole frame.
- * What is inside is the sender's own affair; ours is a mark, the discriminator and a number.
- *
- *   Ethernet: neighbour's MAC, ours · IPv4: from us to us, TTL 255 · UDP: to 3785 · mark, discriminator, sequence
+/**
+ * An Echo packet is addressed to its sender and sent to the neighbor's MAC, which forwards it back (RFC 5881 §4). The
+ * kernel never transmits a packet to a local address, so it is built as a raw frame. The payload is a magic number, the
+ * discriminator and a sequence number.
  */
 
 export interface EchoPath {
@@ -30,9 +28,10 @@ const udpLength = 8
 const payloadLength = 16
 const frameLength = ethernetLength + ipLength + udpLength + payloadLength
 /** `troupe` and a version. */
-const mark = Uint8Array.of(0x74, 0x72, 0x6f, 0x75, 0x70, 0x65, 0, 1)
+const magic = Uint8Array.of(0x74, 0x72, 0x6f, 0x75, 0x70, 0x65, 0, 1)
 const udp = 17
 
+/** Builds the Ethernet frame of an IPv4 Echo packet (RFC 5881 §4). */
 export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
   const bytes = new Uint8Array(frameLength)
   const view = new DataView(bytes.buffer)
@@ -42,7 +41,7 @@ export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
   view.setUint16(12, 0x0800)
   const ip = ethernetLength
   view.setUint8(ip, 0x45)
-  // Internetwork control, as routing protocols have it.
+  // The precedence Internetwork Control, as usual for routing protocols.
   view.setUint8(ip + 1, 0xc0)
   view.setUint16(ip + 2, frameLength - ethernetLength)
   view.setUint16(ip + 4, echo.sequence & 0xffff)
@@ -55,7 +54,7 @@ export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
   view.setUint16(at, path.sourcePort)
   view.setUint16(at + 2, port.echo)
   view.setUint16(at + 4, udpLength + payloadLength)
-  bytes.set(mark, at + udpLength)
+  bytes.set(magic, at + udpLength)
   view.setUint32(at + udpLength + 8, echo.discriminator)
   view.setUint32(at + udpLength + 12, echo.sequence)
   // RFC 768: addresses, protocol and length come before the datagram; a sum of zero is sent as all ones.
@@ -64,13 +63,13 @@ export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
   return bytes
 }
 
-/** What the frames of a neighbour tell: the MAC behind its address, or an echo of ours that has come back. */
-export type Frame =
+/** A neighbor's Control packet, which reveals its MAC, or one of our Echo packets that has returned. */
+export type BfdFrame =
   | { readonly kind: "control"; readonly from: Ip; readonly mac: Uint8Array }
   | ({ readonly kind: "echo"; readonly address: Ip } & Echo)
 
-/** Undefined for everything else. Total. */
-export function readFrame(bytes: Uint8Array): Frame | undefined {
+/** Decodes a BFD frame. Returns undefined for any other frame. Never throws. */
+export function decodeBfdFrame(bytes: Uint8Array): BfdFrame | undefined {
   if (bytes.length < ethernetLength + ipLength + udpLength) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const ip = ethernetLength
@@ -86,7 +85,7 @@ export function readFrame(bytes: Uint8Array): Frame | undefined {
   }
   if (to !== port.echo || bytes.length < at + udpLength + payloadLength) return undefined
   if (from !== addressAt(bytes, ip + 16)) return undefined
-  if (mark.some((byte, i) => bytes[at + udpLength + i] !== byte)) return undefined
+  if (magic.some((byte, i) => bytes[at + udpLength + i] !== byte)) return undefined
   return {
     kind: "echo",
     address: from,

@@ -14,7 +14,7 @@ export const diagnostic = {
   administrativelyDown: 7,
 } as const
 
-const words: Readonly<Record<number, string>> = {
+const diagnosticNames: Readonly<Record<number, string>> = {
   0: "no diagnostic",
   1: "control detection time expired",
   2: "echo function failed",
@@ -27,4 +27,4 @@ const words: Readonly<Record<number, string>> = {
   9: "mis-connectivity defect",
 }
 
-export const describeDiagnostic = (code: number): string => words[code] ?? `diagnostic ${code}`
+export const describeDiagnostic = (code: number): string => diagnosticNames[code] ?? `diagnostic ${code}`

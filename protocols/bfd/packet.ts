@@ -62,7 +62,10 @@ const flag = {
   multipoint: 0x01,
 }
 
-/** RFC 5880 §6.8.6, the checks that need no session, in its order. Total. What follows the packet is not looked at. */
+/**
+ * Decodes a Control packet and applies the session-independent checks of RFC 5880 §6.8.6. Ignores trailing bytes. Never
+ * throws.
+ */
 export function decode(bytes: Uint8Array): Result<Packet, DecodeError> {
   if (bytes.length < packetLength) return err({ kind: "truncated", need: packetLength, got: bytes.length })
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -71,8 +74,8 @@ export function decode(bytes: Uint8Array): Result<Packet, DecodeError> {
   const second = view.getUint8(1)
   const has = (bit: number): boolean => (second & bit) !== 0
   const length = view.getUint8(3)
-  const least = has(flag.authentication) ? packetLength + 2 : packetLength
-  if (length < least || length > bytes.length) return err({ kind: "bad-length", length, payload: bytes.length })
+  const minLength = has(flag.authentication) ? packetLength + 2 : packetLength
+  if (length < minLength || length > bytes.length) return err({ kind: "bad-length", length, payload: bytes.length })
   const detectMultiplier = view.getUint8(2)
   if (detectMultiplier === 0) return err({ kind: "zero-multiplier" })
   if (has(flag.multipoint)) return err({ kind: "multipoint" })
@@ -101,6 +104,7 @@ export function decode(bytes: Uint8Array): Result<Packet, DecodeError> {
   })
 }
 
+/** Encodes a Control packet without authentication (RFC 5880 §4.1). */
 export function encode(packet: Packet): Uint8Array {
   const bytes = new Uint8Array(packetLength)
   const view = new DataView(bytes.buffer)

@@ -1,6 +1,6 @@
 import { diagnostic } from "./iana.ts"
 import type { Packet, State } from "./packet.ts"
-import type { Remote, Session, Settings } from "./state.ts"
+import type { RemoteState, Session, Settings } from "./state.ts"
 import {
   desiredWhileDown,
   detectionTimeUs,
@@ -11,7 +11,7 @@ import {
 } from "./timing.ts"
 
 /*
- * RFC 5880 §6, asynchronous mode. Pure: what happened goes in, what to do comes out. Timers are values.
+ * RFC 5880 §6, asynchronous mode. Pure: events go in, effects come out. Timers are values.
  *
  *              peer: down            peer: init, up
  *    down ─────────────────► init ─────────────────► up
@@ -22,9 +22,9 @@ import {
  */
 
 export type Event =
-  /** The first, or after `disable`. */
+  /** Starts the session, initially or after `disable`. */
   | { readonly kind: "enable" }
-  /** RFC 5880 §6.8.16: held down for administrative reasons, and the peer is told so. */
+  /** RFC 5880 §6.8.16: held down for administrative reasons, which is signaled to the peer. */
   | { readonly kind: "disable" }
   | { readonly kind: "settings"; readonly settings: Settings }
   | { readonly kind: "received"; readonly packet: Packet }
@@ -43,7 +43,10 @@ export type Effect =
 
 type Step = readonly [Session, readonly Effect[]]
 
-/** RFC 5880 §6.8.6. Row: where we are. Column: what the peer says. Empty cell: stay. */
+/**
+ * State transitions by local state (row) and remote state (column), from RFC 5880 §6.8.6. An empty cell keeps the
+ * state.
+ */
 const table: { readonly [S in State]: { readonly [P in State]?: State } } = {
   "admin-down": {},
   down: { down: "init", init: "up" },
@@ -51,7 +54,7 @@ const table: { readonly [S in State]: { readonly [P in State]?: State } } = {
   up: { "admin-down": "down", down: "down" },
 }
 
-/** How many echoes may be under way and still count when they return. */
+/** Number of recent Echo sequence numbers that are accepted. */
 const echoWindow = 64
 
 export const newSession = (settings: Settings, localDiscriminator: number): Session => ({
@@ -68,61 +71,61 @@ export const newSession = (settings: Settings, localDiscriminator: number): Sess
   echo: { active: false, sequence: 0, proven: false },
 })
 
-/** `random` is uniform in 0 … 2³²−1. */
+/** Applies an event and returns the next session with its effects. `random` is uniform in 0 … 2³²−1. */
 export function step(session: Session, event: Event, random: number): Step {
   switch (event.kind) {
     case "enable":
       return session.state === "admin-down"
-        ? transit(forgetRemote(session), "down", diagnostic.none, random)
+        ? changeState(forgetRemote(session), "down", diagnostic.none, random)
         : [session, []]
     case "disable":
       if (session.state === "admin-down") return [session, []]
-      return and(transit(session, "admin-down", diagnostic.administrativelyDown, random), cancel("detect"))
+      return and(changeState(session, "admin-down", diagnostic.administrativelyDown, random), cancel("detect"))
     case "settings":
       return changeSettings(session, event.settings, random)
     case "received":
-      return heard(session, event.packet, random)
+      return onPacket(session, event.packet, random)
     case "echo-received":
       return echoReturned(session, event.sequence)
     case "timer":
-      return expired(session, event.timer, random)
+      return onTimer(session, event.timer, random)
     default:
       return event satisfies never
   }
 }
 
-function expired(session: Session, timer: Timer, random: number): Step {
+function onTimer(session: Session, timer: Timer, random: number): Step {
   switch (timer) {
     case "transmit":
       return transmit({ ...session, pacedUs: 0 }, random)
     case "detect": {
-      // RFC 5880 §6.8.1: silent for a detection time, in whichever state, and its discriminator is forgotten.
+      // RFC 5880 §6.8.1: the remote discriminator is cleared after a Detection Time, in any state.
       const alone = forgetRemote(session)
       if (session.state === "down" || session.state === "admin-down") return pace(alone, random)
-      return transit(alone, "down", diagnostic.detectionTimeExpired, random)
+      return changeState(alone, "down", diagnostic.detectionTimeExpired, random)
     }
     case "echo":
       return sendEcho(session)
     case "echo-detect":
-      return session.echo.active ? transit(session, "down", diagnostic.echoFailed, random) : [session, []]
+      return session.echo.active ? changeState(session, "down", diagnostic.echoFailed, random) : [session, []]
     default:
       return timer satisfies never
   }
 }
 
-/** RFC 5880 §6.8.6 from where the session is known, in its order. */
-function heard(before: Session, packet: Packet, random: number): Step {
-  const session = answered({ ...before, remote: remoteIn(packet) }, packet.final)
+/** Processes a Control packet that has been matched to this session (RFC 5880 §6.8.6). */
+function onPacket(before: Session, packet: Packet, random: number): Step {
+  const session = endPollSequence({ ...before, remote: remoteIn(packet) }, packet.final)
   // "If bfd.SessionState is AdminDown, discard the packet."
   if (session.state === "admin-down") return pace(session, random)
   const to = table[session.state][packet.state]
   const moved =
     to === undefined
       ? pace(session, random)
-      : transit(session, to, to === "down" ? diagnostic.neighbourSignaledDown : diagnostic.none, random)
+      : changeState(session, to, to === "down" ? diagnostic.neighbourSignaledDown : diagnostic.none, random)
   return chain(
     moved,
-    watchSilence,
+    restartDetectionTimer,
     adjustEcho,
     // "the receiving system MUST transmit a BFD Control packet with the Poll (P) bit clear and the Final (F) bit set as
     // soon as practicable, without respect to the transmission timer or any other transmission limitations"
@@ -130,7 +133,7 @@ function heard(before: Session, packet: Packet, random: number): Step {
   )
 }
 
-const remoteIn = (packet: Packet): Remote => ({
+const remoteIn = (packet: Packet): RemoteState => ({
   discriminator: packet.myDiscriminator,
   state: packet.state,
   diagnostic: packet.diagnostic,
@@ -141,17 +144,17 @@ const remoteIn = (packet: Packet): Remote => ({
   requiredMinEchoRxUs: packet.requiredMinEchoRxUs,
 })
 
-/** The end of a Poll Sequence: from now on the peer goes by what our packets say, and so do we. */
-function answered(session: Session, final: boolean): Session {
+/** Applies the new intervals when the Final bit arrives (RFC 5880 §6.5). */
+function endPollSequence(session: Session, final: boolean): Session {
   if (!final || session.poll === "none") return session
   if (session.poll === "again") return { ...session, poll: "sent" }
   return { ...session, poll: "none", transmitUs: session.desiredMinTxUs, receiveUs: session.requiredMinRxUs }
 }
 
-/** To another state, and word of it at once: "in order to more rapidly communicate a change in state" (§6.8.7). */
-function transit(session: Session, to: State, why: number, random: number): Step {
+/** Changes the state and sends a Control packet at once (RFC 5880 §6.8.7). */
+function changeState(session: Session, to: State, diagnosticCode: number, random: number): Step {
   const { state: from, settings } = session
-  const there = { ...session, state: to, diagnostic: why }
+  const there = { ...session, state: to, diagnostic: diagnosticCode }
   const next =
     to === "up"
       ? advertise(there, settings.desiredMinTxUs, settings.requiredMinRxUs)
@@ -161,52 +164,53 @@ function transit(session: Session, to: State, why: number, random: number): Step
 
 function changeSettings(before: Session, settings: Settings, random: number): Step {
   const desired = before.state === "up" ? settings.desiredMinTxUs : desiredWhileDown(settings)
-  // Without echo mode the session forgets that echoes came back. When the mode is on again, the way for them is found anew.
+  // After echo mode was off, the echo path must be proven again.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, proven: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
-  if (sameWords(before, session) && before.settings.passive === settings.passive) return adjustEcho(session)
+  if (hasSameParameters(before, session) && before.settings.passive === settings.passive) return adjustEcho(session)
   return chain(transmit(session, random), adjustEcho)
 }
 
-const sameWords = (a: Session, b: Session): boolean =>
+const hasSameParameters = (a: Session, b: Session): boolean =>
   a.desiredMinTxUs === b.desiredMinTxUs &&
   a.requiredMinRxUs === b.requiredMinRxUs &&
   a.settings.detectMultiplier === b.settings.detectMultiplier &&
   a.settings.requiredMinEchoRxUs === b.settings.requiredMinEchoRxUs
 
 /**
- * RFC 5880 §6.8.3. While Up, the peer must have agreed by a Final before we send more slowly or expect it to send
- * faster; the other directions are safe at once. While not Up nobody counts on anything.
+ * Advertises new intervals (RFC 5880 §6.8.3). While Up, a longer transmit or shorter receive interval takes effect only
+ * after the Poll Sequence. Other changes apply at once.
  */
 function advertise(session: Session, desiredMinTxUs: number, requiredMinRxUs: number): Session {
-  const said = { ...session, desiredMinTxUs, requiredMinRxUs }
-  if (session.state !== "up") return { ...said, poll: "none", transmitUs: desiredMinTxUs, receiveUs: requiredMinRxUs }
-  if (session.desiredMinTxUs === desiredMinTxUs && session.requiredMinRxUs === requiredMinRxUs) return said
+  const advertised = { ...session, desiredMinTxUs, requiredMinRxUs }
+  if (session.state !== "up")
+    return { ...advertised, poll: "none", transmitUs: desiredMinTxUs, receiveUs: requiredMinRxUs }
+  if (session.desiredMinTxUs === desiredMinTxUs && session.requiredMinRxUs === requiredMinRxUs) return advertised
   return {
-    ...said,
+    ...advertised,
     poll: session.poll === "none" ? "sent" : "again",
     transmitUs: Math.min(session.transmitUs, desiredMinTxUs),
     receiveUs: Math.max(session.receiveUs, requiredMinRxUs),
   }
 }
 
-/** One packet now, the next when its time comes; nothing where the RFC forbids periodic packets. */
+/** Sends a packet and schedules the next, unless periodic transmission is forbidden. */
 function transmit(session: Session, random: number): Step {
-  if (!transmits(session)) return pace(session, random)
+  if (!canTransmit(session)) return pace(session, random)
   const paced = startPacing(session, random)
   return [paced[0], [send(session, session.poll === "none" ? undefined : "poll"), ...paced[1]]]
 }
 
 /** RFC 5880 §6.8.7. */
-function transmits({ settings, state, remote, poll }: Session): boolean {
+function canTransmit({ settings, state, remote, poll }: Session): boolean {
   if (remote === undefined) return !settings.passive
   if (remote.requiredMinRxUs === 0) return false
   return !(remote.demand && state === "up" && remote.state === "up" && poll === "none")
 }
 
-/** The transmit timer as it should be now: a shorter interval counts from now on, a longer one from the next packet on. */
+/** Updates the transmit timer. A shorter interval applies at once, a longer one after the next packet. */
 function pace(session: Session, random: number): Step {
-  if (!transmits(session)) return [{ ...session, pacedUs: 0 }, session.pacedUs === 0 ? [] : [cancel("transmit")]]
+  if (!canTransmit(session)) return [{ ...session, pacedUs: 0 }, session.pacedUs === 0 ? [] : [cancel("transmit")]]
   const due = session.pacedUs === 0 || transmitIntervalUs(session) < session.pacedUs
   return due ? startPacing(session, random) : [session, []]
 }
@@ -217,7 +221,7 @@ function startPacing(session: Session, random: number): Step {
   return [{ ...session, pacedUs }, [{ kind: "set-timer", timer: "transmit", afterMs }]]
 }
 
-function watchSilence(session: Session): Step {
+function restartDetectionTimer(session: Session): Step {
   const timeUs = detectionTimeUs(session)
   return [session, timeUs === undefined ? [] : [{ kind: "set-timer", timer: "detect", afterMs: timeUs / 1000 }]]
 }
@@ -246,7 +250,7 @@ function send(session: Session, bit: "poll" | "final" | undefined): Effect {
   return { kind: "send", packet }
 }
 
-/** Starts or ends the echoes as the moment allows (§6.8.9). */
+/** Starts or stops the Echo function (RFC 5880 §6.8.9). */
 function adjustEcho(session: Session): Step {
   const active = echoIntervalUs(session) !== undefined
   if (active === session.echo.active) return [session, []]
@@ -281,8 +285,8 @@ function watchEchoes(session: Session): readonly Effect[] {
   return [{ kind: "set-timer", timer: "echo-detect", afterMs: (session.settings.detectMultiplier * intervalUs) / 1000 }]
 }
 
-/** RFC 5880 §6.8.16: how long a session that is to end goes on saying AdminDown. 0 when nobody has heard of it. */
-export const farewellMs = (session: Session): number => (remoteDetectionTimeUs(session) ?? 0) / 1000
+/** Returns how long a closing session keeps sending AdminDown (RFC 5880 §6.8.16), or 0 if the peer is unknown. */
+export const adminDownLingerMs = (session: Session): number => (remoteDetectionTimeUs(session) ?? 0) / 1000
 
 const cancel = (timer: Timer): Effect => ({ kind: "cancel-timer", timer })
 const and = ([session, effects]: Step, ...more: readonly Effect[]): Step => [session, [...effects, ...more]]

@@ -4,7 +4,7 @@ export interface Settings {
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
   readonly detectMultiplier: number
-  /** RFC 5880 §6.1: send nothing until the peer has been heard. */
+  /** Sends nothing until a packet is received from the peer (RFC 5880 §6.1). */
   readonly passive: boolean
   /** Required Min Echo RX Interval (RFC 5880 §4.1). Absent or 0: the peer must not send Echo packets. */
   readonly requiredMinEchoRxUs?: number
@@ -16,17 +16,17 @@ export interface Session {
   readonly settings: Settings
   readonly localDiscriminator: number
   readonly state: State
-  /** Why the state last changed. */
+  /** The diagnostic code of the last state change. */
   readonly diagnostic: number
-  /** Absent: not heard for a detection time. */
-  readonly remote?: Remote
-  /** bfd.DesiredMinTxInterval and bfd.RequiredMinRxInterval, as our packets say. */
+  /** Absent if no packet was received within the Detection Time. */
+  readonly remote?: RemoteState
+  /** The advertised bfd.DesiredMinTxInterval and bfd.RequiredMinRxInterval. */
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
-  /** The same as our timers take them: behind by as long as a Poll Sequence takes. */
+  /** The intervals that the timers use. They lag behind during a Poll Sequence. */
   readonly transmitUs: number
   readonly receiveUs: number
-  /** `again`: changed while one was under way, whose Final may be the answer to the values before. */
+  /** `again`: the intervals changed during a Poll Sequence, so another must follow. */
   readonly poll: "none" | "sent" | "again"
   /** The interval that the running transmit timer was set for; 0 when none runs. */
   readonly pacedUs: number
@@ -35,14 +35,14 @@ export interface Session {
 
 interface EchoState {
   readonly active: boolean
-  /** Of the last one sent. */
+  /** The sequence number last sent. */
   readonly sequence: number
-  /** One has come back at some time: from then on their absence means something. */
+  /** An Echo packet has returned at least once, so later losses count as a failure. */
   readonly proven: boolean
 }
 
-/** What the peer's last packet said. */
-export interface Remote {
+/** The fields of the peer's last Control packet. */
+export interface RemoteState {
   readonly discriminator: number
   readonly state: State
   readonly diagnostic: number

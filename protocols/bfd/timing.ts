@@ -8,15 +8,15 @@ const u32 = 2 ** 32
 
 export const desiredWhileDown = (settings: Settings): number => Math.max(settings.desiredMinTxUs, slowUs)
 
-/** RFC 5880 §6.8.7: the greater of what we would like and what the peer takes; before the jitter. */
+/** Returns the negotiated transmit interval before jitter (RFC 5880 §6.8.7). */
 export const transmitIntervalUs = ({ transmitUs, remote }: Session): number =>
   Math.max(transmitUs, remote?.requiredMinRxUs ?? initialRemoteMinRxUs)
 
-/** RFC 5880 §6.8.4: how long the peer may be silent. Undefined while nothing is known of it. */
+/** Returns the Detection Time (RFC 5880 §6.8.4), or undefined while the peer is unknown. */
 export const detectionTimeUs = ({ receiveUs, remote }: Session): number | undefined =>
   remote === undefined ? undefined : remote.detectMultiplier * Math.max(receiveUs, remote.desiredMinTxUs)
 
-/** The same from the peer's side: how long it waits for us. Undefined while it does not know us. */
+/** Returns the peer's Detection Time for our packets, or undefined while the peer is unknown. */
 export const remoteDetectionTimeUs = (session: Session): number | undefined =>
   session.remote === undefined ? undefined : session.settings.detectMultiplier * transmitIntervalUs(session)
 
@@ -29,7 +29,7 @@ export function jitteredMs(intervalUs: number, detectMultiplier: number, random:
   return (intervalUs * (0.75 + (random / u32) * span)) / 1000
 }
 
-/** RFC 5880 §6.8.9: sent only while Up and while the peer loops echoes back. Undefined: not now. */
+/** Returns the Echo interval, or undefined unless the session is Up and both sides allow echoes (RFC 5880 §6.8.9). */
 export function echoIntervalUs({ settings, state, remote }: Session): number | undefined {
   if (settings.echoIntervalUs === undefined || state !== "up" || !remote?.requiredMinEchoRxUs) return undefined
   return Math.max(settings.echoIntervalUs, remote.requiredMinEchoRxUs)

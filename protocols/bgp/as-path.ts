@@ -66,8 +66,8 @@ export function pathLength(path: AsPath): number {
 }
 
 /**
- * RFC 6793 §4.2.3: what an old speaker shortened to AS_TRANS is in AS4_PATH. The leading part that only AS_PATH has
- * stays in front. An AS4_PATH longer than the AS_PATH is a lie and is ignored.
+ * Reconstructs the path from AS_PATH and AS4_PATH (RFC 6793 §4.2.3). Ignores an AS4_PATH that is longer than the
+ * AS_PATH.
  */
 export function mergeAs4Path(path: AsPath, as4Path: AsPath): AsPath {
   let lead = pathLength(path) - pathLength(as4Path)

@@ -15,7 +15,7 @@ import { concat, u16, u32, viewOf } from "./writer.ts"
 
 export type Origin = "igp" | "egp" | "incomplete"
 
-/** RFC 4271 §5. Absent members are attributes that are not there. */
+/** The path attributes of an UPDATE (RFC 4271 §5). */
 export interface PathAttributes extends Communities {
   readonly origin?: Origin
   readonly asPath?: AsPath
@@ -43,7 +43,7 @@ export interface UnknownAttribute {
   readonly value: Uint8Array
 }
 
-/** What the session agreed on, as far as attributes depend on it. */
+/** The negotiated capabilities that affect attribute encoding. */
 export interface AttributeContext {
   /** Both sides sent capability 65 (RFC 6793). */
   readonly fourOctet: boolean
@@ -54,13 +54,13 @@ export const TRANSITIVE = 0x40
 export const PARTIAL = 0x20
 export const EXTENDED_LENGTH = 0x10
 
-/** One attribute: how it is written, read, and what follows when its value is malformed (RFC 7606 §7). */
-export interface Row<T> {
+/** The codec of one attribute, and the handling of a malformed value (RFC 7606 §7). */
+export interface AttributeCodec<T> {
   readonly code: number
   readonly flags: number
-  /** reset: where its routes begin and end cannot be told, so the session ends (RFC 7606 §7.11). */
+  /** `reset`: the NLRI cannot be located, so the session is reset (RFC 7606 §7.11). */
   readonly malformed: "withdraw" | "discard" | "reset"
-  /** Whether we know this kind of value; else it is kept as it is, like an attribute we do not know. Absent: always. */
+  /** Returns false for a value to treat as an unknown attribute. Absent: all values are supported. */
   readonly knows?: (bytes: Uint8Array) => boolean
   encode(value: T, context: AttributeContext): Uint8Array
   decode(bytes: Uint8Array, context: AttributeContext): Result<T, string>
@@ -68,8 +68,8 @@ export interface Row<T> {
 
 type Known = Required<Omit<PathAttributes, "unknown">>
 
-/** A new attribute is a new row; flags, duplicates and unknown codes are dealt with once, by whoever walks the table. */
-export const attributeRows: { readonly [K in keyof Known]: Row<Known[K]> } = {
+/** The supported attributes. `decodeAttributes` handles flags, duplicates and unknown codes for all of them. */
+export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Known[K]> } = {
   origin: {
     code: 1,
     flags: TRANSITIVE,
@@ -188,13 +188,13 @@ function ipv4From(bytes: Uint8Array): Result<Ip, string> {
  */
 export function encodeAttributes(attributes: PathAttributes, context: AttributeContext): Uint8Array {
   const parts: { readonly code: number; readonly bytes: Uint8Array }[] = []
-  const add = <T>(row: Row<T>, value: T | undefined): void => {
+  const add = <T>(row: AttributeCodec<T>, value: T | undefined): void => {
     if (value !== undefined) {
       parts.push({ code: row.code, bytes: withHeader(row.flags, row.code, row.encode(value, context)) })
     }
   }
-  for (const name of Object.keys(attributeRows) as (keyof Known)[]) {
-    add(attributeRows[name] as Row<unknown>, attributes[name])
+  for (const name of Object.keys(attributeCodecs) as (keyof Known)[]) {
+    add(attributeCodecs[name] as AttributeCodec<unknown>, attributes[name])
   }
   for (const { flags, code, value } of attributes.unknown ?? []) {
     parts.push({ code, bytes: withHeader(flags, code, value) })

@@ -3,8 +3,8 @@ import { pathLength } from "./as-path.ts"
 import type { Origin } from "./attributes.ts"
 import type { InRoute } from "./rib-in.ts"
 
-/** A route, and the session that it came by. */
-export interface Candidate {
+/** A route and the session on which it was received. */
+export interface PathCandidate {
   readonly route: InRoute
   /** Name of the peer. */
   readonly peer: string
@@ -13,12 +13,11 @@ export interface Candidate {
 }
 
 /**
- * Of the routes to one prefix those that are equally good and better than the rest, by RFC 4271 §9.1.1 and §9.1.2.2 a to d:
- * the highest LOCAL_PREF, the shortest AS path, the lowest origin, the lowest MED among those by the same neighbouring AS,
- * external before internal. All that are left are used together; the cost of the way to the next hop (e) is not asked, and
- * the peers' identifiers (f, g) only decide who is first.
+ * Returns the equal-cost best routes to a prefix (RFC 4271 §9.1.1, §9.1.2.2 a to d): highest LOCAL_PREF, shortest AS
+ * path, lowest origin, lowest MED per neighboring AS, eBGP before iBGP. IGP cost is ignored, and router IDs only order
+ * the result.
  */
-export function bestPaths(candidates: readonly Candidate[]): readonly Candidate[] {
+export function bestPaths(candidates: readonly PathCandidate[]): readonly PathCandidate[] {
   let left = lowest(candidates, ({ route }) => -route.localPref)
   left = lowest(left, ({ route }) => pathLength(route.asPath))
   left = lowest(left, ({ route }) => originRank[route.origin])
@@ -33,13 +32,13 @@ export function bestPaths(candidates: readonly Candidate[]): readonly Candidate[
 
 const originRank: Readonly<Record<Origin, number>> = { igp: 0, egp: 1, incomplete: 2 }
 
-/** The leftmost AS of the path; undefined for a path that does not begin with one: it began in our own. */
-function neighbourOf({ route: { asPath } }: Candidate): number | undefined {
+/** Returns the leftmost AS, or undefined if the path does not start with an AS_SEQUENCE. */
+function neighbourOf({ route: { asPath } }: PathCandidate): number | undefined {
   const [first] = asPath.filter(({ type }) => type === "sequence" || type === "set")
   return first?.type === "sequence" ? first.asns[0] : undefined
 }
 
-function lowest(candidates: readonly Candidate[], cost: (one: Candidate) => number): readonly Candidate[] {
-  const least = Math.min(...candidates.map(cost))
-  return candidates.filter((one) => cost(one) === least)
+function lowest(candidates: readonly PathCandidate[], cost: (one: PathCandidate) => number): readonly PathCandidate[] {
+  const minCost = Math.min(...candidates.map(cost))
+  return candidates.filter((one) => cost(one) === minCost)
 }

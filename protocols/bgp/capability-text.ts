@@ -15,7 +15,10 @@ const codes: Readonly<Record<Exclude<Capability["kind"], "unknown">, number>> = 
 export const capabilityCodeOf = (capability: Capability): number =>
   capability.kind === "unknown" ? capability.code : codes[capability.kind]
 
-/** For people: `multiprotocol: IPv6 unicast`. A code that we do not speak has its registered name, or its number. */
+/**
+ * Describes a capability, such as `multiprotocol: IPv6 unicast`. An unsupported one shows its registered name or
+ * number.
+ */
 export function describeCapability(capability: Capability): string {
   const code = capabilityCodeOf(capability)
   const name = capabilityNames[code] ?? `capability ${code}`
@@ -65,6 +68,6 @@ function nameIn(value: Uint8Array): string {
   const length = value[0] ?? 0
   const bytes = value.subarray(1, 1 + length)
   if (bytes.length < length) return ""
-  // The peer's words end up in terminals: printable ASCII, as host names are.
+  // The name is shown in terminals, so only printable ASCII is kept.
   return [...bytes].map((byte) => (byte > 0x20 && byte < 0x7f ? String.fromCharCode(byte) : "?")).join("")
 }

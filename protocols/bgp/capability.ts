@@ -34,7 +34,7 @@ const restartFlag = 0x8000
 const notificationFlag = 0x4000
 const forwardingFlag = 0x80
 
-export function capabilityBytes(capability: Capability): Uint8Array {
+export function encodeCapability(capability: Capability): Uint8Array {
   const [code, value] = capabilityParts(capability)
   return concat([Uint8Array.of(code, value.length), value])
 }
@@ -74,8 +74,8 @@ function restartBytes({ restarting, notifications, seconds, families }: Graceful
   ])
 }
 
-/** The value of one capability, or what is wrong with it. */
-export function capabilityFrom(code: number, value: Uint8Array): Capability | string {
+/** Decodes the value of a capability. Returns an error message if its length is invalid. */
+export function decodeCapability(code: number, value: Uint8Array): Capability | string {
   const view = viewOf(value)
   const wrong = `capability ${code} of ${value.length} octets`
   switch (code) {

@@ -17,7 +17,7 @@ export interface Communities {
  * From text: `65000:1` (RFC 1997), `65000:1:2` (RFC 8092), `rt:65000:1` and `ro:65000:1` for route target and route
  * origin (RFC 4360 §4, §5; RFC 5668 for large AS numbers).
  */
-export function communitiesFrom(texts: readonly string[]): Result<Communities, string> {
+export function parseCommunities(texts: readonly string[]): Result<Communities, string> {
   const classic = new Set<number>()
   const extended = new Set<string>()
   const large = new Map<string, LargeCommunity>()

@@ -2,24 +2,21 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { mergeAs4Path } from "./as-path.ts"
 import {
   type AttributeContext,
-  attributeRows,
+  attributeCodecs,
   EXTENDED_LENGTH,
   OPTIONAL,
   PARTIAL,
   type PathAttributes,
-  type Row,
+  type AttributeCodec,
   TRANSITIVE,
   type UnknownAttribute,
 } from "./attributes.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
-import { type Fault, fault } from "./notification.ts"
+import { type ProtocolError, protocolError } from "./notification.ts"
 import { viewOf } from "./writer.ts"
 
-/**
- * A fault that does not end the session (RFC 7606 §2). discard: the attribute is left out. withdraw: the routes of this
- * UPDATE are treated as withdrawn.
- */
-export interface AttributeFault {
+/** An error that does not reset the session (RFC 7606 §2): attribute discard or treat-as-withdraw. */
+export interface AttributeError {
   readonly code: number
   readonly treatment: "discard" | "withdraw"
   readonly because: string
@@ -27,7 +24,7 @@ export interface AttributeFault {
 
 interface Decoded {
   readonly attributes: PathAttributes
-  readonly faults: readonly AttributeFault[]
+  readonly faults: readonly AttributeError[]
 }
 
 interface Raw {
@@ -38,19 +35,22 @@ interface Raw {
   readonly whole: Uint8Array
 }
 
-type Name = keyof typeof attributeRows
+type Name = keyof typeof attributeCodecs
 const byCode: ReadonlyMap<number, Name> = new Map(
-  (Object.keys(attributeRows) as Name[]).map((name) => [attributeRows[name].code, name]),
+  (Object.keys(attributeCodecs) as Name[]).map((name) => [attributeCodecs[name].code, name]),
 )
 
-/** RFC 4760: these two may not appear twice, whatever RFC 7606 forgives in others. */
+/** MP_REACH_NLRI and MP_UNREACH_NLRI. A duplicate of these resets the session (RFC 7606 §3). */
 const onceOnly: ReadonlySet<number> = new Set([14, 15])
 
-/** The path attributes of one UPDATE. An error here ends the session; lesser faults come with the value. */
-export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): Result<Decoded, Fault> {
+/**
+ * Decodes the path attributes of an UPDATE. An error result resets the session; recoverable errors are part of the
+ * value.
+ */
+export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): Result<Decoded, ProtocolError> {
   const found: Record<string, unknown> = {}
   const unknown: UnknownAttribute[] = []
-  const faults: AttributeFault[] = []
+  const faults: AttributeError[] = []
   const seen = new Set<number>()
   for (const raw of split(bytes, faults)) {
     if (seen.has(raw.code)) {
@@ -60,13 +60,13 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
     }
     seen.add(raw.code)
     const name = byCode.get(raw.code)
-    if (name === undefined || attributeRows[name].knows?.(raw.value) === false) {
+    if (name === undefined || attributeCodecs[name].knows?.(raw.value) === false) {
       // RFC 4271 §6.3; RFC 7606 leaves this one as it was.
       if ((raw.flags & OPTIONAL) === 0) return unrecognized(raw)
       unknown.push({ flags: raw.flags, code: raw.code, value: raw.value.slice() })
       continue
     }
-    const row = attributeRows[name] as Row<unknown>
+    const row = attributeCodecs[name] as AttributeCodec<unknown>
     const wrongFlags = ((raw.flags ^ row.flags) & (OPTIONAL | TRANSITIVE)) !== 0
     const value = row.decode(raw.value, context)
     if (!value.ok && row.malformed === "reset") return malformed(raw, value.error)
@@ -83,7 +83,7 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
 }
 
 /** Cuts each attribute out before it is read. RFC 7606 §4: where the list itself breaks, the routes are withdrawn. */
-function* split(bytes: Uint8Array, faults: AttributeFault[]): Generator<Raw> {
+function* split(bytes: Uint8Array, faults: AttributeError[]): Generator<Raw> {
   const view = viewOf(bytes)
   let at = 0
   while (at < bytes.length) {
@@ -110,22 +110,29 @@ function* split(bytes: Uint8Array, faults: AttributeFault[]): Generator<Raw> {
   }
 }
 
-/** RFC 6793 §4.2.3, §6: AS4_PATH counts only from a speaker that cannot say it in AS_PATH. */
+/** Merges AS4_PATH into AS_PATH, but only for a peer without 4-octet AS support (RFC 6793 §4.2.3, §6). */
 function joinAsPaths({ as4Path, ...attributes }: PathAttributes, { fourOctet }: AttributeContext): PathAttributes {
   if (as4Path === undefined || fourOctet || attributes.asPath === undefined) return attributes
   return { ...attributes, asPath: mergeAs4Path(attributes.asPath, as4Path) }
 }
 
-const malformedList = (because: string): { ok: false; error: Fault } =>
-  err(fault(errorCode.update, updateSubcode.malformedAttributeList, because))
+const malformedList = (because: string): { ok: false; error: ProtocolError } =>
+  err(protocolError(errorCode.update, updateSubcode.malformedAttributeList, because))
 
 /** RFC 4271 §6.3, RFC 7606 §7.11. */
-const malformed = (raw: Raw, because: string): { ok: false; error: Fault } =>
-  err(fault(errorCode.update, updateSubcode.optionalAttribute, `attribute ${raw.code}: ${because}`, raw.whole.slice()))
-
-const unrecognized = (raw: Raw): { ok: false; error: Fault } =>
+const malformed = (raw: Raw, because: string): { ok: false; error: ProtocolError } =>
   err(
-    fault(
+    protocolError(
+      errorCode.update,
+      updateSubcode.optionalAttribute,
+      `attribute ${raw.code}: ${because}`,
+      raw.whole.slice(),
+    ),
+  )
+
+const unrecognized = (raw: Raw): { ok: false; error: ProtocolError } =>
+  err(
+    protocolError(
       errorCode.update,
       updateSubcode.unrecognizedWellKnown,
       `well-known attribute ${raw.code} is unknown`,

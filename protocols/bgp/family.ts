@@ -1,7 +1,7 @@
 import type { Family } from "../ip.ts"
 import { afi, safi } from "./iana.ts"
 
-/** Unicast of one family, as RFC 4760 numbers it. The only families spoken here. */
+/** An address family and subsequent address family identifier (RFC 4760). */
 export interface AfiSafi {
   readonly afi: number
   readonly safi: number
@@ -12,7 +12,7 @@ export const afiSafiOf: Readonly<Record<Family, AfiSafi>> = {
   ipv6: { afi: afi.ipv6, safi: safi.unicast },
 }
 
-/** Undefined for every other address family. */
+/** Returns undefined unless the AFI and SAFI denote IPv4 or IPv6 unicast. */
 export function familyFrom(number: AfiSafi): Family | undefined {
   if (number.safi !== safi.unicast) return undefined
   if (number.afi === afi.ipv4) return "ipv4"

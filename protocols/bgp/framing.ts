@@ -1,13 +1,13 @@
-import type { Fault } from "./notification.ts"
+import type { ProtocolError } from "./notification.ts"
 import { checkHeader, headerLength } from "./packet.ts"
 
 export interface Frames {
-  /** Whole messages, header included; views into what was given. */
+  /** Complete messages with their headers, as views into the input. */
   readonly messages: readonly Uint8Array[]
-  /** Start of the next message, to be given again in front of what comes next. Shorter than one message. */
+  /** The incomplete start of the next message. Pass it to the next call. */
   readonly rest: Uint8Array
-  /** The stream cannot be followed any further. */
-  readonly fault?: Fault
+  /** A header error. The rest of the stream cannot be parsed. */
+  readonly fault?: ProtocolError
 }
 
 /** RFC 4271 §4.1, §6.1: cuts a byte stream into messages. A bad header is refused as soon as its 19 octets are there. */
@@ -26,14 +26,11 @@ export function takeFrames(rest: Uint8Array, chunk: Uint8Array): Frames {
   return { messages, rest: bytes.slice(at) }
 }
 
-/**
- * The same for a stream whose peer may send it octet by octet: an unfinished message is copied a few times in all, not anew
- * with each piece.
- */
+/** A buffering version of `takeFrames`. Its cost stays linear even if the peer sends one octet at a time. */
 export class FrameReader {
   #waiting = new Uint8Array(0)
   #length = 0
-  /** Octets that there must be before a message, or its header, can be whole. */
+  /** Number of octets needed to complete the next header or message. */
   #need = headerLength
 
   push(chunk: Uint8Array): Omit<Frames, "rest"> {

@@ -36,7 +36,7 @@ export const capabilityNames: Readonly<Record<number, string>> = {
   76: "paths limit",
 }
 
-/** RFC 7313 §3.2: what a ROUTE-REFRESH says. */
+/** ROUTE-REFRESH message subtypes (RFC 7313 §3.2). */
 export const refreshSubtype = { request: 0, begin: 1, end: 2 } as const
 
 /** RFC 6793 §9: stands in a 2-octet field for a number that does not fit. */
@@ -60,7 +60,7 @@ export const updateSubcode = {
   optionalAttribute: 9,
   invalidNetworkField: 10,
 } as const
-/** RFC 6608: which state was surprised. */
+/** FSM error subcodes: the state in which an unexpected message arrived (RFC 6608). */
 export const fsmSubcode = { openSent: 1, openConfirm: 2, established: 3 } as const
 export const ceaseSubcode = {
   maximumPrefixes: 1,

@@ -9,8 +9,8 @@ export interface PrefixRange {
 }
 
 /**
- * In the words of BIRD: `10.0.0.0/8` is that prefix alone, `10.0.0.0/8+` also what is inside it, `10.0.0.0/8{16,24}` what
- * is inside it and has such a length.
+ * Parses BIRD's prefix syntax: `10.0.0.0/8` matches exactly, `10.0.0.0/8+` includes more specific prefixes, and
+ * `10.0.0.0/8{16,24}` limits their length.
  */
 export function parsePrefixRange(text: string): Result<PrefixRange, string> {
   const match = /^([^+{]+)(\+|\{(\d{1,3}),(\d{1,3})\})?$/.exec(text)
@@ -28,5 +28,5 @@ export function parsePrefixRange(text: string): Result<PrefixRange, string> {
   return ok({ within, from, to })
 }
 
-export const inRange = ({ within, from, to }: PrefixRange, prefix: Prefix): boolean =>
+export const isInPrefixRange = ({ within, from, to }: PrefixRange, prefix: Prefix): boolean =>
   prefix.length >= from && prefix.length <= to && prefixContains(within, prefix.address)

@@ -11,7 +11,7 @@ export interface MpReach extends MpNextHop {
   readonly nlri: readonly Prefix[]
 }
 
-/** IPv6 for IPv4 routes too, where both sides said so (RFC 8950). */
+/** The next hop of MP_REACH_NLRI. IPv4 routes can have an IPv6 one if that was negotiated (RFC 8950). */
 export interface MpNextHop {
   readonly nextHop: Ip
   /** RFC 2545 §3: also given to a peer on the same link. */
@@ -24,7 +24,7 @@ export interface MpUnreach {
   readonly withdrawn: readonly Prefix[]
 }
 
-/** Everything before the routes. */
+/** Encodes the part of MP_REACH_NLRI before the NLRI. */
 export function mpReachHead(family: Family, { nextHop, linkLocal }: MpNextHop): Uint8Array {
   const hops = concat(linkLocal === undefined ? [ipToBytes(nextHop)] : [ipToBytes(nextHop), ipToBytes(linkLocal)])
   const { afi, safi } = afiSafiOf[family]
@@ -42,7 +42,7 @@ export const encodeMpReach = (value: MpReach): Uint8Array =>
 export const encodeMpUnreach = ({ family, withdrawn }: MpUnreach): Uint8Array =>
   concat([mpUnreachHead(family), nlriBytes(withdrawn)])
 
-/** The family that the attribute speaks of; undefined: none of ours, or cut short. */
+/** Returns the attribute's family, or undefined if it is unsupported or truncated. */
 export const mpFamily = (bytes: Uint8Array): Family | undefined =>
   bytes.length < 3 ? undefined : familyFrom({ afi: viewOf(bytes).getUint16(0), safi: bytes[2] ?? 0 })
 

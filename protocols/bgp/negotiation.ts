@@ -2,26 +2,34 @@ import type { Family, Ip } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { familyFrom } from "./family.ts"
 import { afi, errorCode, openSubcode } from "./iana.ts"
-import { type Fault, fault } from "./notification.ts"
-import { asnOf, capability, expectsEndOfRib, type Offer, type Open, plainOffer, speaksFourOctetAs } from "./open.ts"
+import { type ProtocolError, protocolError } from "./notification.ts"
+import {
+  asnOf,
+  capability,
+  expectsEndOfRib,
+  type CapabilityOffer,
+  type Open,
+  plainOffer,
+  speaksFourOctetAs,
+} from "./open.ts"
 import { u16 } from "./writer.ts"
 
-/** What both sides agreed on. */
-export interface Negotiated {
-  /** The number it has named, which may be one of many that we take. */
+/** The session parameters negotiated in the OPEN exchange. */
+export interface NegotiatedParameters {
+  /** The AS number from the peer's OPEN. */
   readonly peerASN: number
   /** The smaller of the two; 0: no hold timer, no keepalives. */
   readonly holdSeconds: number
   readonly fourOctet: boolean
-  /** Those that both named. Who names none means IPv4 (RFC 4760 §8). */
+  /** The families that both sides advertised. An OPEN without any implies IPv4 (RFC 4760 §8). */
   readonly families: readonly Family[]
   /** IPv4 routes may have an IPv6 next hop (RFC 8950). */
   readonly extendedNextHop: boolean
   /** Messages up to 65535 octets, both ways (RFC 8654). */
   readonly extendedMessage: boolean
-  /** What the peer may ask for (RFC 2918, RFC 7313). */
+  /** The negotiated kind of route refresh (RFC 2918, RFC 7313). */
   readonly routeRefresh: "no" | "plain" | "enhanced"
-  /** Absent: our routes go as soon as the session does. */
+  /** Absent: the peer removes our routes when the session ends. */
   readonly gracefulRestart?: NegotiatedRestart
   /** The peer waits for End-of-RIB after the first full set. */
   readonly endOfRib: boolean
@@ -30,28 +38,29 @@ export interface Negotiated {
 
 /** RFC 4724: the peer keeps our routes while we restart. */
 export interface NegotiatedRestart {
-  /** How long it may; our own word. */
+  /** The Restart Time that we advertised. */
   readonly seconds: number
   /** Also after a NOTIFICATION that is no Hard Reset (RFC 8538). */
   readonly notifications: boolean
 }
 
 /** The AS number that a peer must have: this one, the same as ours, or any other than ours. */
-export type WantedASN = number | "internal" | "external"
+export type ExpectedASN = number | "internal" | "external"
 
-export interface Ours {
+export interface LocalParameters {
   readonly myASN: number
-  readonly peerASN: WantedASN
+  readonly peerASN: ExpectedASN
   readonly holdSeconds: number
   readonly identifier: Ip | undefined
-  /** What our own OPEN said; absent: as much as MetalLB's. */
-  readonly offer?: Offer
+  /** The capabilities in our OPEN. Absent: those of MetalLB's native speaker. */
+  readonly offer?: CapabilityOffer
 }
 
-/** RFC 4271 §6.2, RFC 6793 §4.1, RFC 6286 §2.2: may we go on with a peer that says this of itself? */
-export function acceptOpen(open: Open, ours: Ours): Result<Negotiated, Fault> {
+/** Validates the peer's OPEN and negotiates the session parameters (RFC 4271 §6.2, RFC 6793 §4.1, RFC 6286 §2.2). */
+export function acceptOpen(open: Open, ours: LocalParameters): Result<NegotiatedParameters, ProtocolError> {
   const asn = asnOf(open)
-  if (!suits(asn, ours)) return refused(openSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${wantedText(ours)}`)
+  if (!isExpectedAsn(asn, ours))
+    return refused(openSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${wantedText(ours)}`)
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
     return refused(
       openSubcode.unacceptableHoldTime,
@@ -67,14 +76,14 @@ export function acceptOpen(open: Open, ours: Ours): Result<Negotiated, Fault> {
     peerASN: asn,
     holdSeconds: Math.min(ours.holdSeconds, open.holdSeconds),
     fourOctet: speaksFourOctetAs(open),
-    ...agreed(open, ours.offer ?? plainOffer),
+    ...negotiateCapabilities(open, ours.offer ?? plainOffer),
     endOfRib: expectsEndOfRib(open),
     peerIdentifier: open.identifier,
   })
 }
 
-/** RFC 5492 §3: what both sides have named. */
-function agreed(open: Open, offer: Offer): Pick<Negotiated, AgreedOn> {
+/** Returns the capabilities that both sides advertised (RFC 5492 §3). */
+function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<NegotiatedParameters, AgreedOn> {
   const theirs = familiesOf(open)
   const restart = capability(open, "graceful-restart")
   const encodings = capability(open, "extended-next-hop")?.encodings ?? []
@@ -101,17 +110,17 @@ function familiesOf({ capabilities }: Open): ReadonlySet<Family> {
   return new Set(named.map(familyFrom).filter((family) => family !== undefined))
 }
 
-function suits(asn: number, { myASN, peerASN }: Ours): boolean {
+function isExpectedAsn(asn: number, { myASN, peerASN }: LocalParameters): boolean {
   if (peerASN === "internal") return asn === myASN
   if (peerASN === "external") return asn !== myASN
   return asn === peerASN
 }
 
-function wantedText({ myASN, peerASN }: Ours): string {
+function wantedText({ myASN, peerASN }: LocalParameters): string {
   if (peerASN === "internal") return `${myASN}, as ours`
   if (peerASN === "external") return `any but ours`
   return String(peerASN)
 }
 
-const refused = (subcode: number, because: string, data?: Uint8Array): { ok: false; error: Fault } =>
-  err(fault(errorCode.open, subcode, because, data))
+const refused = (subcode: number, because: string, data?: Uint8Array): { ok: false; error: ProtocolError } =>
+  err(protocolError(errorCode.open, subcode, because, data))

@@ -2,12 +2,12 @@ import { type Family, type Ip, ipFromBytes } from "../ip.ts"
 import { bitsOf, type Prefix } from "../prefix.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
-import { type Fault, fault } from "./notification.ts"
+import { type ProtocolError, protocolError } from "./notification.ts"
 
 /** RFC 4271 §4.3: one octet of length in bits, then as few octets as hold them. */
 export const nlriLength = (prefix: Prefix): number => 1 + ((prefix.length + 7) >> 3)
 
-/** Writes at `at` and returns where the next one goes. The caller has made room. */
+/** Writes a prefix at offset `at` and returns the next offset. The buffer must be large enough. */
 export function writeNlri(prefix: Prefix, into: Uint8Array, at: number): number {
   const octets = (prefix.length + 7) >> 3
   into[at] = prefix.length
@@ -23,7 +23,7 @@ export function nlriBytes(prefixes: readonly Prefix[]): Uint8Array {
   return bytes
 }
 
-/** A dotted quad without a detour through big numbers: ten thousand of these are written in one turn. */
+/** Parses the dotted quad directly, without BigInt, because this runs for every prefix. */
 function writeIpv4(address: Ip, octets: number, into: Uint8Array, at: number): void {
   let octet = 0
   let index = 0
@@ -38,7 +38,7 @@ function writeIpv4(address: Ip, octets: number, into: Uint8Array, at: number): v
   }
 }
 
-/** Canonical text again; `::` stands for as many zeros as are missing. */
+/** Writes the leading octets of a canonical IPv6 address. */
 function writeIpv6(address: Ip, octets: number, into: Uint8Array, at: number): void {
   const [left = "", right] = address.split("::")
   const head = groupsOf(left)
@@ -65,10 +65,7 @@ function groupsOf(text: string): number[] {
 const dot = 46
 const slash = 47
 
-/**
- * What `parsePrefix` gives for text that is the canonical form of an IPv4 prefix; undefined for all other text. For
- * large sets: one walk along the text, without big numbers, a pattern or parts of it.
- */
+/** A fast path of `parsePrefix` for canonical IPv4 prefixes. Returns undefined for any other text. */
 export function canonicalIpv4Prefix(text: string): Prefix | undefined {
   let bits = 0
   let number = none
@@ -100,7 +97,7 @@ export function canonicalIpv4Prefix(text: string): Prefix | undefined {
 const none = -1
 
 /** Prefixes one after another until the bytes end. Host bits are cleared: RFC 4271 §4.3 calls them irrelevant. */
-export function decodeNlri(bytes: Uint8Array, family: Family): Result<readonly Prefix[], Fault> {
+export function decodeNlri(bytes: Uint8Array, family: Family): Result<readonly Prefix[], ProtocolError> {
   const prefixes: Prefix[] = []
   const bits = bitsOf(family)
   let at = 0
@@ -126,5 +123,5 @@ function prefixFrom(bytes: Uint8Array, at: number, length: number, family: Famil
   return { address, length, family, text: `${address}/${length}` }
 }
 
-const invalid = (because: string): { ok: false; error: Fault } =>
-  err(fault(errorCode.update, updateSubcode.invalidNetworkField, because))
+const invalid = (because: string): { ok: false; error: ProtocolError } =>
+  err(protocolError(errorCode.update, updateSubcode.invalidNetworkField, because))

@@ -1,6 +1,6 @@
 import { ceaseSubcode, errorCode, notificationNames } from "./iana.ts"
 
-/** RFC 4271 §4.5: the last thing said before the connection closes. */
+/** A NOTIFICATION message (RFC 4271 §4.5). */
 export interface Notification {
   readonly kind: "notification"
   readonly code: number
@@ -8,8 +8,8 @@ export interface Notification {
   readonly data: Uint8Array
 }
 
-/** What is wrong with bytes that were received: the NOTIFICATION they deserve, and why in words. */
-export interface Fault {
+/** An error in received data: the NOTIFICATION to send, and a description. */
+export interface ProtocolError {
   readonly code: number
   readonly subcode: number
   readonly data: Uint8Array
@@ -25,7 +25,12 @@ export const notification = (code: number, subcode: number, data: Uint8Array = n
   data,
 })
 
-export const fault = (code: number, subcode: number, because: string, data: Uint8Array = nothing): Fault => ({
+export const protocolError = (
+  code: number,
+  subcode: number,
+  because: string,
+  data: Uint8Array = nothing,
+): ProtocolError => ({
   code,
   subcode,
   data,
@@ -36,8 +41,8 @@ export const fault = (code: number, subcode: number, because: string, data: Uint
 const communicationLimit = 255
 
 /**
- * Cease, with the operator's words when the subcode is one that carries them (RFC 8203, RFC 9003). Text that is too
- * long is cut between characters.
+ * Builds a Cease, with a shutdown communication if the subcode allows one (RFC 9003). Truncates long text at a
+ * character boundary.
  */
 export function cease(subcode: number, communication?: string): Notification {
   if (communication === undefined || !carriesText(subcode)) return notification(errorCode.cease, subcode)
@@ -49,14 +54,17 @@ export function cease(subcode: number, communication?: string): Notification {
   return notification(errorCode.cease, subcode, data)
 }
 
-/** RFC 8538 §3.1: the NOTIFICATION that is meant, inside one that also ends graceful restart. */
+/** Wraps a NOTIFICATION in a Hard Reset, which also ends graceful restart (RFC 8538 §3.1). */
 export const hardReset = ({ code, subcode, data }: Notification): Notification =>
   notification(errorCode.cease, ceaseSubcode.hardReset, Uint8Array.of(code, subcode, ...data))
 
 const carriesText = (subcode: number): boolean =>
   subcode === ceaseSubcode.administrativeShutdown || subcode === ceaseSubcode.administrativeReset
 
-/** For people: `Cease/Administrative Shutdown ("maintenance")`. Unknown numbers are shown as numbers. */
+/**
+ * Describes a NOTIFICATION, such as `Cease/Administrative Shutdown ("maintenance")`. Unknown codes are shown as
+ * numbers.
+ */
 export function describeNotification({ code, subcode, data }: Omit<Notification, "kind">): string {
   const known = notificationNames[code]
   if (known === undefined) return `unknown error code ${code}, subcode ${subcode}`
@@ -71,18 +79,18 @@ function insideOf(data: Uint8Array): string {
   const [code, subcode] = data
   if (code === undefined || subcode === undefined) return ""
   const inner = { code, subcode, data: data.subarray(2) }
-  // One more inside would make no sense, and a peer could go on for ever.
+  // Do not recurse into nested Hard Resets.
   if (code === errorCode.cease && subcode === ceaseSubcode.hardReset) return ""
   return ` (${describeNotification(inner)})`
 }
 
-/** RFC 9003 §2: a length that lies or text that is no UTF-8 is no reason to fail; it is not shown. */
+/** Returns the shutdown communication, or an empty string if its length or UTF-8 is invalid (RFC 9003 §2). */
 function communicationIn(data: Uint8Array): string {
   const length = data[0] ?? 0
   if (length === 0 || length > data.length - 1) return ""
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(data.subarray(1, 1 + length))
-    // The peer's words end up in logs and terminals: no control characters.
+    // The text is shown in logs and terminals, so control characters are removed.
     return text.replaceAll(/\p{Cc}/gu, " ").trim()
   } catch {
     return ""

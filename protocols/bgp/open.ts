@@ -1,9 +1,9 @@
 import { type Family, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type Capability, capabilityBytes, capabilityFrom } from "./capability.ts"
+import { type Capability, encodeCapability, decodeCapability } from "./capability.ts"
 import { afiSafiOf, families as allFamilies } from "./family.ts"
 import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"
-import { type Fault, fault } from "./notification.ts"
+import { type ProtocolError, protocolError } from "./notification.ts"
 import { concat, u16, viewOf } from "./writer.ts"
 
 /** RFC 4271 §4.2. */
@@ -17,8 +17,8 @@ export interface Open {
   readonly capabilities: readonly Capability[]
 }
 
-/** What a speaker is ready for, besides 4-octet AS numbers. */
-export interface Offer {
+/** The capabilities to advertise, in addition to 4-octet AS numbers. */
+export interface CapabilityOffer {
   readonly families: readonly Family[]
   /** IPv4 routes with an IPv6 next hop (RFC 8950). */
   readonly extendedNextHop?: boolean
@@ -29,18 +29,21 @@ export interface Offer {
   readonly gracefulRestart?: OfferedRestart
 }
 
-/** RFC 4724 §3; NOTIFICATIONs do not end it (RFC 8538). Forwarding goes on in all families: the kernel does it. */
+/**
+ * The graceful restart capability to advertise (RFC 4724 §3). The Notification bit (RFC 8538) and the Forwarding State
+ * bits are always set.
+ */
 export interface OfferedRestart {
   /** How long the peer may keep our routes while we are away; at most 4095. */
   readonly seconds: number
-  /** We have just started, and remember nothing. */
+  /** The Restart State bit. */
   readonly restarting: boolean
 }
 
-/** What MetalLB's native speaker says; `openFor` with it makes the same bytes. */
-export const plainOffer: Offer = { families: allFamilies }
+/** The capabilities of MetalLB's native speaker. They produce an identical OPEN. */
+export const plainOffer: CapabilityOffer = { families: allFamilies }
 
-export function openFor(asn: number, holdSeconds: number, identifier: Ip, offer = plainOffer): Open {
+export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offer = plainOffer): Open {
   const { families, extendedNextHop, routeRefresh, extendedMessage, gracefulRestart } = offer
   const capabilities: Capability[] = families.map((family) => ({ kind: "multiprotocol", ...afiSafiOf[family] }))
   if (extendedNextHop) {
@@ -57,7 +60,7 @@ export function openFor(asn: number, holdSeconds: number, identifier: Ip, offer 
   return { kind: "open", version: 4, myAs: asn > 0xffff ? asTrans : asn, holdSeconds, identifier, capabilities }
 }
 
-/** RFC 6793 §4.1: the capability, where there is one, says the real number. */
+/** Returns the sender's AS number, preferring the 4-octet capability (RFC 6793 §4.1). */
 export const asnOf = (open: Open): number => fourOctetAs(open) ?? open.myAs
 export const speaksFourOctetAs = (open: Open): boolean => fourOctetAs(open) !== undefined
 
@@ -70,16 +73,13 @@ export function capability<K extends Capability["kind"]>(
   return capabilities.find((one): one is Extract<Capability, { kind: K }> => one.kind === kind)
 }
 
-/**
- * Whether the peer waits for End-of-RIB: it names address families, or it has the graceful restart capability (RFC 4724
- * §2). To a speaker with neither it would be an UPDATE without sense.
- */
+/** Returns true if the peer advertises multiprotocol or graceful restart, and so understands End-of-RIB (RFC 4724 §2). */
 export const expectsEndOfRib = ({ capabilities }: Open): boolean =>
   capabilities.some(({ kind }) => kind === "multiprotocol" || kind === "graceful-restart")
 
 /** The body that follows the message header. One optional parameter holds all capabilities. */
 export function encodeOpenBody(open: Open): Uint8Array {
-  const capabilities = concat(open.capabilities.map(capabilityBytes))
+  const capabilities = concat(open.capabilities.map(encodeCapability))
   const parameters =
     capabilities.length === 0
       ? new Uint8Array(0)
@@ -96,16 +96,13 @@ export function encodeOpenBody(open: Open): Uint8Array {
 
 const capabilitiesParameter = 2
 
-/**
- * Syntax only; whether the values suit us is the session's business. A version other than 4 is refused here, because
- * nothing after it can be read.
- */
-export function decodeOpenBody(body: Uint8Array): Result<Open, Fault> {
+/** Decodes an OPEN and checks its syntax and version. `acceptOpen` checks the values. */
+export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
   if (body.length < 10) return err(badLength(body.length + 19))
   const view = viewOf(body)
   const version = view.getUint8(0)
   if (version !== 4) {
-    return err(fault(errorCode.open, openSubcode.unsupportedVersion, `BGP version ${version}, want 4`, u16(4)))
+    return err(protocolError(errorCode.open, openSubcode.unsupportedVersion, `BGP version ${version}, want 4`, u16(4)))
   }
   const identifier = ipFromBytes(body.subarray(5, 9))
   if (identifier === undefined) return err(badLength(body.length + 19))
@@ -121,11 +118,11 @@ export function decodeOpenBody(body: Uint8Array): Result<Open, Fault> {
   })
 }
 
-const badLength = (length: number): Fault =>
-  fault(errorCode.header, headerSubcode.badLength, `OPEN of ${length} octets`, u16(length))
+const badLength = (length: number): ProtocolError =>
+  protocolError(errorCode.header, headerSubcode.badLength, `OPEN of ${length} octets`, u16(length))
 
-/** RFC 4271 §4.2, or RFC 9072 when the first parameter says that lengths take two octets. */
-function decodeParameters(body: Uint8Array): Result<readonly Capability[], Fault> {
+/** Decodes optional parameters in the standard (RFC 4271 §4.2) or extended format (RFC 9072). */
+function decodeParameters(body: Uint8Array): Result<readonly Capability[], ProtocolError> {
   const extended = body[9] === 255 && body[10] === 255 && body.length >= 13
   const start = extended ? 13 : 10
   const declared = extended ? viewOf(body).getUint16(11) : (body[9] ?? 0)
@@ -144,7 +141,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Fault
     if (value.length < length) return malformed(`optional parameter ${type} runs past the end`)
     if (type !== capabilitiesParameter) {
       const because = `unknown optional parameter ${type}`
-      return err(fault(errorCode.open, openSubcode.unsupportedParameter, because))
+      return err(protocolError(errorCode.open, openSubcode.unsupportedParameter, because))
     }
     const problem = decodeCapabilities(value, capabilities)
     if (problem !== undefined) return malformed(problem)
@@ -154,7 +151,8 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Fault
 }
 
 /** RFC 4271 §6.2: a parameter that is recognized but malformed gets subcode 0. */
-const malformed = (because: string): { ok: false; error: Fault } => err(fault(errorCode.open, 0, because))
+const malformed = (because: string): { ok: false; error: ProtocolError } =>
+  err(protocolError(errorCode.open, 0, because))
 
 function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | undefined {
   let at = 0
@@ -164,7 +162,7 @@ function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | und
     if (length === undefined) return `capability ${code} without a length`
     const value = bytes.subarray(at + 2, at + 2 + length)
     if (value.length < length) return `capability ${code} runs past the end of its parameter`
-    const capability = capabilityFrom(code, value)
+    const capability = decodeCapability(code, value)
     if (typeof capability === "string") return capability
     into.push(capability)
     at += 2 + length

@@ -9,23 +9,20 @@ import { concat, viewOf } from "./writer.ts"
 
 /** Prefixes of one family that share their attributes. */
 export interface AttributeGroup {
-  /** Of a group with `mp` without a next hop. */
+  /** Contains no NEXT_HOP if `mp` is set. */
   readonly attributes: PathAttributes
   /** The prefixes go into MP_REACH_NLRI with this next hop (RFC 4760); absent: into the UPDATE itself. */
   readonly mp?: MpNextHop & { readonly family: Family }
   readonly prefixes: readonly Prefix[]
 }
 
-/** One UPDATE ready for the wire, and the prefixes it speaks of. */
+/** An encoded UPDATE and the prefixes in it. */
 export interface PackedUpdate {
   readonly bytes: Uint8Array
   readonly prefixes: readonly Prefix[]
 }
 
-/**
- * As few UPDATEs as possible: all prefixes of one group in one message until it is full. Lazy, so that a large set can
- * be written piece by piece.
- */
+/** Lazily packs prefixes into as few UPDATEs as possible. `limit` is the maximum message size in octets. */
 export function* packUpdates(
   groups: Iterable<AttributeGroup>,
   context: AttributeContext,
@@ -47,15 +44,15 @@ export function* packUpdates(
       continue
     }
     const head = mpReachHead(mp.family, mp)
-    const room = limit - headerLength - 4 - common.length - attributeHeader - head.length
-    for (const { prefixes } of chunks(all, room)) {
+    const availableOctets = limit - headerLength - 4 - common.length - attributeHeader - head.length
+    for (const { prefixes } of chunks(all, availableOctets)) {
       const reach = withHeader(OPTIONAL, mpReachCode, concat([head, nlriBytes(prefixes)]))
       yield { bytes: updateOf([reach, common]), prefixes }
     }
   }
 }
 
-/** IPv4 prefixes leave in the UPDATE itself, whatever their next hop was; others in MP_UNREACH_NLRI. */
+/** Packs withdrawals: IPv4 prefixes into the Withdrawn Routes field, IPv6 ones into MP_UNREACH_NLRI. */
 export function* packWithdrawals(withdrawn: readonly Prefix[], limit = maximumLength): Generator<PackedUpdate> {
   const ipv4 = withdrawn.filter(({ family }) => family === "ipv4")
   for (const { prefixes, size } of chunks(ipv4, limit - headerLength - 4)) {
@@ -89,10 +86,13 @@ function updateOf(attributes: readonly Uint8Array[]): Uint8Array {
   return bytes
 }
 
-/** Room for attributes such that at least one prefix of any family still fits behind them, with both its next hops. */
+/** Returns the maximum size of attributes that leaves space for one prefix of any family with two next hops. */
 export const attributesLimit = (limit = maximumLength): number => limit - headerLength - 4 - attributeHeader - 37 - 17
 
-function* chunks(prefixes: readonly Prefix[], room: number): Generator<{ prefixes: readonly Prefix[]; size: number }> {
+function* chunks(
+  prefixes: readonly Prefix[],
+  availableOctets: number,
+): Generator<{ prefixes: readonly Prefix[]; size: number }> {
   let from = 0
   while (from < prefixes.length) {
     let size = 0
@@ -100,7 +100,7 @@ function* chunks(prefixes: readonly Prefix[], room: number): Generator<{ prefixe
     for (; to < prefixes.length; to++) {
       const prefix = prefixes[to]
       const length = prefix === undefined ? 0 : nlriLength(prefix)
-      if (size + length > room && to > from) break
+      if (size + length > availableOctets && to > from) break
       size += length
     }
     yield { prefixes: prefixes.slice(from, to), size }

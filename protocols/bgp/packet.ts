@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type AttributeContext } from "./attributes.ts"
 import { errorCode, headerSubcode, messageType } from "./iana.ts"
-import { type Fault, fault, type Notification } from "./notification.ts"
+import { type ProtocolError, protocolError, type Notification } from "./notification.ts"
 import { decodeOpenBody, encodeOpenBody, type Open } from "./open.ts"
 import { decodeUpdateBody, encodeUpdateBody, type ReceivedUpdate, type Update } from "./update.ts"
 import { concat, u16, viewOf } from "./writer.ts"
@@ -25,15 +25,15 @@ export interface RouteRefresh {
   readonly safi: number
 }
 
-/** What we may send. */
+/** An outgoing BGP message. */
 export type Message = Open | Update | Notification | Keepalive | RouteRefresh
-/** What we may get: the same, except that an UPDATE may come with faults. */
-export type Received = Open | ReceivedUpdate | Notification | Keepalive | RouteRefresh
+/** An incoming BGP message. An UPDATE can carry recoverable errors. */
+export type ReceivedMessage = Open | ReceivedUpdate | Notification | Keepalive | RouteRefresh
 
 export const headerLength = 19
 /** RFC 4271 §4.1. */
 export const maximumLength = 4096
-/** RFC 8654 §3, where both sides said so; OPEN and KEEPALIVE stay below the other limit. */
+/** The maximum length with extended messages (RFC 8654 §3). It does not apply to OPEN and KEEPALIVE. */
 export const extendedLength = 65_535
 
 export function encode(message: Message, context: AttributeContext): Uint8Array {
@@ -75,8 +75,8 @@ export function writeHeader(message: Uint8Array, type: number): void {
   view.setUint8(18, type)
 }
 
-/** RFC 4271 §4. One whole message. Total: any bytes give a message or the NOTIFICATION they deserve. */
-export function decode(bytes: Uint8Array, context: AttributeContext): Result<Received, Fault> {
+/** Decodes one complete message (RFC 4271 §4). The error is the NOTIFICATION to send. Never throws. */
+export function decode(bytes: Uint8Array, context: AttributeContext): Result<ReceivedMessage, ProtocolError> {
   const header = checkHeader(bytes)
   if (!header.ok) return header
   if (header.value !== bytes.length) return badLength(bytes.length)
@@ -95,21 +95,24 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
     case messageType.routeRefresh:
       // RFC 7313 §5: a length that is wrong gets an error code of its own, with the message as data.
       if (body.length !== 4)
-        return err(fault(errorCode.routeRefresh, 1, `ROUTE-REFRESH of ${bytes.length} octets`, bytes.slice()))
+        return err(protocolError(errorCode.routeRefresh, 1, `ROUTE-REFRESH of ${bytes.length} octets`, bytes.slice()))
       return ok({ kind: "route-refresh", afi: viewOf(body).getUint16(0), subtype: body[2] ?? 0, safi: body[3] ?? 0 })
     default:
-      return err(fault(errorCode.header, headerSubcode.badType, `unknown message type ${type}`, Uint8Array.of(type)))
+      return err(
+        protocolError(errorCode.header, headerSubcode.badType, `unknown message type ${type}`, Uint8Array.of(type)),
+      )
   }
 }
 
 /**
- * RFC 4271 §6.1, as soon as 19 octets are there: the length of the whole message. RFC 8654 §4: who offers extended
- * messages, as we do, may take them from a peer that does not.
+ * Validates a header and returns the message length (RFC 4271 §6.1). Always accepts extended lengths, because we
+ * advertise them (RFC 8654 §4).
  */
-export function checkHeader(bytes: Uint8Array): Result<number, Fault> {
+export function checkHeader(bytes: Uint8Array): Result<number, ProtocolError> {
   if (bytes.length < headerLength) return badLength(bytes.length)
   for (let i = 0; i < 16; i++) {
-    if (bytes[i] !== 0xff) return err(fault(errorCode.header, headerSubcode.notSynchronized, "marker is not all ones"))
+    if (bytes[i] !== 0xff)
+      return err(protocolError(errorCode.header, headerSubcode.notSynchronized, "marker is not all ones"))
   }
   const length = viewOf(bytes).getUint16(16)
   const type = bytes[18]
@@ -117,5 +120,5 @@ export function checkHeader(bytes: Uint8Array): Result<number, Fault> {
   return length < headerLength || length > limit ? badLength(length) : ok(length)
 }
 
-const badLength = (length: number): { ok: false; error: Fault } =>
-  err(fault(errorCode.header, headerSubcode.badLength, `message length ${length}`, u16(length)))
+const badLength = (length: number): { ok: false; error: ProtocolError } =>
+  err(protocolError(errorCode.header, headerSubcode.badLength, `message length ${length}`, u16(length)))

@@ -11,11 +11,10 @@ interface Change<G extends Group> {
 }
 
 /**
- * What changed between two sets of groups, found by walking along both: one Service more among ten thousand costs a
- * comparison of text for each, and no table. Only for groups with distinct keys whose prefixes are in ascending order;
- * else undefined, and the sets have to be compared prefix by prefix.
+ * Compares two sets of groups in one linear pass. Returns undefined unless the keys are distinct and the prefixes
+ * sorted.
  */
-export function changeOf<G extends Group>(
+export function diffGroups<G extends Group>(
   before: readonly G[],
   after: readonly G[],
   keyOf: (group: G) => string,
@@ -34,14 +33,14 @@ export function changeOf<G extends Group>(
   return { added, removed }
 }
 
-/** What only the second has; what only the first has goes into `removed`. Undefined when they are not in order. */
+/** Returns the added prefixes and collects the removed ones in `removed`. Returns undefined if `after` is not sorted. */
 function walk(before: readonly string[], after: readonly string[], removed: Set<string>): string[] | undefined {
   const added: string[] = []
   let at = 0
   let last = ""
   for (const prefix of after) {
     let old = before[at]
-    // The usual case first. What follows its neighbour of before is in order, because that was.
+    // An unchanged prefix needs no order check.
     if (prefix !== old) {
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {

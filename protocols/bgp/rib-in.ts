@@ -2,15 +2,15 @@ import { type Family, familyOf, type Ip } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import type { AsPath } from "./as-path.ts"
 import type { Origin, PathAttributes } from "./attributes.ts"
-import { inRange, type PrefixRange } from "./import-filter.ts"
-import { martianHop, martianPrefix } from "./martians.ts"
+import { isInPrefixRange, type PrefixRange } from "./import-filter.ts"
+import { isMartianNextHop, isMartianPrefix } from "./martians.ts"
 import type { ReceivedUpdate } from "./update.ts"
 
-/** What is taken from a peer. */
+/** The filter and limit for routes received from a peer. */
 export interface ImportPolicy {
-  /** A prefix that is in none of these is not taken. */
+  /** A prefix must match one of these ranges. */
   readonly accept: readonly PrefixRange[]
-  /** How many routes at most, of all families together: nothing beyond it is ever kept. */
+  /** Maximum number of routes across all families. */
   readonly maximum: number
 }
 
@@ -22,23 +22,23 @@ export interface InRoute {
   readonly linkLocal?: Ip
   readonly asPath: AsPath
   readonly origin: Origin
-  /** Absent on the wire is 0, the best there is (RFC 4271 §9.1.2.2 c). */
+  /** A missing MED counts as 0 (RFC 4271 §9.1.2.2 c). */
   readonly med: number
-  /** Of an external peer always 100: what it says is not meant for us (RFC 4271 §5.1.5). */
+  /** Always 100 for an external peer, whose LOCAL_PREF is ignored (RFC 4271 §5.1.5). */
   readonly localPref: number
 }
 
-/** Why a route is not taken, in the order in which it is asked. */
+/** The reasons for rejecting a route, in the order of the checks. */
 export const rejections = ["malformed", "filtered", "martian", "family", "loop", "next-hop", "maximum"] as const
 export type Rejection = (typeof rejections)[number]
-export type Rejected = Record<Rejection, number>
+export type RejectionCounts = Record<Rejection, number>
 
-/** The Adj-RIB-In of one session (RFC 4271 §3.2), as far as policy lets it grow. Changed in place. */
+/** The Adj-RIB-In of a session after import policy (RFC 4271 §3.2). Mutated in place. */
 export interface RibIn {
   readonly routes: Map<string, InRoute>
-  /** Announcements not taken. May be older than this table. */
-  readonly rejected: Rejected
-  /** Routes were left out because there were too many: what is here may not be all that the peer has. */
+  /** Counts of rejected routes, possibly including earlier sessions. */
+  readonly rejected: RejectionCounts
+  /** Routes were dropped at the limit, so the table may be incomplete. */
   surplus: boolean
 }
 
@@ -51,14 +51,14 @@ export interface ImportContext {
   readonly extendedNextHop: boolean
 }
 
-export interface Learned {
-  /** Other routes than before. */
+export interface ImportResult {
+  /** Routes were added, replaced or removed. */
   readonly changed: boolean
-  /** The family of a route that was one too many. */
+  /** The family of a route that exceeded the limit. */
   readonly exceeded?: Family
 }
 
-export const nothingRejected = (): Rejected => ({
+export const emptyRejectionCounts = (): RejectionCounts => ({
   malformed: 0,
   filtered: 0,
   martian: 0,
@@ -68,7 +68,7 @@ export const nothingRejected = (): Rejected => ({
   maximum: 0,
 })
 
-export const emptyRibIn = (rejected: Rejected = nothingRejected()): RibIn => ({
+export const emptyRibIn = (rejected: RejectionCounts = emptyRejectionCounts()): RibIn => ({
   routes: new Map(),
   rejected,
   surplus: false,
@@ -77,10 +77,15 @@ export const emptyRibIn = (rejected: Rejected = nothingRejected()): RibIn => ({
 const defaultLocalPref = 100
 
 /**
- * One UPDATE. A route that is not taken is as good as withdrawn: the peer has replaced what it said before. The same holds
- * for the routes of an UPDATE with faults (RFC 7606 §2, treat-as-withdraw), which come in `withdrawn`.
+ * Applies an UPDATE to the Adj-RIB-In. A rejected route also withdraws the earlier route to its prefix, as does
+ * treat-as-withdraw (RFC 7606 §2).
  */
-export function learn(rib: RibIn, update: ReceivedUpdate, policy: ImportPolicy, context: ImportContext): Learned {
+export function importUpdate(
+  rib: RibIn,
+  update: ReceivedUpdate,
+  policy: ImportPolicy,
+  context: ImportContext,
+): ImportResult {
   const { attributes, faults } = update
   const { mpReach, mpUnreach } = attributes
   let changed = false
@@ -93,7 +98,7 @@ export function learn(rib: RibIn, update: ReceivedUpdate, policy: ImportPolicy, 
   if (faults.some(({ treatment }) => treatment === "withdraw")) rib.rejected.malformed += update.withdrawn.length
 
   const take = (prefix: Prefix, hop: Hop): void => {
-    const verdict = judge(prefix, hop, attributes, policy, context)
+    const verdict = checkRoute(prefix, hop, attributes, policy, context)
     if (typeof verdict === "string") {
       rib.rejected[verdict]++
       return forget(prefix)
@@ -117,21 +122,21 @@ interface Hop {
   readonly linkLocal?: Ip
 }
 
-function judge(
+function checkRoute(
   prefix: Prefix,
-  { nextHop: said, linkLocal }: Hop,
+  { nextHop: globalNextHop, linkLocal }: Hop,
   { asPath = [], origin = "incomplete", multiExitDisc = 0, localPref }: PathAttributes,
   { accept }: ImportPolicy,
   { myASN, peerASN, local, families, extendedNextHop }: ImportContext,
 ): InRoute | Rejection {
-  // Some have no global address on the link, and say so.
-  const nextHop = said === "::" ? linkLocal : said
-  if (!accept.some((range) => inRange(range, prefix))) return "filtered"
-  if (martianPrefix(prefix)) return "martian"
+  // A peer without a global address sends `::` and its link-local address.
+  const nextHop = globalNextHop === "::" ? linkLocal : globalNextHop
+  if (!accept.some((range) => isInPrefixRange(range, prefix))) return "filtered"
+  if (isMartianPrefix(prefix)) return "martian"
   if (!families.includes(prefix.family)) return "family"
-  // RFC 4271 §9.1.2: a route that has been here already.
+  // AS loop detection (RFC 4271 §9.1.2).
   if (asPath.some(({ asns }) => asns.includes(myASN))) return "loop"
-  if (nextHop === undefined || nextHop === local || martianHop(nextHop)) return "next-hop"
+  if (nextHop === undefined || nextHop === local || isMartianNextHop(nextHop)) return "next-hop"
   const crossed = familyOf(nextHop) !== prefix.family
   if (crossed && !(extendedNextHop && prefix.family === "ipv4")) return "next-hop"
   return {

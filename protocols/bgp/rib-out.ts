@@ -1,13 +1,13 @@
 import { type Family, familyOf } from "../ip.ts"
 import { type Prefix, parsePrefix } from "../prefix.ts"
 import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
-import { type Communities, communitiesFrom } from "./communities.ts"
+import { type Communities, parseCommunities } from "./communities.ts"
 import type { MpNextHop } from "./mp-nlri.ts"
 import { canonicalIpv4Prefix } from "./nlri.ts"
-import { changeOf } from "./rib-change.ts"
+import { diffGroups } from "./rib-change.ts"
 import { attributesLimit, packUpdates, packWithdrawals, type AttributeGroup } from "./pack.ts"
 
-/** Routes to be announced, alike in all but their prefix. Prefixes are canonical CIDR text, communities as in `communitiesFrom`. */
+/** Routes to advertise with the same attributes. Prefixes are canonical CIDRs; communities are as in `parseCommunities`. */
 export interface OutGroup extends OutAttributes {
   readonly prefixes: readonly string[]
 }
@@ -16,42 +16,42 @@ interface OutAttributes {
   readonly localPref: number
   readonly communities: readonly string[]
   readonly med?: number
-  /** Our AS number that many times more in the AS path, to external peers. */
+  /** How often to prepend the local AS number, for external peers. */
   readonly prepend?: number
 }
 
-/** What the peer has from us: prefix text to the key of its attributes. */
-export type Sent = ReadonlyMap<string, string>
+/** The routes sent to a peer: the attribute key of each prefix. */
+export type SentRoutes = ReadonlyMap<string, string>
 
-/** The session as far as routes depend on it. */
+/** The session parameters that affect outgoing routes. */
 export interface RouteContext extends AttributeContext {
   readonly myASN: number
   readonly peerASN: number
   readonly nextHops: Readonly<Record<Family, NextHop>>
-  /** Of a message, in octets. */
+  /** Maximum message size in octets. */
   readonly limit: number
 }
 
-/** How the routes of a family go to this peer, or why not. `unwanted`: they are left out without a word. */
+/** The next hop for one family, or the reason why there is none. `unwanted`: the routes are omitted without a warning. */
 export type NextHop =
   | ({ readonly kind: "reachable" } & MpNextHop)
   | { readonly kind: "unreachable"; readonly because: string }
   | { readonly kind: "unwanted" }
 
-export interface Difference {
+export interface RibDiff {
   /** New or changed routes, by attribute set. */
   readonly announce: readonly KeyedGroup[]
   readonly withdraw: readonly Prefix[]
-  /** Routes that cannot be said to this peer, with the reason. If one was sent before, it is in `withdraw`. */
-  readonly refused: readonly Refusal[]
-  /** How many prefixes the peer should have, with those that are refused. */
+  /** Routes that cannot be advertised to this peer. Those sent earlier are also in `withdraw`. */
+  readonly refused: readonly RefusedRoute[]
+  /** Number of desired prefixes, including refused ones. */
   readonly wanted: number
-  /** What the peer has once all of it is sent; absent where that is not exactly these groups. */
-  readonly whole?: Whole
+  /** The baseline for the next incremental comparison. Absent if a prefix was refused or duplicated. */
+  readonly whole?: RibBaseline
 }
 
-/** Groups that were said completely: nothing refused, no prefix twice. */
-export interface Whole {
+/** Groups that were advertised completely, with no refused or duplicate prefix. */
+export interface RibBaseline {
   readonly groups: readonly OutGroup[]
   readonly wanted: number
 }
@@ -64,12 +64,12 @@ interface Group extends KeyedGroup {
   readonly prefixes: Prefix[]
 }
 
-export interface Refusal {
+export interface RefusedRoute {
   readonly prefix: string
   readonly because: string
 }
 
-/** One message, and what the peer has once it is sent. */
+/** An encoded UPDATE and its effect on the Adj-RIB-Out. */
 export interface OutUpdate {
   readonly bytes: Uint8Array
   /** Key of the attributes; absent: the prefixes are withdrawn. */
@@ -78,29 +78,34 @@ export interface OutUpdate {
 }
 
 /**
- * From what was sent to what should be. Unchanged routes are not said again. `whole`: what was sent is exactly this, so
- * that it is enough to look at what changed.
+ * Computes the announcements and withdrawals that turn `sent` into `groups`. With the baseline `whole`, only changes
+ * are examined.
  */
-export function difference(groups: readonly OutGroup[], sent: Sent, context: RouteContext, whole?: Whole): Difference {
+export function diffRibOut(
+  groups: readonly OutGroup[],
+  sent: SentRoutes,
+  context: RouteContext,
+  whole?: RibBaseline,
+): RibDiff {
   const quick = whole === undefined ? undefined : differenceFrom(whole, groups, sent, context)
   return quick ?? differenceOfAll(groups, sent, context)
 }
 
 function differenceFrom(
-  { groups: before, wanted }: Whole,
+  { groups: before, wanted }: RibBaseline,
   groups: readonly OutGroup[],
-  sent: Sent,
+  sent: SentRoutes,
   context: RouteContext,
-): Difference | undefined {
-  // When most of it goes, to look at everything is less work.
+): RibDiff | undefined {
+  // A full comparison is cheaper when most routes are withdrawn.
   if (2 * countOf(groups) < wanted) return undefined
-  const change = changeOf(before, groups, attributeKey)
+  const change = diffGroups(before, groups, attributeKey)
   if (change === undefined) return undefined
   const touched = new Map<string, string>()
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // In another group as well: they have to be united.
+      // The prefix is also in another group, so their communities must be merged.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -115,11 +120,11 @@ function differenceFrom(
   return { ...rest, wanted: total, ...(whole === undefined ? {} : { whole: { groups, wanted: total } }) }
 }
 
-function differenceOfAll(groups: readonly OutGroup[], sent: Sent, context: RouteContext): Difference {
+function differenceOfAll(groups: readonly OutGroup[], sent: SentRoutes, context: RouteContext): RibDiff {
   const wanted = wantedIn(groups)
-  const byKeyed = new Map<Keyed, Map<Family, Group | Unsaid>>()
-  /** Why each of them is not said; undefined: it is not wanted here. */
-  const unsaid = new Map<string, Unsaid>()
+  const byKeyed = new Map<Keyed, Map<Family, Group | Omission>>()
+  /** Prefixes that are not advertised. */
+  const omitted = new Map<string, Omission>()
   let kept = 0
   wanted.each((text, keyed) => {
     const had = sent.get(text)
@@ -129,10 +134,10 @@ function differenceOfAll(groups: readonly OutGroup[], sent: Sent, context: Route
     const group =
       prefix === undefined ? { because: `"${text}" is no canonical prefix` } : groupOf(byKeyed, keyed, prefix, context)
     if ("prefixes" in group && prefix !== undefined) group.prefixes.push(prefix)
-    else if (!("prefixes" in group)) unsaid.set(text, group)
+    else if (!("prefixes" in group)) omitted.set(text, group)
   })
-  const refused = [...unsaid].flatMap(([prefix, { because }]) => (because === undefined ? [] : { prefix, because }))
-  const count = wanted.size - unsaid.size + refused.length
+  const refused = [...omitted].flatMap(([prefix, { because }]) => (because === undefined ? [] : { prefix, because }))
+  const count = wanted.size - omitted.size + refused.length
   const once = wanted.size === countOf(groups)
   return {
     announce: byKeyed
@@ -140,24 +145,24 @@ function differenceOfAll(groups: readonly OutGroup[], sent: Sent, context: Route
       .flatMap((families) => families.values())
       .filter((group) => "prefixes" in group)
       .toArray(),
-    withdraw: kept === sent.size && unsaid.size === 0 ? [] : gone(sent, wanted, unsaid),
+    withdraw: kept === sent.size && omitted.size === 0 ? [] : findWithdrawals(sent, wanted, omitted),
     refused,
     wanted: count,
     ...(once && refused.length === 0 ? { whole: { groups, wanted: count } } : {}),
   }
 }
 
-/** Why a route is not said; without a reason it is not meant for this peer. */
-interface Unsaid {
+/** The reason for not advertising a route. It is absent if the family is not enabled for this peer. */
+interface Omission {
   readonly because?: string
 }
 
 function groupOf(
-  groups: Map<Keyed, Map<Family, Group | Unsaid>>,
+  groups: Map<Keyed, Map<Family, Group | Omission>>,
   keyed: Keyed,
   { family }: Prefix,
   context: RouteContext,
-): Group | Unsaid {
+): Group | Omission {
   let families = groups.get(keyed)
   if (families === undefined) groups.set(keyed, (families = new Map()))
   let group = families.get(family)
@@ -165,10 +170,10 @@ function groupOf(
   return group
 }
 
-function gone(sent: Sent, wanted: Wanted, unsaid: ReadonlyMap<string, Unsaid>): Prefix[] {
+function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<string, Omission>): Prefix[] {
   const withdraw: Prefix[] = []
   for (const text of sent.keys()) {
-    if (wanted.has(text) && !unsaid.has(text)) continue
+    if (wanted.has(text) && !omitted.has(text)) continue
     const prefix = prefixFrom(text)
     if (prefix !== undefined) withdraw.push(prefix)
   }
@@ -176,11 +181,10 @@ function gone(sent: Sent, wanted: Wanted, unsaid: ReadonlyMap<string, Unsaid>): 
 }
 
 /**
- * The messages for a difference, lazily: what is not taken is not built. Announcements go first (make before break: an
- * address that moves from its own prefix into an aggregate is reachable all along); a changed route needs no withdrawal,
- * because the new one replaces it (RFC 4271 §3.1).
+ * Lazily builds the UPDATEs for a diff. Announcements come first, so an address that moves into an aggregate stays
+ * reachable. A changed route is withdrawn implicitly (RFC 4271 §3.1).
  */
-export function* outUpdates(diff: Difference, context: RouteContext): Generator<OutUpdate> {
+export function* buildUpdates(diff: RibDiff, context: RouteContext): Generator<OutUpdate> {
   for (const group of diff.announce) {
     for (const packed of packUpdates([group], context, context.limit)) yield { ...packed, key: group.key }
   }
@@ -192,7 +196,7 @@ interface Keyed extends OutAttributes {
   readonly key: string
 }
 
-/** Each prefix once, with what it is to be said with. */
+/** The desired prefixes, each once, with their attributes. */
 interface Wanted {
   readonly size: number
   has(prefix: string): boolean
@@ -210,7 +214,7 @@ function wantedIn(groups: readonly OutGroup[]): Wanted {
   }
 }
 
-/** The usual case: one set of attributes for all. The list in its order serves as the table. */
+/** A fast path for one sorted group, which needs no index. */
 function wantedAlike({ prefixes, ...attributes }: OutGroup): Wanted {
   const group = keyed(attributes, new Map())
   let all: ReadonlySet<string> | undefined
@@ -226,7 +230,10 @@ const isAscending = (prefixes: readonly string[]): boolean =>
 
 const countOf = (groups: readonly OutGroup[]): number => groups.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
 
-/** Several groups may give one prefix: the union of their communities, all else from the first. */
+/**
+ * Indexes attributes by prefix. A prefix in several groups gets all their communities, and other attributes from the
+ * first.
+ */
 export function keyByPrefix(groups: readonly OutGroup[]): ReadonlyMap<string, Keyed> {
   const byPrefix = new Map<string, Keyed>()
   const byKey = new Map<string, Keyed>()
@@ -256,12 +263,12 @@ function attributeKey({ localPref, communities, med, prepend }: OutAttributes): 
   return `${localPref} ${sorted}${med === undefined ? "" : ` med ${med}`}${prepend ? ` prepend ${prepend}` : ""}`
 }
 
-/** An empty group with these attributes, or why they cannot be said. */
-function groupFor(route: Keyed, family: Family, context: RouteContext): Group | Unsaid {
+/** Returns an empty group with these attributes, or the reason why they cannot be advertised. */
+function groupFor(route: Keyed, family: Family, context: RouteContext): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}
   if (hop.kind === "unreachable") return { because: hop.because }
-  const communities = communitiesFrom(route.communities)
+  const communities = parseCommunities(route.communities)
   if (!communities.ok) return { because: communities.error }
   const classic = family === "ipv4" && familyOf(hop.nextHop) === "ipv4"
   const common = attributesOf(route, communities.value, context)

@@ -1,15 +1,15 @@
-import { keyByPrefix, type OutGroup, type Sent } from "./rib-out.ts"
+import { keyByPrefix, type OutGroup, type SentRoutes } from "./rib-out.ts"
 
-/** Routes with the same attributes, as they stand with one peer. */
+/** Routes with the same attributes, split into those sent to a peer and those pending. */
 export interface RibGroup extends Omit<OutGroup, "prefixes"> {
   readonly sent: readonly string[]
   readonly waiting: readonly string[]
 }
 
-/** For people: what a peer has of what it should have. `skipped`: prefixes that it is not to get. */
+/** Groups a peer's routes for display, without the prefixes for which `skipped` returns true. */
 export function ribView(
   groups: readonly OutGroup[],
-  sent: Sent,
+  sent: SentRoutes,
   skipped: (prefix: string) => boolean,
 ): readonly RibGroup[] {
   const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<OutGroup, "prefixes">>()
@@ -21,10 +21,10 @@ export function ribView(
       byKey.set(key, (group = { ...attributes, communities, sent: [], waiting: [] }))
     }
     const had = sent.get(prefix)
-    ;(had === key || had === saidAgain ? group.sent : group.waiting).push(prefix)
+    ;(had === key || had === refreshPendingKey ? group.sent : group.waiting).push(prefix)
   }
   return [...byKey.values()]
 }
 
-/** The key of routes that the peer asked for once more: it has them, and is told them again. No attributes have it. */
-export const saidAgain = "?"
+/** A placeholder attribute key for routes that must be sent again after a ROUTE-REFRESH. */
+export const refreshPendingKey = "?"

@@ -1,15 +1,15 @@
 import { type Family, familyOf, type Ip } from "../ip.ts"
 import { familyFrom } from "./family.ts"
 import { ceaseSubcode, errorCode, fsmSubcode, refreshSubtype } from "./iana.ts"
-import { acceptOpen, type Negotiated, type WantedASN } from "./negotiation.ts"
-import { type Fault, hardReset, type Notification, notification } from "./notification.ts"
-import { type Offer, type Open, openFor, plainOffer } from "./open.ts"
+import { acceptOpen, type NegotiatedParameters, type ExpectedASN } from "./negotiation.ts"
+import { type ProtocolError, hardReset, type Notification, notification } from "./notification.ts"
+import { type CapabilityOffer, type Open, buildOpen, plainOffer } from "./open.ts"
 import type { Message, RouteRefresh } from "./packet.ts"
 import type { ReceivedUpdate } from "./update.ts"
-import type { Why } from "./why.ts"
+import type { SessionDownReason } from "./down-reason.ts"
 
 /*
- * RFC 4271 §8, the side that connects. Pure: what happened goes in, what to do comes out.
+ * RFC 4271 §8, the side that connects. Pure: events go in, effects come out.
  *
  *            start                tcp-opened             open              keepalive
  *   idle ───────────► connect ───────────► open-sent ─────────► open-confirm ─────────► established
@@ -27,38 +27,40 @@ export type State = "idle" | "connect" | "active" | "open-sent" | "open-confirm"
 
 export interface SessionConfig {
   readonly myASN: number
-  readonly peerASN: WantedASN
+  readonly peerASN: ExpectedASN
   /** 0: neither hold timer nor keepalives. */
   readonly holdSeconds: number
-  /** Between KEEPALIVEs, where that is less than a third of the hold time that was agreed on, which is the rule. */
+  /** The KEEPALIVE interval. It is capped at a third of the negotiated hold time. */
   readonly keepaliveSeconds?: number
   /** Absent: the local address of the connection. */
   readonly routerId?: Ip
-  /** Where neither that nor the connection gives one: an IPv6 address cannot be the identifier. */
+  /** The BGP identifier for an IPv6 connection if no other is available. */
   readonly fallbackId?: Ip
-  /** Absent: as MetalLB. The session itself says whether it is restarting. */
+  /** Absent: the capabilities of MetalLB's native speaker. */
   readonly offer?: SessionOffer
   /** Never connects: waits in `active` for the peer to do so (RFC 4271 §8.1.1, PassiveTcpEstablishment). */
   readonly passive?: true
-  /** Waits between tries: nothing at first, then `firstMs`, doubled each time up to `maxMs`; shortened by the jitter. */
+  /** Reconnect backoff: immediate at first, then `firstMs`, doubling up to `maxMs`, minus jitter. */
   readonly retry: { readonly firstMs: number; readonly maxMs: number }
 }
 
-export type SessionOffer = Omit<Offer, "gracefulRestart"> & { readonly gracefulRestart?: { readonly seconds: number } }
+export type SessionOffer = Omit<CapabilityOffer, "gracefulRestart"> & {
+  readonly gracefulRestart?: { readonly seconds: number }
+}
 
 export interface Session {
   readonly config: SessionConfig
   readonly state: State
-  /** False: nobody wants it up. */
+  /** False while the session is administratively stopped. */
   readonly started: boolean
-  /** ConnectRetryCounter: tries since the session last was up for a while. */
+  /** The ConnectRetryCounter: attempts since the session was last stable. */
   readonly failures: number
-  /** It was up before: what comes now is no restart of ours (RFC 4724 §3, Restart State). */
+  /** The session was established before, so the Restart State bit is clear (RFC 4724 §3). */
   readonly known: boolean
   /** Our identifier on this connection. */
   readonly identifier?: Ip
   /** From `open-confirm` on. */
-  readonly negotiated?: Negotiated
+  readonly negotiated?: NegotiatedParameters
 }
 
 export type Event =
@@ -74,15 +76,15 @@ export type Event =
   | { readonly kind: "tcp-closed"; readonly error?: string }
   | { readonly kind: "open"; readonly open: Open }
   | { readonly kind: "keepalive" }
-  /** With what it says only where routes are taken from the peer; the session does not look at it. */
+  /** `update` is set only if routes are imported from this peer. */
   | { readonly kind: "update"; readonly update?: ReceivedUpdate }
   | { readonly kind: "route-refresh"; readonly refresh: RouteRefresh }
   | { readonly kind: "notification"; readonly notification: Notification }
-  /** Bytes that are no message. */
-  | { readonly kind: "fault"; readonly fault: Fault }
+  /** The received bytes could not be decoded. */
+  | { readonly kind: "fault"; readonly fault: ProtocolError }
 
-/** What our OPEN says on this connection. */
-function offerOf({ config, known }: Session): Offer {
+/** Returns the capabilities for our OPEN on this connection. */
+function offerOf({ config, known }: Session): CapabilityOffer {
   const { gracefulRestart, ...offer } = config.offer ?? plainOffer
   if (gracefulRestart === undefined) return offer
   return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !known } }
@@ -93,7 +95,7 @@ export type Timer = "retry" | "hold" | "keepalive" | "stable"
 export type Effect =
   | { readonly kind: "connect" }
   | { readonly kind: "send"; readonly message: Message }
-  /** What was sent may still leave; nothing that arrives counts any more. */
+  /** Flushes and closes the connection. Later input is ignored. */
   | { readonly kind: "close" }
   /** Replaces the timer of that name. */
   | { readonly kind: "set-timer"; readonly timer: Timer; readonly afterMs: number }
@@ -101,16 +103,16 @@ export type Effect =
   | { readonly kind: "cancel-timers" }
   /** The peer wants all routes of the family once more. */
   | { readonly kind: "refresh"; readonly family: Family }
-  | { readonly kind: "state-changed"; readonly from: State; readonly to: State; readonly why?: Why }
+  | { readonly kind: "state-changed"; readonly from: State; readonly to: State; readonly why?: SessionDownReason }
 
 type Step = readonly [Session, readonly Effect[]]
 /** `random` is uniform in 0 … 2³²−1. */
 type Cell<K extends Event["kind"]> = (session: Session, event: Extract<Event, { kind: K }>, random: number) => Step
 type Table = { readonly [S in State]: { readonly [K in Event["kind"]]: Cell<K> } }
 
-/** How long a peer that took the connection may keep us waiting for its OPEN. The RFC suggests four minutes. */
+/** Timeout for the peer's OPEN. RFC 4271 suggests four minutes. */
 export const openWaitMs = 10_000
-/** A session that lasted this long was a good one: the next loss is not one more failure in a row. */
+/** The reconnect backoff is reset after a session has been established this long. */
 export const stableMs = 10_000
 
 export const newSession = (config: SessionConfig): Session => ({
@@ -121,34 +123,38 @@ export const newSession = (config: SessionConfig): Session => ({
   known: false,
 })
 
+/** Applies an event and returns the next session with its effects. `random` is uniform in 0 … 2³²−1. */
 export function step(session: Session, event: Event, random: number): Step {
   const cell = table[session.state][event.kind] as (session: Session, event: Event, random: number) => Step
   return cell(session, event, random)
 }
 
-/** Nothing of ours is open there, or it is a leftover of a connection that is gone. */
+/** Ignores an event that does not apply, such as one from a closed connection. */
 const ignore = (session: Session): Step => [session, []]
 
-const surprised: { readonly [S in State]?: number } = {
+const unexpectedSubcodes: { readonly [S in State]?: number } = {
   "open-sent": fsmSubcode.openSent,
   "open-confirm": fsmSubcode.openConfirm,
   established: fsmSubcode.established,
 }
-/** RFC 6608: a message that has no place in this state. */
+/** Rejects a message that is invalid in this state (RFC 6608). */
 const unexpected = (session: Session, event: Event, random: number): Step =>
-  refuse(
+  notifyAndClose(
     session,
-    notification(errorCode.fsm, surprised[session.state] ?? 0),
+    notification(errorCode.fsm, unexpectedSubcodes[session.state] ?? 0),
     `${event.kind.toUpperCase()} from the peer in state ${session.state}`,
     random,
   )
 
-/** RFC 4271 §6.5. What TTL security (RFC 5082) drops is missed only now: the connection opens without it. */
-const unheard =
+/**
+ * Handles a hold timer expiry during the OPEN exchange (RFC 4271 §6.5). One-sided TTL security (RFC 5082) has this
+ * symptom.
+ */
+const onOpenTimeout =
   (missing: string): Cell<"hold-timer"> =>
   (session, _event, random) => {
     const because = `${missing} (TTL security on one side only looks like this)`
-    return refuse(session, notification(errorCode.holdTimer, 0), because, random)
+    return notifyAndClose(session, notification(errorCode.holdTimer, 0), because, random)
   }
 
 const connected = {
@@ -156,17 +162,17 @@ const connected = {
   "retry-timer": ignore,
   "tcp-opened": ignore,
   "hold-timer": (session, _event, random) =>
-    refuse(session, notification(errorCode.holdTimer, 0), "peer was silent for the hold time", random),
+    notifyAndClose(session, notification(errorCode.holdTimer, 0), "peer was silent for the hold time", random),
   "tcp-closed": (session, { error }, random) =>
-    fall(session, "idle", { kind: "connection-lost", ...(error === undefined ? {} : { error }) }, random),
-  // RFC 4271 §6: no answer to a NOTIFICATION, whatever it says.
+    closeAndRetry(session, "idle", { kind: "connection-lost", ...(error === undefined ? {} : { error }) }, random),
+  // RFC 4271 §6: a NOTIFICATION is never answered.
   notification: (session, event, random) =>
-    fall(session, "idle", { kind: "notification-received", notification: event.notification }, random),
+    closeAndRetry(session, "idle", { kind: "notification-received", notification: event.notification }, random),
   fault: (session, { fault }, random) =>
-    refuse(session, notification(fault.code, fault.subcode, fault.data), fault.because, random),
+    notifyAndClose(session, notification(fault.code, fault.subcode, fault.data), fault.because, random),
   stop: (session, { notification }) => {
     if (notification === undefined) return stopWith(session, undefined, [])
-    const message = outlasting(session, notification) ? hardReset(notification) : notification
+    const message = needsHardReset(session, notification) ? hardReset(notification) : notification
     return stopWith(session, notification, [{ kind: "send", message }])
   },
 } satisfies Partial<Table["established"]>
@@ -184,7 +190,7 @@ const unconnected = {
   stop: (session, event) => stopWith(session, event.notification, []),
 } satisfies Partial<Table["idle"]>
 
-/** Row: where we are. Column: what happened. No cell may be missing: a new event does not compile until decided. */
+/** Handlers by state and event. The type requires every combination. */
 const table: Table = {
   idle: {
     ...unconnected,
@@ -198,25 +204,25 @@ const table: Table = {
     start: ignore,
     // The attempt has a deadline of its own and ends with `tcp-closed`.
     "retry-timer": ignore,
-    "tcp-opened": opened,
+    "tcp-opened": onTcpOpened,
     "tcp-closed": (session, { error }, random) =>
-      fall(session, "active", { kind: "connect-failed", error: error ?? "connection closed" }, random),
+      closeAndRetry(session, "active", { kind: "connect-failed", error: error ?? "connection closed" }, random),
   },
   active: {
     ...unconnected,
     start: ignore,
     "retry-timer": (session) => connect(session),
-    "tcp-opened": opened,
+    "tcp-opened": onTcpOpened,
     "tcp-closed": ignore,
   },
   "open-sent": {
     ...connected,
-    "hold-timer": unheard("peer took the connection and sent no OPEN"),
+    "hold-timer": onOpenTimeout("peer took the connection and sent no OPEN"),
     "keepalive-timer": ignore,
     "stable-timer": ignore,
     // RFC 4271 §8.2.2, event 18: back to Active, unlike in the later states.
     "tcp-closed": (session, { error }, random) =>
-      fall(session, "active", { kind: "connection-lost", ...(error === undefined ? {} : { error }) }, random),
+      closeAndRetry(session, "active", { kind: "connection-lost", ...(error === undefined ? {} : { error }) }, random),
     open: (session, { open }, random) => {
       const verdict = acceptOpen(open, {
         ...session.config,
@@ -225,7 +231,7 @@ const table: Table = {
       })
       if (!verdict.ok) {
         const { code, subcode, data, because } = verdict.error
-        return refuse(session, notification(code, subcode, data), because, random)
+        return notifyAndClose(session, notification(code, subcode, data), because, random)
       }
       const next: Session = { ...session, state: "open-confirm", negotiated: verdict.value }
       return [next, [sendKeepalive, ...restartTimers(next, random), changed(session, next)]]
@@ -236,8 +242,8 @@ const table: Table = {
   },
   "open-confirm": {
     ...connected,
-    "hold-timer": unheard("peer sent an OPEN and no answer to ours"),
-    "keepalive-timer": beat,
+    "hold-timer": onOpenTimeout("peer sent an OPEN and no answer to ours"),
+    "keepalive-timer": onKeepaliveTimer,
     "stable-timer": ignore,
     open: unexpected,
     keepalive: (session) => {
@@ -249,11 +255,11 @@ const table: Table = {
   },
   established: {
     ...connected,
-    "keepalive-timer": beat,
+    "keepalive-timer": onKeepaliveTimer,
     "stable-timer": (session) => [{ ...session, failures: 0 }, []],
     open: unexpected,
     keepalive: (session) => [session, restartHold(session)],
-    // What the peer announces is of no interest here (`rib-in.ts`), only that it lives.
+    // Only the hold timer is handled here. `rib-in.ts` processes the routes.
     update: (session) => [session, restartHold(session)],
     // RFC 2918 §4: without the capability, or for a family that was not agreed on, it is ignored; so are BoRR and EoRR of
     // the peer, of whose routes nothing is kept (RFC 7313 §4.2).
@@ -269,7 +275,7 @@ const table: Table = {
 const stableTimer: Effect = { kind: "set-timer", timer: "stable", afterMs: stableMs }
 const sendKeepalive: Effect = { kind: "send", message: { kind: "keepalive" } }
 
-const changed = (from: Session, to: Session, why?: Why): Effect => ({
+const changed = (from: Session, to: Session, why?: SessionDownReason): Effect => ({
   kind: "state-changed",
   from: from.state,
   to: to.state,
@@ -288,14 +294,14 @@ function wait(session: Session): Step {
   return [next, [changed(session, next)]]
 }
 
-/** What a session needs that takes the place of another one: its timers. */
-export const rearm = (session: Session, random: number): readonly Effect[] => {
+/** Returns the effects that start the timers of a session that replaces another. */
+export const restartSessionTimers = (session: Session, random: number): readonly Effect[] => {
   if (session.state === "open-sent") return [{ kind: "set-timer", timer: "hold", afterMs: openWaitMs }]
   const timers = [...restartHold(session), ...restartKeepalive(session, random)]
   return session.state === "established" ? [...timers, stableTimer] : timers
 }
 
-function opened(
+function onTcpOpened(
   session: Session,
   { local, identifier: standIn }: Extract<Event, { kind: "tcp-opened" }>,
   random: number,
@@ -304,25 +310,25 @@ function opened(
   const identifier = routerId ?? standIn ?? (familyOf(local) === "ipv4" ? local : fallbackId)
   if (identifier === undefined) {
     const error = "there is no IPv4 address for the BGP identifier, and no router id is configured"
-    return fall(session, "active", { kind: "connect-failed", error }, random)
+    return closeAndRetry(session, "active", { kind: "connect-failed", error }, random)
   }
   const next: Session = { ...session, state: "open-sent", identifier }
   return [
     next,
     [
-      { kind: "send", message: openFor(myASN, holdSeconds, identifier, offerOf(session)) },
+      { kind: "send", message: buildOpen(myASN, holdSeconds, identifier, offerOf(session)) },
       { kind: "set-timer", timer: "hold", afterMs: openWaitMs },
       changed(session, next),
     ],
   ]
 }
 
-/** RFC 4271 §4.4: a third of the hold time; §10: less up to a quarter, so that peers do not beat in step. */
-function beat(session: Session, _event: Event, random: number): Step {
+/** Sends a KEEPALIVE and schedules the next, with jitter (RFC 4271 §4.4, §10). */
+function onKeepaliveTimer(session: Session, _event: Event, random: number): Step {
   return [session, [sendKeepalive, ...restartKeepalive(session, random)]]
 }
 
-/** Before the jitter; 0: none are sent. */
+/** Returns the KEEPALIVE interval before jitter, or 0 if none are sent. */
 export const keepaliveSecondsOf = ({ config, negotiated }: Session): number =>
   Math.min(config.keepaliveSeconds ?? Number.POSITIVE_INFINITY, (negotiated?.holdSeconds ?? 0) / 3)
 
@@ -337,7 +343,7 @@ function restartHold({ negotiated }: Session): readonly Effect[] {
   return holdSeconds === 0 ? [] : [{ kind: "set-timer", timer: "hold", afterMs: holdSeconds * 1000 }]
 }
 
-/** The wait for the OPEN is over; with a hold time of 0 nothing takes its place. */
+/** Replaces the OPEN timeout with the negotiated timers. */
 const restartTimers = (session: Session, random: number): readonly Effect[] => [
   { kind: "cancel-timers" },
   ...restartHold(session),
@@ -347,23 +353,23 @@ const restartTimers = (session: Session, random: number): readonly Effect[] => [
 const wasKnown = ({ known, state }: Session): boolean => known || state === "established"
 
 /**
- * RFC 8538 §3, §4: where a NOTIFICATION does not end the peer's patience, one that is meant for good says so. A session
- * that comes back with other settings keeps its routes meanwhile.
+ * Returns true if a Cease must be a Hard Reset for the peer to remove our routes (RFC 8538 §3, §4). A configuration
+ * change keeps the routes.
  */
-const outlasting = ({ negotiated }: Session, { code, subcode }: Notification): boolean =>
+const needsHardReset = ({ negotiated }: Session, { code, subcode }: Notification): boolean =>
   negotiated?.gracefulRestart?.notifications === true &&
   code === errorCode.cease &&
   subcode !== ceaseSubcode.otherConfigurationChange
 
-/** Tell the peer what is wrong, then give up this connection. */
-function refuse(session: Session, message: Notification, because: string, random: number): Step {
-  const why: Why = { kind: "notification-sent", notification: message, because }
-  const [next, effects] = fall(session, "idle", why, random)
+/** Sends a NOTIFICATION and closes the connection. */
+function notifyAndClose(session: Session, message: Notification, because: string, random: number): Step {
+  const why: SessionDownReason = { kind: "notification-sent", notification: message, because }
+  const [next, effects] = closeAndRetry(session, "idle", why, random)
   return [next, [{ kind: "send", message }, ...effects]]
 }
 
-/** This connection is over; the next try follows by itself. */
-function fall(session: Session, state: State, why: Why, random: number): Step {
+/** Closes the connection and starts the ConnectRetryTimer (RFC 4271 §8.2.2). */
+function closeAndRetry(session: Session, state: State, why: SessionDownReason, random: number): Step {
   const { config, started, failures } = session
   const next: Session = { config, started, failures: failures + 1, state, known: wasKnown(session) }
   return [
@@ -379,7 +385,8 @@ function fall(session: Session, state: State, why: Why, random: number): Step {
 
 function stopWith(session: Session, message: Notification | undefined, first: readonly Effect[]): Step {
   const next: Session = { config: session.config, state: "idle", started: false, failures: 0, known: wasKnown(session) }
-  const why: Why = message === undefined ? { kind: "restarting" } : { kind: "stopped", notification: message }
+  const why: SessionDownReason =
+    message === undefined ? { kind: "restarting" } : { kind: "stopped", notification: message }
   return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, changed(session, next, why)]]
 }
 

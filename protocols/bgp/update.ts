@@ -2,10 +2,10 @@ import type { Family } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
-import { type AttributeFault, decodeAttributes } from "./decode-attributes.ts"
+import { type AttributeError, decodeAttributes } from "./decode-attributes.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
 import { decodeNlri, nlriBytes } from "./nlri.ts"
-import { type Fault, fault } from "./notification.ts"
+import { type ProtocolError, protocolError } from "./notification.ts"
 import { concat, u16, viewOf } from "./writer.ts"
 
 /**
@@ -19,9 +19,9 @@ export interface Update {
   readonly nlri: readonly Prefix[]
 }
 
-/** An UPDATE as received: where a fault asks for it, its routes of all families are in `withdrawn` (RFC 7606). */
+/** A received UPDATE. After treat-as-withdraw, its routes of all families are in `withdrawn` (RFC 7606). */
 export interface ReceivedUpdate extends Update {
-  readonly faults: readonly AttributeFault[]
+  readonly faults: readonly AttributeError[]
 }
 
 /** RFC 4724 §2: for IPv4 unicast, the shortest UPDATE there is; for others an MP_UNREACH_NLRI without routes. */
@@ -32,7 +32,7 @@ export const endOfRib = (family: Family): Update => ({
   nlri: [],
 })
 
-/** What an UPDATE says of routes, whatever the family. */
+/** Returns the announced and withdrawn prefixes of all families. */
 export function routesIn({ withdrawn, attributes: { mpReach, mpUnreach }, nlri }: Update): {
   readonly announced: readonly Prefix[]
   readonly withdrawn: readonly Prefix[]
@@ -50,12 +50,14 @@ export function encodeUpdateBody(update: Update, context: AttributeContext): Uin
   return concat([u16(withdrawn.length), withdrawn, u16(attributes.length), attributes, nlriBytes(update.nlri)])
 }
 
-/** RFC 4271 §4.3, §6.3, with the milder consequences of RFC 7606 where routes can still be told. */
-export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): Result<ReceivedUpdate, Fault> {
+/** Decodes an UPDATE (RFC 4271 §4.3, §6.3) with the revised error handling of RFC 7606. */
+export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): Result<ReceivedUpdate, ProtocolError> {
   const fields = splitBody(body)
   if (fields === undefined) {
     // RFC 7606 §3 (b), §5.3: without these lengths no prefix can be found, so nothing milder is possible.
-    return err(fault(errorCode.update, updateSubcode.malformedAttributeList, "field lengths run past the message"))
+    return err(
+      protocolError(errorCode.update, updateSubcode.malformedAttributeList, "field lengths run past the message"),
+    )
   }
   const withdrawn = decodeNlri(fields.withdrawn, "ipv4")
   if (!withdrawn.ok) return withdrawn
@@ -89,7 +91,7 @@ function splitBody(body: Uint8Array): { withdrawn: Uint8Array; attributes: Uint8
 }
 
 /** RFC 7606 §3 (d): a mandatory attribute that is not there makes its routes withdrawn. */
-function missing({ attributes, nlri }: Update, faults: readonly AttributeFault[]): AttributeFault[] {
+function missing({ attributes, nlri }: Update, faults: readonly AttributeError[]): AttributeError[] {
   if (nlri.length === 0 && attributes.mpReach === undefined) return []
   const mandatory = [
     { code: 1, present: attributes.origin !== undefined },

@@ -1,9 +1,9 @@
 import { type Family, parseIp, familyOf } from "../ip.ts"
 
-/** All that one FRR does for a speaker. */
+/** The desired configuration of one speaker's FRR. */
 export interface FrrConfiguration {
   readonly routers: readonly FrrRouter[]
-  /** All of the cluster, also those that no neighbour uses. */
+  /** All BFD profiles in the cluster, including unused ones. */
   readonly bfdProfiles: readonly BfdProfile[]
 }
 
@@ -20,10 +20,10 @@ export interface Neighbour {
   readonly at: string
   readonly unnumbered: boolean
   readonly asn: number | "internal" | "external"
-  /** What the neighbour is shown instead of the router's AS number. */
+  /** The AS number presented to this neighbor instead of the router's (`local-as`). */
   readonly localAsn?: number
   readonly port: number
-  /** Milliseconds. Absent: FRR's own, 180 and 60 seconds. */
+  /** Absent: FRR's defaults of 180 and 60 seconds. */
   readonly timers?: { readonly holdMs: number; readonly keepaliveMs: number }
   readonly connectSeconds?: number
   readonly password?: string
@@ -39,13 +39,13 @@ export interface Neighbour {
   readonly bothFamilies: boolean
   /** Without an effect in FRR; frr-k8s still has the field. */
   readonly disableMP: boolean
-  /** Only of families that it has; each prefix in one group. */
+  /** Routes of the neighbor's families. Each prefix is in one group. */
   readonly routes: readonly NeighbourRoutes[]
 }
 
 /** Routes with the same attributes. */
 export interface NeighbourRoutes {
-  /** 0: FRR's own. */
+  /** 0 selects FRR's default. */
   readonly localPref: number
   /** `65000:1`, and large ones as `65000:1:2`. */
   readonly communities: readonly string[]
@@ -57,7 +57,7 @@ export interface NeighbourRoutes {
   readonly prefixes: readonly string[]
 }
 
-/** Intervals in milliseconds. Absent: FRR's own. */
+/** A BFD profile. Intervals are in milliseconds; absent fields use FRR's defaults. */
 export interface BfdProfile {
   readonly name: string
   readonly receiveInterval?: number
@@ -69,7 +69,10 @@ export interface BfdProfile {
   readonly minimumTtl?: number
 }
 
-/** Of one neighbour among all of one FRR. Names of route maps and prefix lists begin with it, and lines of users refer to them. */
+/**
+ * Returns the neighbor's ID, which prefixes the names of its route maps and prefix lists. Users' `bgpextras` refer to
+ * these.
+ */
 export const neighbourId = (at: string, vrf: string | undefined): string => (vrf === undefined ? at : `${at}-${vrf}`)
 
 export const familiesOf = ({ at, unnumbered, bothFamilies }: Omit<Neighbour, "routes">): readonly Family[] => {
@@ -79,23 +82,23 @@ export const familiesOf = ({ at, unnumbered, bothFamilies }: Omit<Neighbour, "ro
 
 export const familyOfPrefix = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
 
-/** By the order of their code units, as Go compares strings. */
-export const inOrder = <T>(all: Iterable<T>, key: (one: T) => string): readonly T[] =>
+/** Sorts by a string key in code unit order, to match MetalLB's output. */
+export const sortByKey = <T>(all: Iterable<T>, key: (one: T) => string): readonly T[] =>
   [...all]
     .map((one) => [key(one), one] as const)
     .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
     .map(([, one]) => one)
 
-export const sortedOnce = (texts: Iterable<string>): readonly string[] => [...new Set(texts)].sort()
+export const sortUnique = (texts: Iterable<string>): readonly string[] => [...new Set(texts)].sort()
 
 export const routersInOrder = ({ routers }: FrrConfiguration): readonly FrrRouter[] =>
-  inOrder(routers, ({ asn, id, vrf }) => `${asn}@${id ?? "<nil>"}@${vrf ?? ""}`)
+  sortByKey(routers, ({ asn, id, vrf }) => `${asn}@${id ?? "<nil>"}@${vrf ?? ""}`)
 
-/** What any neighbour of this router gets. */
+/** Returns the sorted prefixes advertised to any neighbor of the router. */
 export const prefixesOf = ({ neighbours }: FrrRouter): readonly string[] =>
-  sortedOnce(neighbours.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
+  sortUnique(neighbours.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
 
-/** The prefixes of each value that routes have, such as a community. */
+/** Groups prefixes by an attribute value, such as a community. */
 export function prefixesBy<K>(routes: readonly NeighbourRoutes[], values: (one: NeighbourRoutes) => readonly K[]) {
   const by = new Map<K, string[]>()
   for (const one of routes)
@@ -107,6 +110,7 @@ export function prefixesBy<K>(routes: readonly NeighbourRoutes[], values: (one: 
   return by
 }
 
-export const isLarge = (community: string): boolean => community.split(":").length === 3
-/** As FRRConfiguration and the names of prefix lists have it. */
-export const communityName = (community: string): string => (isLarge(community) ? `large:${community}` : community)
+export const isLargeCommunity = (community: string): boolean => community.split(":").length === 3
+/** Formats a community as in FRRConfiguration and in prefix list names. */
+export const communityName = (community: string): string =>
+  isLargeCommunity(community) ? `large:${community}` : community

@@ -2,16 +2,16 @@ import {
   type BfdProfile,
   communityName,
   type FrrConfiguration,
-  inOrder,
+  sortByKey,
   type Neighbour,
   type NeighbourRoutes,
   prefixesBy,
   prefixesOf,
   routersInOrder,
-  sortedOnce,
+  sortUnique,
 } from "./configuration.ts"
 
-/** `spec` of an FRRConfiguration (`frrk8s.metallb.io/v1beta1`). What is absent is frr-k8s' default. */
+/** The `spec` of an FRRConfiguration (`frrk8s.metallb.io/v1beta1`). Absent fields use the defaults of frr-k8s. */
 export interface FrrConfigurationSpec {
   readonly nodeSelector: { readonly matchLabels: Readonly<Record<string, string>> }
   readonly bgp: { readonly routers?: readonly RouterSpec[]; readonly bfdProfiles?: readonly BfdProfile[] }
@@ -50,8 +50,8 @@ interface NeighbourSpec {
 }
 
 /**
- * What MetalLB's speaker writes for frr-k8s, field by field. It must look exactly so: frr-k8s merges it with the
- * FRRConfigurations of others, and refuses all of them when one neighbour is described in two ways.
+ * Builds the same spec as MetalLB's speaker. It must match exactly, because frr-k8s rejects FRRConfigurations that
+ * describe one neighbor differently.
  */
 export function frrConfigurationSpec(configuration: FrrConfiguration, nodeName: string): FrrConfigurationSpec {
   const routers = routersInOrder(configuration).map((router): RouterSpec => {
@@ -61,10 +61,10 @@ export function frrConfigurationSpec(configuration: FrrConfiguration, nodeName: 
       ...(router.id !== undefined && { id: router.id }),
       ...(router.vrf !== undefined && { vrf: router.vrf }),
       ...(prefixes.length > 0 && { prefixes }),
-      neighbors: inOrder(router.neighbours, keyWithin(router)).map(neighbourSpec),
+      neighbors: sortByKey(router.neighbours, keyWithin(router)).map(neighbourSpec),
     }
   })
-  const profiles = inOrder(configuration.bfdProfiles, ({ name }) => name).map(
+  const profiles = sortByKey(configuration.bfdProfiles, ({ name }) => name).map(
     (profile): BfdProfile => ({ echoMode: false, passiveMode: false, ...profile }),
   )
   return {
@@ -101,14 +101,14 @@ function toAdvertise(routes: readonly NeighbourRoutes[]): NonNullable<NeighbourS
   const preferences = prefixesBy(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
   const communities = prefixesBy(routes, (one) => one.communities.map(communityName))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)
-  const withCommunity = inOrder(communities, ([community]) => community)
+  const withCommunity = sortByKey(communities, ([community]) => community)
   return {
-    allowed: { prefixes: sortedOnce(routes.flatMap(({ prefixes }) => prefixes)) },
+    allowed: { prefixes: sortUnique(routes.flatMap(({ prefixes }) => prefixes)) },
     ...(withLocalPref.length > 0 && {
-      withLocalPref: withLocalPref.map(([localPref, prefixes]) => ({ localPref, prefixes: sortedOnce(prefixes) })),
+      withLocalPref: withLocalPref.map(([localPref, prefixes]) => ({ localPref, prefixes: sortUnique(prefixes) })),
     }),
     ...(withCommunity.length > 0 && {
-      withCommunity: withCommunity.map(([community, prefixes]) => ({ community, prefixes: sortedOnce(prefixes) })),
+      withCommunity: withCommunity.map(([community, prefixes]) => ({ community, prefixes: sortUnique(prefixes) })),
     }),
   }
 }

@@ -6,30 +6,33 @@ import {
   familyOfPrefix,
   type FrrConfiguration,
   type FrrRouter,
-  inOrder,
-  isLarge,
+  sortByKey,
+  isLargeCommunity,
   type Neighbour,
   neighbourId,
   type NeighbourRoutes,
   prefixesBy,
   prefixesOf,
   routersInOrder,
-  sortedOnce,
+  sortUnique,
 } from "./configuration.ts"
 
 export interface FrrTextOptions {
   readonly hostname: string
-  /** FRR's word. */
+  /** Log level in FRR's syntax. */
   readonly logLevel: string
   /** Added at the end as it is. */
   readonly extras?: string
 }
 
-/** A whole `frr.conf`, line by line as MetalLB's speaker writes it. Every text in `configuration` must be one that FRR takes. */
-export function frrConf(configuration: FrrConfiguration, { hostname, logLevel, extras = "" }: FrrTextOptions): string {
+/** Renders `frr.conf` as MetalLB's speaker does. Every neighbor must have passed `validateFrrNeighbour`. */
+export function renderFrrConf(
+  configuration: FrrConfiguration,
+  { hostname, logLevel, extras = "" }: FrrTextOptions,
+): string {
   const routers = routersInOrder(configuration).map((router) => ({
     ...router,
-    neighbours: inOrder(router.neighbours, ({ asn, at }) => `${asn}@${at}@${router.vrf ?? ""}`),
+    neighbours: sortByKey(router.neighbours, ({ asn, at }) => `${asn}@${at}@${router.vrf ?? ""}`),
   }))
   const lines = [
     `log stdout ${logLevel}`,
@@ -66,8 +69,8 @@ const nameOf = ({ at }: Neighbour, { vrf }: FrrRouter): string => neighbourId(at
 const families: readonly Family[] = ["ipv4", "ipv6"]
 const ipWord = (family: Family): string => (family === "ipv4" ? "ip" : "ipv6")
 
-/** One list of prefixes, and what is set on them. */
-interface Marked {
+/** A prefix list and the `set` clause of its route map entry. */
+interface RouteMapEntry {
   readonly list: string
   readonly family: Family
   readonly set: string
@@ -77,27 +80,27 @@ interface Marked {
 function filters(neighbour: Neighbour, name: string, routerAsn: number): string[] {
   const { routes, localAsn = routerAsn } = neighbour
   const lines = [`route-map ${name}-in deny 20`]
-  const marks = [
-    ...markedBy(
+  const entries = [
+    ...routeMapEntries(
       routes,
       ({ localPref }) => (localPref === 0 ? [] : [localPref]),
       (value, word) => ({ list: `${name}-${value}-${word}-localpref-prefixes`, set: `local-preference ${value}` }),
     ),
-    ...markedBy(
+    ...routeMapEntries(
       routes,
       ({ communities }) => communities,
       (community, word) => ({
         list: `${name}-${communityName(community)}-${word}-community-prefixes`,
-        set: `${isLarge(community) ? "large-community" : "community"} ${community} additive`,
+        set: `${isLargeCommunity(community) ? "large-community" : "community"} ${community} additive`,
       }),
     ),
     // For the annotations troupe.dev/…. Without these annotations the file has the same lines as MetalLB's.
-    ...markedBy(
+    ...routeMapEntries(
       routes,
       ({ med }) => (med === undefined ? [] : [med]),
       (value, word) => ({ list: `${name}-${value}-${word}-med-prefixes`, set: `metric ${value}` }),
     ),
-    ...markedBy(
+    ...routeMapEntries(
       routes,
       ({ prepend }) => (prepend === undefined || !isExternal(neighbour, routerAsn) ? [] : [prepend]),
       (times, word) => ({
@@ -107,7 +110,7 @@ function filters(neighbour: Neighbour, name: string, routerAsn: number): string[
     ),
   ]
   let entry = 0
-  for (const { list, family, set, prefixes } of marks) {
+  for (const { list, family, set, prefixes } of entries) {
     lines.push(
       ...prefixList(family, list, prefixes),
       `route-map ${name}-out permit ${++entry}`,
@@ -116,7 +119,7 @@ function filters(neighbour: Neighbour, name: string, routerAsn: number): string[
       "  on-match next",
     )
   }
-  const all = sortedOnce(routes.flatMap(({ prefixes }) => prefixes))
+  const all = sortUnique(routes.flatMap(({ prefixes }) => prefixes))
   for (const family of families) {
     const prefixes = all.filter((prefix) => familyOfPrefix(prefix) === family)
     const list = `${name}-allowed-${family}`
@@ -135,19 +138,19 @@ function filters(neighbour: Neighbour, name: string, routerAsn: number): string[
   return lines
 }
 
-/** In the order of the lists' names. */
-function markedBy<K>(
+/** Builds one route map entry per attribute value and family, sorted by list name. */
+function routeMapEntries<K>(
   routes: readonly NeighbourRoutes[],
   values: (one: NeighbourRoutes) => readonly K[],
-  say: (value: K, word: string) => Pick<Marked, "list" | "set">,
-): readonly Marked[] {
-  const marked = [...prefixesBy(routes, values)].flatMap(([value, prefixes]) =>
-    families.flatMap((family): Marked[] => {
-      const its = sortedOnce(prefixes.filter((prefix) => familyOfPrefix(prefix) === family))
-      return its.length === 0 ? [] : [{ ...say(value, ipWord(family)), family, prefixes: its }]
+  format: (value: K, word: string) => Pick<RouteMapEntry, "list" | "set">,
+): readonly RouteMapEntry[] {
+  const entries = [...prefixesBy(routes, values)].flatMap(([value, prefixes]) =>
+    families.flatMap((family): RouteMapEntry[] => {
+      const its = sortUnique(prefixes.filter((prefix) => familyOfPrefix(prefix) === family))
+      return its.length === 0 ? [] : [{ ...format(value, ipWord(family)), family, prefixes: its }]
     }),
   )
-  return inOrder(marked, ({ list }) => list)
+  return sortByKey(entries, ({ list }) => list)
 }
 
 const prefixList = (family: Family, name: string, prefixes: readonly string[]): string[] =>
@@ -222,7 +225,7 @@ function bfdLines(profiles: readonly BfdProfile[]): string[] {
   const line = (text: string, value: number | undefined): string[] => (value === undefined ? [] : [`${text} ${value}`])
   return [
     "bfd",
-    ...inOrder(profiles, ({ name }) => name).flatMap((profile) => [
+    ...sortByKey(profiles, ({ name }) => name).flatMap((profile) => [
       `  profile ${profile.name}`,
       ...[
         ...line("receive-interval", profile.receiveInterval),

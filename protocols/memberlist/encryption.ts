@@ -40,7 +40,7 @@ export function encryptedLength(plainBytes: number, version: EncryptionVersion =
   return encryptionOverheadBytes + (version === 1 ? plainBytes : plainBytes + BLOCK_BYTES - (plainBytes % BLOCK_BYTES))
 }
 
-/** Tries the keys in order, and tells which one fits. The version is the payload's own, whatever this node speaks. */
+/** Decrypts with the first matching key, and passes that key to `fits`. Accepts both encryption versions. */
 export function decrypt(
   payload: Uint8Array,
   keys: readonly Uint8Array[],
@@ -85,16 +85,15 @@ function unpadded(plain: Uint8Array): Result<Uint8Array, EncryptionError> {
   return ok(plain.subarray(0, plain.length - added))
 }
 
-/** The keys that MetalLB's versions since v0.14.0 make of the same secret. Each version reads its own key alone. */
+/** Derives the keys of all MetalLB versions since v0.14.0 from a secret. Each version accepts only its own. */
 export const metallbKeys = (secret: Uint8Array): readonly Uint8Array[] => [metallbKey(secret), digestKey(secret)]
 
 /** Since v0.16. */
 const digestKey = (secret: Uint8Array): Uint8Array => Uint8Array.from(createHash("sha256").update(secret).digest())
 
 /**
- * The key MetalLB made of its secret before v0.16. Not a hash of it, though surely meant to be: the secret's own bytes, then
- * SHA-256 of nothing, cut to the key's length: 32 bytes since v0.14.0, 16 before. The secret is the file's content byte
- * for byte, a newline at its end included.
+ * Derives the key of MetalLB before v0.16: the secret's raw bytes followed by the SHA-256 of empty input, truncated to
+ * 32 bytes (16 before v0.14.0). A trailing newline is part of the secret.
  */
 export function metallbKey(secret: Uint8Array, keyBytes: 16 | 32 = 32): Uint8Array {
   const hashOfNothing = createHash("sha256").digest()

@@ -54,7 +54,7 @@ export function lzwCompress(plain: Uint8Array): Uint8Array {
   return bits.done()
 }
 
-/** Total. Never makes more than `limit` bytes, however small the input. Bytes after the end code are ignored. */
+/** Decompresses at most `limit` bytes, and ignores data after the end code. Never throws. */
 export function lzwDecompress(packed: Uint8Array, limit: number): Result<Uint8Array, LzwError> {
   const prefixes = new Uint16Array(1 << MAX_WIDTH)
   const suffixes = new Uint8Array(1 << MAX_WIDTH)

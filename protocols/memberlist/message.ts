@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { type MsgpackError, Reader } from "./msgpack.ts"
-import { Writer } from "./msgpack-writer.ts"
-import { largestRing, messageType, type StreamLimits, streamLimits } from "./numbers.ts"
+import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
+import { MsgpackWriter } from "./msgpack-writer.ts"
+import { maxRingSize, messageType, type StreamLimits, streamLimits } from "./numbers.ts"
 import { type Body, bool, count, optional, raw, type Struct, struct, text, u16, u32 } from "./struct.ts"
 
 const someRaw = optional(raw, (value) => value === undefined || value.length === 0)
@@ -36,15 +36,15 @@ const pushPullNodeFields = {
 }
 const userHeaderFields = { UserMsgLen: count }
 
-/** Are you there? An empty `node` asks whoever has the address. The answer goes to the source given, if any. */
+/** A direct probe. An empty `node` matches any receiver. The ack goes to the source fields if they are set. */
 export type Ping = { readonly kind: "ping" } & Body<typeof pingFields>
-/** Ask the target on my behalf. `target` is 4 or 16 bytes. */
+/** A request to ping `target` (4 or 16 bytes) on the sender's behalf. */
 export type IndirectPing = { readonly kind: "indirect-ping" } & Body<typeof indirectPingFields>
 export type Ack = { readonly kind: "ack" } & Body<typeof ackFields>
-/** From a relay: I am here and asked, but heard nothing. */
+/** A relay's report that the target of an indirect ping did not respond. */
 export type Nack = { readonly kind: "nack" } & Body<typeof nackFields>
 export type Suspect = { readonly kind: "suspect" } & Body<typeof accusationFields>
-/** Where `from` is the node itself, it says good-bye. */
+/** Declares a node dead. If `from` is the node itself, it has left gracefully. */
 export type Dead = { readonly kind: "dead" } & Body<typeof accusationFields>
 /** `addr` is 4 or 16 bytes and is passed on as received: other bytes for the same address are another address. */
 export type Alive = { readonly kind: "alive" } & Body<typeof aliveFields>
@@ -59,9 +59,9 @@ export interface PushPull {
   readonly userState: Uint8Array
 }
 
-/** What a packet carries, apart from its wrappings. */
+/** The messages sent over UDP. */
 export type PacketMessage = Ping | IndirectPing | Ack | Nack | Suspect | Alive | Dead | User
-/** What a stream carries. */
+/** The messages sent over TCP. */
 export type StreamMessage = Ping | Ack | StreamError | PushPull | User
 
 export type MessageError =
@@ -72,7 +72,7 @@ export type MessageError =
   | { readonly kind: "too-long"; readonly got: number; readonly limit: number }
 
 type StructMessage = Exclude<PacketMessage | StreamMessage, User | PushPull>
-/** A new message is a new row. */
+/** The type byte and codec of each message. */
 const rows: { readonly [K in StructMessage["kind"]]: Row<Extract<StructMessage, { kind: K }>> } = {
   ping: row(messageType.ping, struct("ping", pingFields)),
   "indirect-ping": row(messageType.indirectPing, struct("indirect ping", indirectPingFields)),
@@ -107,7 +107,7 @@ const packetKinds = new Map<number, Exclude<StructMessage["kind"], "error">>([
 
 /** Type byte and body, without any wrapping. */
 export function encodeMessage(message: PacketMessage): Uint8Array {
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   if (message.kind === "user") {
     writer.byte(messageType.user)
     writer.bytes(message.payload)
@@ -115,21 +115,21 @@ export function encodeMessage(message: PacketMessage): Uint8Array {
   return writer.done()
 }
 
-/** Total. Bytes after the body are ignored, as Go ignores them. */
+/** Decodes a UDP message, ignoring trailing bytes as memberlist does. Never throws. */
 export function decodeMessage(bytes: Uint8Array): Result<PacketMessage, MessageError> {
   const type = bytes[0]
   if (type === undefined) return err({ kind: "empty" })
-  if (type === messageType.user) return ok({ kind: "user", payload: new Reader(bytes, 1).rest() })
+  if (type === messageType.user) return ok({ kind: "user", payload: new MsgpackReader(bytes, 1).rest() })
   const kind = packetKinds.get(type)
   if (kind === undefined) return err({ kind: "unexpected-type", type })
-  const reader = new Reader(bytes, 1)
+  const reader = new MsgpackReader(bytes, 1)
   const body = rows[kind].body.read(reader)
-  return reader.fault ? err(reader.fault) : ok({ kind, ...body } as PacketMessage)
+  return reader.error ? err(reader.error) : ok({ kind, ...body } as PacketMessage)
 }
 
-/** Type byte, body and whatever follows it, before compression and encryption. */
+/** Encodes a TCP message, without compression or encryption. */
 export function encodeStreamMessage(message: StreamMessage): Uint8Array {
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   if (message.kind === "push-pull") {
     writer.byte(messageType.pushPull)
     const { join, nodes, userState } = message
@@ -144,7 +144,7 @@ export function encodeStreamMessage(message: StreamMessage): Uint8Array {
   return writer.done()
 }
 
-/** Where a push/pull ran out of bytes, so that a long one is not read from its beginning with every chunk. */
+/** The position in a partly decoded push/pull, from which decoding resumes. */
 export interface PushPullProgress {
   header?: Body<typeof pushPullHeaderFields> | undefined
   readonly nodes: PushPullNode[]
@@ -152,14 +152,14 @@ export interface PushPullProgress {
 }
 export const noProgress = (): PushPullProgress => ({ nodes: [], offset: 1 })
 
-/** Total. `truncated` means that more bytes may make it whole: call again with those added, and the same progress. */
+/** Decodes a TCP message. After `truncated`, call it again with more bytes and the same `progress`. Never throws. */
 export function decodeStreamMessage(
   bytes: Uint8Array,
-  most: StreamLimits = streamLimits(largestRing),
+  max: StreamLimits = streamLimits(maxRingSize),
   progress: PushPullProgress = noProgress(),
 ): Result<StreamMessage, MessageError> {
   const type = bytes[0]
-  const reader = new Reader(bytes, 1)
+  const reader = new MsgpackReader(bytes, 1)
   switch (type) {
     case undefined:
       return err({ kind: "empty" })
@@ -170,10 +170,10 @@ export function decodeStreamMessage(
     case messageType.error:
       return whole(reader, { kind: "error", ...rows.error.body.read(reader) })
     case messageType.pushPull:
-      return readPushPull(bytes, most, progress)
+      return readPushPull(bytes, max, progress)
     case messageType.user: {
       const { userMsgLen } = userHeader.read(reader)
-      if (userMsgLen > most.bytes) return err(tooLong(userMsgLen, most))
+      if (userMsgLen > max.bytes) return err(tooLong(userMsgLen, max))
       return whole(reader, { kind: "user", payload: reader.take(userMsgLen) })
     }
     default:
@@ -183,37 +183,37 @@ export function decodeStreamMessage(
 
 function readPushPull(
   bytes: Uint8Array,
-  most: StreamLimits,
+  max: StreamLimits,
   progress: PushPullProgress,
 ): Result<StreamMessage, MessageError> {
-  const reader = new Reader(bytes, progress.offset)
+  const reader = new MsgpackReader(bytes, progress.offset)
   const header = (progress.header ??= kept(reader, progress, pushPullHeader.read(reader)))
-  if (!header) return err(reader.fault ?? { kind: "empty" })
-  if (header.nodes > most.nodes) return err({ kind: "too-many-nodes", got: header.nodes })
-  if (header.userStateLen > most.bytes) return err(tooLong(header.userStateLen, most))
+  if (!header) return err(reader.error ?? { kind: "empty" })
+  if (header.nodes > max.nodes) return err({ kind: "too-many-nodes", got: header.nodes })
+  if (header.userStateLen > max.bytes) return err(tooLong(header.userStateLen, max))
   const { nodes } = progress
   while (nodes.length < header.nodes) {
     const node = kept(reader, progress, pushPullNode.read(reader))
-    if (!node) return err(reader.fault ?? { kind: "empty" })
+    if (!node) return err(reader.error ?? { kind: "empty" })
     nodes.push(node)
   }
   return whole(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
 }
 
-/** The value, and the progress as far as it, unless the bytes ran out in the middle of it. */
-function kept<T>(reader: Reader, progress: PushPullProgress, value: T): T | undefined {
-  if (reader.fault) return undefined
+/** Advances `progress` past a value, or returns undefined if reading it failed. */
+function kept<T>(reader: MsgpackReader, progress: PushPullProgress, value: T): T | undefined {
+  if (reader.error) return undefined
   progress.offset = reader.offset
   return value
 }
 
 const tooLong = (got: number, { bytes }: StreamLimits): MessageError => ({ kind: "too-long", got, limit: bytes })
 
-function whole(reader: Reader, message: StreamMessage): Result<StreamMessage, MessageError> {
-  return reader.fault ? err(reader.fault) : ok(message)
+function whole(reader: MsgpackReader, message: StreamMessage): Result<StreamMessage, MessageError> {
+  return reader.error ? err(reader.error) : ok(message)
 }
 
-function writeStruct(writer: Writer, message: StructMessage): void {
+function writeStruct(writer: MsgpackWriter, message: StructMessage): void {
   const { type, body } = rows[message.kind] as Row<StructMessage>
   writer.byte(type)
   body.write(writer, message)

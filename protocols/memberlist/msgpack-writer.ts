@@ -1,7 +1,7 @@
 const encoder = new TextEncoder()
 
 /** The old msgpack specification in the one form that memberlist's Go codec writes. Grows as it is written to. */
-export class Writer {
+export class MsgpackWriter {
   #bytes = new Uint8Array(128)
   #view = new DataView(this.#bytes.buffer)
   #length = 0
@@ -10,7 +10,7 @@ export class Writer {
     return this.#bytes.slice(0, this.#length)
   }
 
-  #room(count: number): number {
+  #reserve(count: number): number {
     const at = this.#length
     this.#length += count
     if (this.#length > this.#bytes.length) {
@@ -23,19 +23,19 @@ export class Writer {
   }
 
   byte(value: number): void {
-    const at = this.#room(1)
+    const at = this.#reserve(1)
     this.#view.setUint8(at, value)
   }
   u16(value: number): void {
-    const at = this.#room(2)
+    const at = this.#reserve(2)
     this.#view.setUint16(at, value)
   }
   u32(value: number): void {
-    const at = this.#room(4)
+    const at = this.#reserve(4)
     this.#view.setUint32(at, value)
   }
   bytes(value: Uint8Array): void {
-    const at = this.#room(value.length)
+    const at = this.#reserve(value.length)
     this.#bytes.set(value, at)
   }
 

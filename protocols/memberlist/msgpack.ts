@@ -11,19 +11,19 @@ export type MsgpackError =
   | { readonly kind: "not-utf8"; readonly field: string }
 
 /** Go reads a byte string that comes as an array of numbers, and never writes one. */
-const longestArray = 512
+const maxArrayLength = 512
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 
 /**
- * A cursor whose first fault sticks: from then on every read gives an empty value, so that a decoder reads top to
- * bottom and looks at `fault` once, at the end.
+ * A msgpack cursor with a sticky error. After a failure every read returns a zero value, so callers check once at the
+ * end.
  */
-export class Reader {
+export class MsgpackReader {
   readonly bytes: Uint8Array
   readonly #view: DataView
   offset: number
-  fault: MsgpackError | undefined
+  error: MsgpackError | undefined
 
   constructor(bytes: Uint8Array, offset = 0) {
     // As a plain array: a Buffer's `slice` would not copy.
@@ -32,14 +32,14 @@ export class Reader {
     this.offset = offset
   }
 
-  fail(fault: MsgpackError): undefined {
-    this.fault ??= fault
+  fail(error: MsgpackError): undefined {
+    this.error ??= error
     return undefined
   }
 
   /** Moves on by `count` bytes and returns where they begin; undefined when there are not as many. */
   #advance(count: number): number | undefined {
-    if (this.fault) return undefined
+    if (this.error) return undefined
     const need = this.offset + count
     if (need > this.bytes.length) return this.fail({ kind: "truncated", need, got: this.bytes.length })
     const from = this.offset
@@ -47,7 +47,7 @@ export class Reader {
     return from
   }
 
-  /** Each value takes a byte at least: with fewer there is no use in reading any of them, now or one byte later. */
+  /** Fails early if fewer bytes remain than values are expected. */
   #expect(values: number): void {
     const need = this.offset + values
     if (need > this.bytes.length) this.fail({ kind: "truncated", need, got: this.bytes.length })
@@ -58,12 +58,12 @@ export class Reader {
     return at === undefined ? 0 : (this.bytes[at] ?? 0)
   }
 
-  /** What is left, as a copy. */
+  /** Returns a copy of the remaining bytes. */
   rest(): Uint8Array {
     return this.take(this.bytes.length - this.offset)
   }
 
-  /** A copy: what is read outlives the buffer it came in. */
+  /** Returns a copy of the next `count` bytes. */
   take(count: number): Uint8Array {
     const at = this.#advance(count)
     return at === undefined ? new Uint8Array() : this.bytes.slice(at, at + count)
@@ -164,9 +164,9 @@ export class Reader {
     return { keyed: true, count: 0 }
   }
 
-  /** Steps over one value of any type. Counts what is still open, so that deep nesting needs no stack. */
+  /** Skips one value of any type, without recursion. */
   skip(): void {
-    for (let open = 1; open > 0 && !this.fault; open--) {
+    for (let open = 1; open > 0 && !this.error; open--) {
       const head = this.byte()
       const pairs = this.#mapLength(head)
       const items = this.#arrayLength(head)
@@ -180,10 +180,10 @@ export class Reader {
   }
 
   #integers(field: string, count: number): Uint8Array {
-    if (count > longestArray) return this.fail({ kind: "out-of-range", field, value: count }) ?? new Uint8Array()
+    if (count > maxArrayLength) return this.fail({ kind: "out-of-range", field, value: count }) ?? new Uint8Array()
     this.#expect(count)
     const values: number[] = []
-    for (let i = 0; i < count && !this.fault; i++) values.push(this.within(field, 0xff))
+    for (let i = 0; i < count && !this.error; i++) values.push(this.within(field, 0xff))
     return Uint8Array.from(values)
   }
 

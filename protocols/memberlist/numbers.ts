@@ -34,31 +34,30 @@ export const limits = {
   nameLength: 253,
   /** Largest datagram there is. */
   packetBytes: 65_536,
-  /** What all compressed parts of one packet may inflate to together. Senders plan for 1400 bytes. */
+  /** Maximum decompressed size of all parts of a packet. */
   packetInflatedBytes: 1 << 20,
   /** Messages of one packet, nested ones counted, bad ones too. A packet of 1400 bytes holds about 40. */
   packetMessages: 1024,
   /** Compound in compressed in compound …: real nodes nest two deep. */
   packetDepth: 6,
-  /** An encrypted stream frame, and so any stream: what memberlist itself accepts. */
+  /** Maximum size of a stream, as in memberlist. */
   streamBytes: 20 << 20,
 } as const
 
-/** Nodes in one ring. Kubernetes is built for 5000. */
-export const largestRing = 8192
+/** Maximum number of members. Kubernetes supports 5000 nodes. */
+export const maxRingSize = 8192
 
-/** How much one stream may bring. */
+/** The size limits of one stream. */
 export interface StreamLimits {
-  /** As it comes, and again when it is decompressed. */
+  /** Applies both before and after decompression. */
   readonly bytes: number
   /** Entries of a push/pull. */
   readonly nodes: number
 }
 
 /**
- * What somebody who knows so many nodes takes from a stranger. An entry of a push/pull has 85 bytes with the names that
- * most nodes have, 850 at most, and half as much again where compression makes it longer. The base is for those who have
- * met others that we have not heard of.
+ * Returns stream limits that scale with the cluster. A push/pull entry takes 85 to 850 bytes, and up to 50% more after
+ * compression. The constant part allows for unknown members.
  */
 export const streamLimits = (knownNodes: number): StreamLimits => ({
   bytes: Math.min(limits.streamBytes, (128 << 10) + (knownNodes << 11)),

@@ -29,11 +29,11 @@ export interface PacketWrapping {
 
 export interface PacketSecurity {
   readonly label: Uint8Array
-  /** Each is tried; none: everything is in the clear. */
+  /** Keys to try in order. Empty disables encryption. */
   readonly keys: readonly Uint8Array[]
-  /** Told the key of what was read. */
+  /** Called with the key that decrypted the message. */
   readonly fits?: (key: Uint8Array) => void
-  /** With keys: also take what is not encrypted. For moving a running ring to encryption. */
+  /** Also accepts plaintext, for enabling encryption in a running cluster. */
   readonly acceptPlain?: boolean
 }
 
@@ -46,7 +46,7 @@ export type PacketError =
 
 export interface Packet {
   readonly messages: readonly PacketMessage[]
-  /** Parts that could not be read, each with its reason; the others count all the same. */
+  /** Errors of parts that could not be decoded. The other parts remain valid. */
   readonly faults: readonly PacketError[]
 }
 
@@ -61,7 +61,7 @@ export function encodePacket(message: Uint8Array, wrapping: PacketWrapping): Uin
   return wrapping.label.length > 0 ? Buffer.concat([encodeLabel(wrapping.label), bytes]) : bytes
 }
 
-/** Total. */
+/** Decrypts, decompresses and decodes a datagram. Never throws. */
 export function decodePacket(bytes: Uint8Array, security: PacketSecurity): Result<Packet, PacketError> {
   const header = labelHeaderLength(bytes)
   if (!header.ok) return header
@@ -102,6 +102,6 @@ export function decodePacket(bytes: Uint8Array, security: PacketSecurity): Resul
     }
   }
   unwrap(checked.value, 1)
-  const [fault] = faults
-  return fault && messages.length === 0 ? err(fault) : ok({ messages, faults })
+  const [error] = faults
+  return error && messages.length === 0 ? err(error) : ok({ messages, faults })
 }

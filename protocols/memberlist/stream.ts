@@ -7,8 +7,8 @@ import {
   noProgress,
   type StreamMessage,
 } from "./message.ts"
-import { Writer } from "./msgpack-writer.ts"
-import { largestRing, messageType, type StreamLimits, streamLimits } from "./numbers.ts"
+import { MsgpackWriter } from "./msgpack-writer.ts"
+import { maxRingSize, messageType, type StreamLimits, streamLimits } from "./numbers.ts"
 import type { PacketSecurity } from "./packet.ts"
 import { decodeCompressed, encodeCompressed, encodeLabel, labelHeaderLength, type WrappingError } from "./wrapping.ts"
 
@@ -41,7 +41,7 @@ export type StreamDecodeError =
 export const encodeStream = (message: StreamMessage, wrapping: StreamWrapping): Uint8Array =>
   wrapStream(packStream(message, wrapping.compress), wrapping)
 
-/** Nearly all the work: it can be kept for whoever asks for the same next. */
+/** Encodes and compresses a message. This is the expensive step, and its result can be cached. */
 export function packStream(message: StreamMessage, compress: boolean): Uint8Array {
   const plain = encodeStreamMessage(message)
   return compress ? encodeCompressed(plain) : plain
@@ -56,14 +56,14 @@ export function wrapStream(packed: Uint8Array, wrapping: Omit<StreamWrapping, "c
 }
 
 function frameHeader(length: number): Uint8Array {
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   writer.byte(messageType.encrypt)
   writer.u32(length)
   return writer.done()
 }
 
-/** What to tell the other side before closing; undefined: close without a word. */
-export const answerTo = (error: StreamDecodeError): string | undefined => answers[error.kind]
+/** Returns the error text to send before closing, or undefined to close silently. */
+export const errorReplyFor = (error: StreamDecodeError): string | undefined => answers[error.kind]
 
 const inflating = "the stream cannot be decompressed"
 const decrypting = "the stream cannot be decrypted"
@@ -83,30 +83,30 @@ const answers: Partial<Record<StreamDecodeError["kind"], string>> = {
 }
 
 /**
- * What reading may cost: so many bytes looked at for each one that came, and some for small messages in small pieces.
- * Where a message is not whole, reading begins again at its last entry; real nodes cause twice their bytes at most.
+ * Limits the bytes parsed per byte received, plus a fixed allowance. An incomplete entry is parsed again with each
+ * chunk; real nodes cause a factor of at most two.
  */
-const mostRereading = 4
+const maxReparseFactor = 4
 const freeReading = 64 << 10
-/** A label and the head of an encrypted frame, which stand in front of what is limited. */
+/** Allowance for the label and the encryption header. */
 const headerBytes = 1024
 
-/** Takes a stream as it arrives, in chunks of any size. Total: any bytes end in a message, a fault, or want of more. */
+/** Decodes a stream incrementally from chunks of any size. Never throws. */
 export class StreamDecoder {
   readonly #security: PacketSecurity
   readonly #direction: StreamDirection
-  readonly #most: StreamLimits
+  readonly #limits: StreamLimits
   readonly #progress = noProgress()
   #buffer = new Uint8Array()
   #length = 0
-  /** Not worth another try before there are as many bytes. */
+  /** Number of bytes required before the next attempt. */
   #need = 1
-  #looked = 0
+  #parsedBytes = 0
 
-  constructor(security: PacketSecurity, direction: StreamDirection, most: StreamLimits = streamLimits(largestRing)) {
+  constructor(security: PacketSecurity, direction: StreamDirection, limits: StreamLimits = streamLimits(maxRingSize)) {
     this.#security = security
     this.#direction = direction
-    this.#most = most
+    this.#limits = limits
   }
 
   /** Whether anything has arrived. */
@@ -119,7 +119,7 @@ export class StreamDecoder {
     return this.#buffer.length
   }
 
-  /** Undefined: more is needed. After an answer, do not call again: nothing is kept. */
+  /** Returns undefined if more data is needed. Do not call it again after a result. */
   push(chunk: Uint8Array): Result<StreamMessage, StreamDecodeError> | undefined {
     const result = this.#add(chunk) ?? this.#read()
     if (result !== undefined) this.#buffer = new Uint8Array()
@@ -128,7 +128,7 @@ export class StreamDecoder {
 
   #add(chunk: Uint8Array): { ok: false; error: StreamDecodeError } | undefined {
     const length = this.#length + chunk.length
-    if (length > this.#most.bytes + headerBytes) return this.#tooLong(length)
+    if (length > this.#limits.bytes + headerBytes) return this.#tooLong(length)
     if (length > this.#buffer.length) {
       const larger = new Uint8Array(Math.max(length, 2 * this.#buffer.length))
       larger.set(this.#buffer.subarray(0, this.#length))
@@ -141,14 +141,14 @@ export class StreamDecoder {
 
   #read(): Result<StreamMessage, StreamDecodeError> | undefined {
     if (this.#length < this.#need) return undefined
-    this.#looked += this.#length - this.#progress.offset
-    if (this.#looked > freeReading + mostRereading * this.#length) return err({ kind: "too-many-pieces" })
+    this.#parsedBytes += this.#length - this.#progress.offset
+    if (this.#parsedBytes > freeReading + maxReparseFactor * this.#length) return err({ kind: "too-many-pieces" })
     const result = this.#decode(this.#buffer.subarray(0, this.#length))
-    return result ?? (this.#need > this.#most.bytes + headerBytes ? this.#tooLong(this.#need) : undefined)
+    return result ?? (this.#need > this.#limits.bytes + headerBytes ? this.#tooLong(this.#need) : undefined)
   }
 
   #tooLong(got: number): { ok: false; error: StreamDecodeError } {
-    return err({ kind: "too-long", got, limit: this.#most.bytes })
+    return err({ kind: "too-long", got, limit: this.#limits.bytes })
   }
 
   #decode(bytes: Uint8Array): Result<StreamMessage, StreamDecodeError> | undefined {
@@ -176,7 +176,7 @@ export class StreamDecoder {
     if (keys.length === 0) return err({ kind: "encrypted-unexpectedly" })
     if (body.length < 5) return undefined
     const length = new DataView(body.buffer, body.byteOffset).getUint32(1)
-    if (length > this.#most.bytes) return this.#tooLong(length)
+    if (length > this.#limits.bytes) return this.#tooLong(length)
     this.#need = headerLength + 5 + length
     if (body.length < 5 + length) return undefined
     const additional = Buffer.concat([body.subarray(0, 5), label])
@@ -186,10 +186,10 @@ export class StreamDecoder {
 
   /** `truncated` only where more of the stream may help, not within what was compressed. */
   #inflate(body: Uint8Array): Result<StreamMessage, StreamDecodeError> {
-    if (body[0] !== messageType.compress) return decodeStreamMessage(body, this.#most, this.#progress)
-    const plain = decodeCompressed(body, this.#most.bytes)
+    if (body[0] !== messageType.compress) return decodeStreamMessage(body, this.#limits, this.#progress)
+    const plain = decodeCompressed(body, this.#limits.bytes)
     if (!plain.ok) return plain
-    const message = decodeStreamMessage(plain.value, this.#most)
+    const message = decodeStreamMessage(plain.value, this.#limits)
     return message.ok || message.error.kind !== "truncated" ? message : err({ kind: "lzw-truncated" })
   }
 }

@@ -1,11 +1,11 @@
-import type { Reader } from "./msgpack.ts"
-import type { Writer } from "./msgpack-writer.ts"
+import type { MsgpackReader } from "./msgpack.ts"
+import type { MsgpackWriter } from "./msgpack-writer.ts"
 
 /** How one field's value is read and written. */
 interface Field<T> {
   readonly zero: T
-  read(reader: Reader, name: string): T
-  write(writer: Writer, value: T): void
+  read(reader: MsgpackReader, name: string): T
+  write(writer: MsgpackWriter, value: T): void
   /** Left out of the map when it has no value. */
   readonly optional?: (value: T) => boolean
 }
@@ -52,9 +52,9 @@ type Value<F> = F extends Field<infer T> ? T : never
 export type Body<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
 
 export interface Struct<T> {
-  /** Look at the reader's fault before believing the value. */
-  read(reader: Reader): T
-  write(writer: Writer, value: T): void
+  /** The value is valid only if the reader has no error afterwards. */
+  read(reader: MsgpackReader): T
+  write(writer: MsgpackWriter, value: T): void
 }
 
 interface Row {
@@ -78,7 +78,7 @@ export function struct<F extends Fields>(what: string, fields: F): Struct<Body<F
       const body: Record<string, unknown> = {}
       for (const row of declared) body[row.key] = row.field.zero
       const { keyed, count } = reader.struct(what)
-      for (let i = 0; i < count && !reader.fault; i++) {
+      for (let i = 0; i < count && !reader.error; i++) {
         const row = keyed ? byName.get(reader.text(`${what} key`)) : declared[i]
         if (row) body[row.key] = row.field.read(reader, `${what} ${row.name}`)
         else reader.skip()

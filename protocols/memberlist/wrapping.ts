@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type LzwError, lzwCompress, lzwDecompress } from "./lzw.ts"
-import { type MsgpackError, Reader } from "./msgpack.ts"
-import { Writer } from "./msgpack-writer.ts"
+import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
+import { MsgpackWriter } from "./msgpack-writer.ts"
 import { messageType } from "./numbers.ts"
 import { raw, struct, u8 } from "./struct.ts"
 
@@ -19,7 +19,7 @@ export type WrappingError =
 export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   const [only] = messages
   if (only && messages.length === 1) return only
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   writer.byte(messageType.compound)
   writer.byte(messages.length)
   for (const message of messages) writer.u16(message.length)
@@ -27,7 +27,7 @@ export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   return writer.done()
 }
 
-/** Where the data ends early, the parts that fit and how many did not. */
+/** The complete parts of a compound message, and the number of truncated ones. */
 export interface Compound {
   readonly parts: readonly Uint8Array[]
   readonly truncated: number
@@ -51,16 +51,16 @@ const compressed = struct("compress", { Algo: u8, Buf: raw })
 const LZW = 0
 
 export function encodeCompressed(message: Uint8Array): Uint8Array {
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   writer.byte(messageType.compress)
   compressed.write(writer, { algo: LZW, buf: lzwCompress(message) })
   return writer.done()
 }
 
 export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8Array, WrappingError> {
-  const reader = new Reader(bytes, 1)
+  const reader = new MsgpackReader(bytes, 1)
   const { algo, buf } = compressed.read(reader)
-  if (reader.fault) return err(reader.fault)
+  if (reader.error) return err(reader.error)
   if (algo !== LZW) return err({ kind: "unknown-compression", algorithm: algo })
   const plain = lzwDecompress(buf ?? new Uint8Array(), limit)
   if (!plain.ok) return plain
@@ -69,14 +69,14 @@ export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8
 
 /** CRC-32 of IEEE 802.3 in front of the message. */
 export function encodeChecked(message: Uint8Array): Uint8Array {
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   writer.byte(messageType.hasCrc)
   writer.u32(crc32(message))
   writer.bytes(message)
   return writer.done()
 }
 
-/** A message that is not checked comes back as it is. */
+/** Verifies and strips the checksum. Returns a message without one unchanged. */
 export function decodeChecked(bytes: Uint8Array): Result<Uint8Array, WrappingError> {
   if (bytes[0] !== messageType.hasCrc || bytes.length < 5) return ok(bytes)
   const got = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
@@ -91,7 +91,7 @@ export function encodeLabel(label: Uint8Array): Uint8Array {
   return Buffer.concat([Uint8Array.of(messageType.label, label.length), label])
 }
 
-/** How long the label header is that these bytes begin with: 0 when there is none, undefined when it is not whole. */
+/** Returns the length of the label header: 0 if there is none, undefined if it is incomplete. */
 export function labelHeaderLength(bytes: Uint8Array): Result<number | undefined, WrappingError> {
   if (bytes[0] !== messageType.label) return ok(bytes.length === 0 ? undefined : 0)
   const length = bytes[1]

@@ -1,7 +1,7 @@
 import net from "node:net"
 import { takeFrames } from "../../../protocols/bgp/framing.ts"
-import { decode, encode, type Message, type Received } from "../../../protocols/bgp/packet.ts"
-import { type Offer, openFor, plainOffer } from "../../../protocols/bgp/open.ts"
+import { decode, encode, type Message, type ReceivedMessage } from "../../../protocols/bgp/packet.ts"
+import { type CapabilityOffer, buildOpen, plainOffer } from "../../../protocols/bgp/open.ts"
 import { routesIn } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { until } from "./system.ts"
@@ -18,7 +18,7 @@ export interface FakePeer {
 
 export interface Heard {
   readonly socket: net.Socket
-  readonly messages: Received[]
+  readonly messages: ReceivedMessage[]
   readonly routes: Set<string>
   bytes: number
   ended: boolean
@@ -30,17 +30,17 @@ export interface FakeOptions {
   readonly holdSeconds?: number
   readonly port?: number
   readonly address?: string
-  readonly offer?: Offer
+  readonly offer?: CapabilityOffer
   /** Called for each message instead of the usual answers to OPEN and KEEPALIVE. */
-  readonly answer?: (message: Received, heard: Heard) => void
+  readonly answer?: (message: ReceivedMessage, heard: Heard) => void
 }
 
 export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer> {
   const { asn = 64513, holdSeconds = 90, offer = plainOffer, address: at = "127.0.0.1" } = options
   const connections: Heard[] = []
-  const usual = (message: Received, heard: Heard): void => {
+  const usual = (message: ReceivedMessage, heard: Heard): void => {
     if (message.kind !== "open") return
-    heard.send(openFor(asn, holdSeconds, "192.0.2.200" as Ip, offer))
+    heard.send(buildOpen(asn, holdSeconds, "192.0.2.200" as Ip, offer))
     heard.send({ kind: "keepalive" })
   }
   const server = net.createServer((socket) => {

@@ -1,7 +1,7 @@
 import { takeFrames } from "../../../protocols/bgp/framing.ts"
-import { type Negotiated, acceptOpen } from "../../../protocols/bgp/negotiation.ts"
-import { openFor } from "../../../protocols/bgp/open.ts"
-import { decode, encode, type Message, type Received } from "../../../protocols/bgp/packet.ts"
+import { type NegotiatedParameters, acceptOpen } from "../../../protocols/bgp/negotiation.ts"
+import { buildOpen } from "../../../protocols/bgp/open.ts"
+import { decode, encode, type Message, type ReceivedMessage } from "../../../protocols/bgp/packet.ts"
 import { routesIn } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { Cancel, TcpConnection, TcpHandlers, Environment } from "../../../supervision/environment.ts"
@@ -58,7 +58,7 @@ class Session {
   readonly #complaints: string[]
   readonly #over: () => void
   #rest: Uint8Array = new Uint8Array(0)
-  #negotiated: Negotiated | undefined
+  #negotiated: NegotiatedParameters | undefined
   #cancelHold: Cancel = () => {}
   #cancelBeat: Cancel = () => {}
 
@@ -100,7 +100,7 @@ class Session {
     this.#over()
   }
 
-  #heard(message: Received): void {
+  #heard(message: ReceivedMessage): void {
     if (this.#negotiated !== undefined && this.#negotiated.holdSeconds > 0) this.#hold(this.#negotiated.holdSeconds)
     switch (message.kind) {
       case "open":
@@ -124,7 +124,7 @@ class Session {
     const verdict = acceptOpen(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
     if (!verdict.ok) return void this.#complaints.push(verdict.error.because)
     this.#negotiated = verdict.value
-    this.#send(openFor(asn, holdSeconds, identifier))
+    this.#send(buildOpen(asn, holdSeconds, identifier))
     this.#beat()
   }
 

@@ -1,5 +1,5 @@
 import type { Member } from "../../../cluster/messages.ts"
-import { markVersion, type SpeakerMark } from "../../../cluster/speaker-mark.ts"
+import { nodeMetaVersion, type NodeMeta } from "../../../cluster/node-meta.ts"
 import type { EndpointFacts } from "../../../config/facts.ts"
 import { poolNamed } from "../configuration.ts"
 import { member, plain } from "./harness.ts"
@@ -9,13 +9,9 @@ export const nodeNames = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, i) => ["alpha", "bravo", "charlie"][i] ?? `node-${i}`)
 
 /** A gossip member that is a Troupe speaker. */
-export const troupeMember = (
-  name: string,
-  state: Member["state"] = "alive",
-  meta: Partial<SpeakerMark> = {},
-): Member => ({
+export const troupeMember = (name: string, state: Member["state"] = "alive", meta: Partial<NodeMeta> = {}): Member => ({
   ...member(name, state),
-  mark: { version: markVersion, macs: ["02:00:00:00:00:01"], ...meta },
+  mark: { version: nodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
 })
 
 export const fastFailover = { liveness: true, conflictPolicy: "defend" } as const

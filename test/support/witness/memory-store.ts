@@ -1,4 +1,4 @@
-import type { WitnessAnswer, WitnessClaim, WitnessStore } from "../../../cluster/witness/messages.ts"
+import type { WitnessResponse, WitnessClaim, WitnessStore } from "../../../cluster/witness/messages.ts"
 
 /** The rules of the script in Redis, on a clock of the test's; `store.test.ts` holds both to the same. */
 export class MemoryWitness {
@@ -30,7 +30,7 @@ export class MemoryWitness {
         this.exchanges++
         if (this.mode === "refuses") throw new Error("ECONNREFUSED")
         if (this.mode === "hangs") return new Promise(() => undefined)
-        return questions.map(({ ip, what }): WitnessAnswer => {
+        return questions.map(({ ip, what }): WitnessResponse => {
           const nowMs = this.#nowMs()
           const claims = this.#claims.get(ip) ?? new Map<string, WitnessClaim>()
           this.#claims.set(ip, claims)

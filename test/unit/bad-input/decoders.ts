@@ -13,7 +13,7 @@ import { encodeCompound, encodeCompressed } from "../../../protocols/memberlist/
 import { unsolicitedFrame } from "../../../protocols/ndp/advertisement.ts"
 import { decodeAdvertisementClaim, solicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { respond as respondToNdp } from "../../../protocols/ndp/respond.ts"
-import { decodeMark, encodeMark } from "../../../cluster/speaker-mark.ts"
+import { decodeNodeMeta, encodeNodeMeta } from "../../../cluster/node-meta.ts"
 import { ip } from "../../support/announcer/facts.ts"
 import type { Mutator } from "./mutator.ts"
 
@@ -61,7 +61,7 @@ const alive: PacketMessage = {
   node: "charlie",
   addr: Uint8Array.of(10, 0, 0, 3),
   port: 7946,
-  meta: encodeMark({ version: 2, macs: ["02:00:00:00:00:03"] }),
+  meta: encodeNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"] }),
   vsn: Uint8Array.of(1, 5, 2, 0, 0, 0),
 }
 const messages: readonly Uint8Array[] = [
@@ -150,9 +150,9 @@ export const targets: readonly Target[] = [
   {
     name: "speaker marks",
     good: [
-      encodeMark({ version: 1, macs: ["02:00:00:00:00:03"] }),
-      encodeMark({ version: 2, macs: ["02:00:00:00:00:03"], drained: true }),
-      encodeMark({
+      encodeNodeMeta({ version: 1, macs: ["02:00:00:00:00:03"] }),
+      encodeNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"], drained: true }),
+      encodeNodeMeta({
         version: 2,
         macs: [],
         downLinks: { interfaces: [7], subnets: [{ interface: 7, prefix: "192.0.2.0/24" }] },
@@ -160,7 +160,7 @@ export const targets: readonly Target[] = [
     ],
     longest: 512,
     try(bytes) {
-      const mark = decodeMark(bytes)
+      const mark = decodeNodeMeta(bytes)
       return mark !== undefined && mark.macs.length > 84 ? "more MACs than fit" : undefined
     },
   },

@@ -2,14 +2,14 @@ import test from "ava"
 import type { SessionReport } from "../../../actors/session/messages.ts"
 import { importMetrics } from "../../../daemon/metrics/import.ts"
 import { scrape } from "../../../daemon/metrics/metrics.ts"
-import { nothingRejected } from "../../../protocols/bgp/rib-in.ts"
+import { emptyRejectionCounts } from "../../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 const session = (address: string, imported?: SessionReport["imported"]): SessionReport =>
   omitUndefined({ address, port: 179, transport: {}, imported }) as unknown as SessionReport
 
 test("imports, listeners and the kernel's copy", async (t) => {
-  const rejected = { ...nothingRejected(), filtered: 7, loop: 1 }
+  const rejected = { ...emptyRejectionCounts(), filtered: 7, loop: 1 }
   const sessions = [session("192.0.2.1", { accepted: 3, maximum: 10, surplus: false, rejected }), session("192.0.2.2")]
   const listeners = [
     { address: "0.0.0.0", port: 179, peers: 2, accepted: 5, refused: 4 },

@@ -7,7 +7,7 @@ import fc from "fast-check"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import { frrConf } from "../../../../protocols/frr/text.ts"
+import { renderFrrConf } from "../../../../protocols/frr/text.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 import { requires } from "../../../support/requires.ts"
 
@@ -90,7 +90,7 @@ function harmless({ session, frr, ...peer }: DesiredPeer): DesiredPeer {
 }
 
 const wordsInLines = (peer: DesiredPeer): readonly number[] =>
-  frrConf(buildFrrConfiguration([peer]).configuration, options)
+  renderFrrConf(buildFrrConfiguration([peer]).configuration, options)
     .split(/[\n\r\u2028]/)
     .map((line) => line.split(/\s/).length)
 
@@ -117,7 +117,7 @@ requires("vtysh")("FRR takes every such file", (t) => {
     const peers = fc.sample(anyPeer, 300)
     const { configuration, leftOut } = buildFrrConfiguration(peers)
     t.true(leftOut.size < 280, `${leftOut.size} of 300 were left out`)
-    writeFileSync(file, frrConf(configuration, { ...options, logLevel }))
+    writeFileSync(file, renderFrrConf(configuration, { ...options, logLevel }))
     const { status, stdout, stderr } = spawnSync("vtysh", ["-C", "-f", file], { encoding: "utf8" })
     t.is(status, 0, `${stdout}${stderr}`)
   }

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { createSocket } from "node:dgram"
-import { markVersion } from "../../../../cluster/speaker-mark.ts"
+import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
 import { metallbKey, metallbKeys } from "../../../../protocols/memberlist/encryption.ts"
 import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
 import { hex } from "../../../support/memberlist/vectors.ts"
@@ -35,7 +35,7 @@ const secret = "MDEyMzQ1Njc4OWFiY2RlZg"
 const profile = { pushPullIntervalMs: 3000 }
 
 /** What our speakers say of themselves; real nodes carry it on without a word. */
-const mark = { version: markVersion, macs: ["02:00:00:00:00:0a", "02:00:00:00:00:0b"] }
+const mark = { version: nodeMetaVersion, macs: ["02:00:00:00:00:0a", "02:00:00:00:00:0b"] }
 
 let hosts = 1
 const nextAddress = () => `127.0.0.${++hosts}`

@@ -8,7 +8,7 @@ import { once } from "node:events"
 import ava from "ava"
 import { parseWitness } from "../../../../daemon/witness/address.ts"
 import { redisStore } from "../../../../daemon/witness/redis-store.ts"
-import type { WitnessAnswer, WitnessQuestion, WitnessStore } from "../../../../cluster/witness/messages.ts"
+import type { WitnessResponse, WitnessRequest, WitnessStore } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { requires } from "../../../support/requires.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
@@ -50,21 +50,21 @@ async function freePort(): Promise<number> {
   await new Promise((done) => listener.close(done))
   return typeof address === "object" && address !== null ? address.port : 0
 }
-const claim = (epoch?: number, ip = web): WitnessQuestion => ({
+const claim = (epoch?: number, ip = web): WitnessRequest => ({
   ip,
   what: omitUndefined({ kind: "claim", epoch }),
 })
-const watch: WitnessQuestion = { ip: web, what: { kind: "watch" } }
-const release: WitnessQuestion = { ip: web, what: { kind: "release" } }
+const watch: WitnessRequest = { ip: web, what: { kind: "watch" } }
+const release: WitnessRequest = { ip: web, what: { kind: "release" } }
 const as = (to: WitnessStore, node: string, ttlMs = 60_000) => ({
-  ask: async (...questions: readonly WitnessQuestion[]) => to.exchange({ node, macs, ttlMs }, questions),
-  async one(question: WitnessQuestion): Promise<WitnessAnswer> {
+  ask: async (...questions: readonly WitnessRequest[]) => to.exchange({ node, macs, ttlMs }, questions),
+  async one(question: WitnessRequest): Promise<WitnessResponse> {
     const [answer] = await to.exchange({ node, macs, ttlMs }, [question])
     if (answer === undefined) throw new Error("no answer")
     return answer
   },
 })
-const whom = ({ others }: WitnessAnswer) => others.map(({ node, epoch }) => [node, epoch])
+const whom = ({ others }: WitnessResponse) => others.map(({ node, epoch }) => [node, epoch])
 
 const kinds = {
   async Redis() {

@@ -2,7 +2,7 @@
 import test from "ava"
 import type { Layer2Event } from "../../../../actors/layer2/messages.ts"
 import type { Member } from "../../../../cluster/messages.ts"
-import { markVersion } from "../../../../cluster/speaker-mark.ts"
+import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { node } from "../../../support/announcer/facts.ts"
@@ -99,7 +99,7 @@ test("the node meta lists this node's MACs, also after a gossip restart", async 
   const it = await started()
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"] })
   const marks = () => it.gossip.at(-1)?.filter((message) => message.kind === "mark")
-  const mark = { kind: "mark", mark: { version: markVersion, macs: ["02:00:00:00:00:0c"], claims: [] } } as const
+  const mark = { kind: "mark", mark: { version: nodeMetaVersion, macs: ["02:00:00:00:00:0c"], claims: [] } } as const
   t.deepEqual(marks(), [mark])
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"], requestsReceived: { "192.0.2.10": 1 } })
   t.is(marks()?.length, 1)
@@ -113,7 +113,7 @@ test("a node with a drain taint hands over once another speaker supports drains"
   await it.change((cluster) => cluster.putNode(node("charlie", { taints })))
   t.true(it.addresses()?.includes("192.0.2.10"), "the others would not announce in its place")
   const knowing = ["alpha", "bravo", "charlie"].map(
-    (name): Member => ({ ...marked(name), mark: { version: markVersion, macs: [macs[name] ?? ""] } }),
+    (name): Member => ({ ...marked(name), mark: { version: nodeMetaVersion, macs: [macs[name] ?? ""] } }),
   )
   await it.members(...knowing)
   t.deepEqual(it.addresses(), [])

@@ -6,7 +6,7 @@ import { bgpAdvertisement } from "../../../../config/resources/bgp-advertisement
 import { bgpPeer } from "../../../../config/resources/bgp-peer.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import { frrConfigurationSpec } from "../../../../protocols/frr/object.ts"
-import { frrConf } from "../../../../protocols/frr/text.ts"
+import { renderFrrConf } from "../../../../protocols/frr/text.ts"
 import { documented, write, writing } from "../../../support/interop/document.ts"
 import { put, speaker } from "../../../support/speaker/harness.ts"
 import { bgpNamed, peerNamed, poolNamed } from "../../../support/configuration.ts"
@@ -100,7 +100,7 @@ test("docs/bgp.md says which fields have an effect with whom", async (t) => {
   const options = { hostname: "node", logLevel: "error" }
   const told: readonly Told[] = [
     await toldBy(native, () => [native.peers(), native.watched()]),
-    await toldBy(beside, () => frrConf(beside.frrHost.desired.at(-1) ?? nothing, options)),
+    await toldBy(beside, () => renderFrrConf(beside.frrHost.desired.at(-1) ?? nothing, options)),
     await toldBy(frrK8s, () => frrConfigurationSpec(frrK8s.frrHost.desired.at(-1) ?? nothing, "node")),
   ]
 

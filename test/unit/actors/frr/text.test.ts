@@ -1,11 +1,11 @@
 import test from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
-import { frrConf } from "../../../../protocols/frr/text.ts"
+import { renderFrrConf } from "../../../../protocols/frr/text.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 
 const options = { hostname: "node-a", logLevel: "informational" }
-const textOf = (...peers: DesiredPeer[]): string => frrConf(buildFrrConfiguration(peers).configuration, options)
+const textOf = (...peers: DesiredPeer[]): string => renderFrrConf(buildFrrConfiguration(peers).configuration, options)
 
 test("one neighbour, one Service: MetalLB's file, line by line", (t) => {
   t.is(
@@ -172,7 +172,7 @@ test("routes of a family that the neighbour does not have are not in the file; l
 
 test("debugging adds its lines; lines of the user come last, as they are", (t) => {
   const { configuration } = buildFrrConfiguration([exampleRouter])
-  const text = frrConf(configuration, {
+  const text = renderFrrConf(configuration, {
     ...options,
     logLevel: "debugging",
     extras: "route-map 192.0.2.254-in permit 20",

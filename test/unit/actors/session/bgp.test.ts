@@ -7,7 +7,7 @@ import type {
   SessionSettings,
 } from "../../../../actors/session/messages.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import type { Received } from "../../../../protocols/bgp/packet.ts"
+import type { ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
 import { connectTcp } from "../../../../supervision/real-tcp.ts"
 import { refTo } from "../../../../supervision/system.ts"
 import { linux } from "../../../support/prerequisites.ts"
@@ -33,7 +33,7 @@ function peer(
   }
 }
 
-const notifications = (messages: readonly Received[]): string[] =>
+const notifications = (messages: readonly ReceivedMessage[]): string[] =>
   messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : []))
 
 test.serial(
@@ -486,7 +486,8 @@ test.serial(
     const before = heard?.messages.length ?? 0
     heard?.send({ kind: "route-refresh", afi: 2, safi: 1, subtype: 0 })
     heard?.send({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 })
-    const since = (): Received[] => (heard?.messages ?? []).slice(before).filter(({ kind }) => kind !== "keepalive")
+    const since = (): ReceivedMessage[] =>
+      (heard?.messages ?? []).slice(before).filter(({ kind }) => kind !== "keepalive")
     await until("end", () => since().some((message) => message.kind === "route-refresh" && message.subtype === 2))
     const said = since().flatMap((message) => (message.kind === "update" ? message.nlri : []))
     t.is(

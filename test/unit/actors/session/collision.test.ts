@@ -3,8 +3,8 @@ import net from "node:net"
 import type { DesiredPeer, SessionSettings } from "../../../../actors/session/messages.ts"
 import { takeFrames } from "../../../../protocols/bgp/framing.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { openFor, plainOffer } from "../../../../protocols/bgp/open.ts"
-import { decode, encode, type Message, type Received } from "../../../../protocols/bgp/packet.ts"
+import { buildOpen, plainOffer } from "../../../../protocols/bgp/open.ts"
+import { decode, encode, type Message, type ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
@@ -15,7 +15,7 @@ import { type Speaker, startSpeaker, until } from "../../../support/session/syst
 
 /** The peer's end of a connection that the peer opens. */
 interface Caller {
-  readonly messages: Received[]
+  readonly messages: ReceivedMessage[]
   readonly ended: () => boolean
   send(message: Message): void
 }
@@ -23,7 +23,7 @@ interface Caller {
 function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Caller {
   const socket = net.connect({ host: "127.0.0.1", port, localAddress })
   t.teardown(() => socket.destroy())
-  const messages: Received[] = []
+  const messages: ReceivedMessage[] = []
   let rest: Uint8Array = new Uint8Array(0)
   let ended = false
   socket.on("error", () => {})
@@ -44,10 +44,10 @@ function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Ca
 }
 
 const keepalive = { kind: "keepalive" } as const
-const open = (asn = 64513) => openFor(asn, 90, "192.0.2.200" as Ip, plainOffer)
-const has = (messages: readonly Received[], kind: Received["kind"]): boolean =>
+const open = (asn = 64513) => buildOpen(asn, 90, "192.0.2.200" as Ip, plainOffer)
+const has = (messages: readonly ReceivedMessage[], kind: ReceivedMessage["kind"]): boolean =>
   messages.some((one) => one.kind === kind)
-const told = (messages: readonly Received[]): string[] =>
+const told = (messages: readonly ReceivedMessage[]): string[] =>
   messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : []))
 const collision = "Cease/Connection Collision Resolution"
 
@@ -215,7 +215,7 @@ function connectFrom(
   const tcp = environment.network.connectTcp(
     { address: "10.1.0.9", port: 179, timeoutMs: 10_000 },
     {
-      opened: () => send(openFor(64513, 90, "10.1.0.1" as Ip, offer)),
+      opened: () => send(buildOpen(64513, 90, "10.1.0.1" as Ip, offer)),
       data(bytes) {
         const frames = takeFrames(rest, bytes)
         rest = frames.rest

@@ -7,7 +7,7 @@ import {
   type NextHopResolver,
 } from "../../../../actors/session/kernel-plan.ts"
 import { endOfRib, type Update } from "../../../../protocols/bgp/update.ts"
-import { openFor, plainOffer } from "../../../../protocols/bgp/open.ts"
+import { buildOpen, plainOffer } from "../../../../protocols/bgp/open.ts"
 import type { InRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
@@ -156,7 +156,7 @@ async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
   const fake = await startFakePeer({
     answer(message, heard: Heard) {
       if (message.kind === "open") {
-        heard.send(openFor(64513, 90, "192.0.2.200" as Ip, { ...plainOffer, routeRefresh: true }))
+        heard.send(buildOpen(64513, 90, "192.0.2.200" as Ip, { ...plainOffer, routeRefresh: true }))
         heard.send({ kind: "keepalive" })
         heard.send(announce(...first))
         heard.send(endOfRib("ipv4"))

@@ -2,8 +2,8 @@ import test from "ava"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 import type { DesiredPeer, SessionReport, SessionSettings } from "../../../../actors/session/messages.ts"
-import { encode, type Message, type Received } from "../../../../protocols/bgp/packet.ts"
-import { type Offer, openFor } from "../../../../protocols/bgp/open.ts"
+import { encode, type Message, type ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
+import { type CapabilityOffer, buildOpen } from "../../../../protocols/bgp/open.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
 import { type FakePeer, type Heard, startFakePeer } from "../../../support/session/fake-peer.ts"
@@ -23,7 +23,7 @@ function peer(name: string, { port }: FakePeer, settings: Partial<SessionSetting
 interface Trouble {
   readonly title: string
   /** What the bad peer does with what it hears; absent: nothing unusual at all. */
-  readonly answer: (message: Received, heard: Heard) => void
+  readonly answer: (message: ReceivedMessage, heard: Heard) => void
   readonly settings?: Partial<SessionSettings>
   /** What the status says; the log's error is the same. */
   readonly says: RegExp
@@ -34,18 +34,18 @@ interface Opened {
   readonly asn?: number
   readonly holdSeconds?: number
   readonly identifier?: string
-  readonly offer?: Offer
+  readonly offer?: CapabilityOffer
 }
 const open = ({ asn = 64513, holdSeconds = 90, identifier = "192.0.2.9", offer }: Opened): Message =>
-  openFor(asn, holdSeconds, identifier as Ip, offer)
+  buildOpen(asn, holdSeconds, identifier as Ip, offer)
 const onOpen =
   (...messages: readonly Message[]) =>
-  (message: Received, heard: Heard): void => {
+  (message: ReceivedMessage, heard: Heard): void => {
     if (message.kind === "open") for (const one of messages) heard.send(one)
   }
 const raw =
   (bytes: Uint8Array | string) =>
-  (message: Received, { socket }: Heard): void => {
+  (message: ReceivedMessage, { socket }: Heard): void => {
     if (message.kind === "open") socket.write(bytes)
   }
 const keepalive: Message = { kind: "keepalive" }

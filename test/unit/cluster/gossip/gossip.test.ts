@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import dgram from "node:dgram"
 import net from "node:net"
 import { gossipActor, type GossipMessage } from "../../../../cluster/gossip.ts"
-import { type GossipConfig, parsePeer, resolveConfig } from "../../../../cluster/gossip-config.ts"
+import { type GossipConfig, parsePeer, resolveGossipConfig } from "../../../../cluster/gossip-config.ts"
 import type { GossipCounters, Members } from "../../../../cluster/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -209,7 +209,7 @@ test("a stream that says nothing, or nonsense, or too little, is closed and noth
 
 test("a configuration that cannot be is refused by field and rule, and no secret is in the text", (t) => {
   const refused = (change: Partial<GossipConfig>) => {
-    const result = resolveConfig({ ...base, secretKey: "very secret", ...change })
+    const result = resolveGossipConfig({ ...base, secretKey: "very secret", ...change })
     return result.ok ? "accepted" : result.error
   }
   t.is(refused({ name: "" }), "gossip: name must not be empty")

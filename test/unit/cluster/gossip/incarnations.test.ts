@@ -1,5 +1,5 @@
 import test from "ava"
-import { lastIncarnation } from "../../../../cluster/swim/incarnations.ts"
+import { maxIncarnation } from "../../../../cluster/swim/incarnations.ts"
 import type { PushPullNode } from "../../../../protocols/memberlist/message.ts"
 import { at, aliveAt, Desk, tableEntry } from "./desk.ts"
 
@@ -24,7 +24,7 @@ for (const kind of ["dead", "suspect"] as const) {
     const desk = new Desk().with("b", "c")
     for (const node of ["b", "self"]) {
       const before = desk.node(node)
-      for (const incarnation of [highest, lastIncarnation - 1, 5000]) {
+      for (const incarnation of [highest, maxIncarnation - 1, 5000]) {
         desk.hear({ kind, node, from: "c", incarnation })
         t.deepEqual(refusals(desk), ["incarnation-too-high"])
         t.deepEqual(desk.node(node), before)
@@ -72,8 +72,8 @@ test("restarted, a node learns from whom it joins how far it was", (t) => {
 })
 
 test("at the end of its numbers a node leaves, and comes back at 1 when it is forgotten", (t) => {
-  const desk = new Desk().with("b").change("self", { incarnation: lastIncarnation })
-  desk.state = { ...desk.state, incarnation: lastIncarnation }
+  const desk = new Desk().with("b").change("self", { incarnation: maxIncarnation })
+  desk.state = { ...desk.state, incarnation: maxIncarnation }
   desk.put({ kind: "meta", meta: Uint8Array.of(1) })
   t.deepEqual(refusals(desk), ["incarnations-used-up"])
   t.is(desk.node("self").state, "left")
@@ -89,7 +89,7 @@ test("at the end of its numbers a node leaves, and comes back at 1 when it is fo
 
 test("a node that comes back at 1 goes on asking peers that are missing", (t) => {
   const desk = new Desk().with("b").put({ kind: "peers", peers: [endpoint("b")] })
-  desk.state = { ...desk.state, incarnation: lastIncarnation }
+  desk.state = { ...desk.state, incarnation: maxIncarnation }
   desk.put({ kind: "meta", meta: Uint8Array.of(1) })
   desk.after(30_000).timer("join")
   const againMs = desk.timers()["join"] ?? Number.NaN

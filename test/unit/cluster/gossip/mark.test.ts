@@ -1,13 +1,19 @@
 // What speakers say of themselves in gossip: there and back, within 512 bytes, whatever comes.
 import test from "ava"
 import fc from "fast-check"
-import { addressTag, decodeMark, encodeMark, interfaceTag, type SpeakerMark } from "../../../../cluster/speaker-mark.ts"
+import {
+  addressTag,
+  decodeNodeMeta,
+  encodeNodeMeta,
+  interfaceTag,
+  type NodeMeta,
+} from "../../../../cluster/node-meta.ts"
 
 const mac = "02:00:00:00:00:0a"
 const eth0 = interfaceTag("eth0")
 const subnet = (prefix: string, name = eth0) => ({ interface: name, prefix })
 
-const marks: readonly (readonly [string, SpeakerMark])[] = [
+const marks: readonly (readonly [string, NodeMeta])[] = [
   ["nothing said yet", { version: 2, macs: [] }],
   ["MACs", { version: 2, macs: [mac, "ff:ff:ff:ff:ff:fe"] }],
   ["no subnets", { version: 2, macs: [mac], subnets: { list: [], complete: true } }],
@@ -50,33 +56,33 @@ const marks: readonly (readonly [string, SpeakerMark])[] = [
 ]
 
 for (const [name, mark] of marks)
-  test(`there and back: ${name}`, (t) => t.deepEqual(decodeMark(encodeMark(mark)), mark))
+  test(`there and back: ${name}`, (t) => t.deepEqual(decodeNodeMeta(encodeNodeMeta(mark)), mark))
 
 test("what does not fit is left out, and said", (t) => {
   const list = Array.from({ length: 300 }, (_, i) => subnet(`10.${i >> 8}.${i & 255}.0/24`))
   const claims = Array.from({ length: 300 }, (_, i) => ({ address: i, epoch: 1 }))
-  const bytes = encodeMark({ version: 2, macs: [mac], subnets: { list, complete: true }, claims })
+  const bytes = encodeNodeMeta({ version: 2, macs: [mac], subnets: { list, complete: true }, claims })
   t.true(bytes.length <= 512)
-  const mark = decodeMark(bytes)
+  const mark = decodeNodeMeta(bytes)
   t.false(mark?.subnets?.complete)
   t.deepEqual(mark?.subnets?.list, list.slice(0, 29))
   t.deepEqual(mark?.claims, claims.slice(0, mark?.claims?.length))
   t.true((mark?.claims?.length ?? 0) >= 100)
-  const usual = decodeMark(
-    encodeMark({ version: 2, macs: [mac, mac], subnets: { list: list.slice(0, 4), complete: true }, claims }),
+  const usual = decodeNodeMeta(
+    encodeNodeMeta({ version: 2, macs: [mac, mac], subnets: { list: list.slice(0, 4), complete: true }, claims }),
   )
   const many = Array.from({ length: 300 }, (_, i) => ({ address: i, epoch: i + 1 }))
-  t.true((decodeMark(encodeMark({ version: 2, macs: [mac], claims: many }))?.claims?.length ?? 0) >= 80)
+  t.true((decodeNodeMeta(encodeNodeMeta({ version: 2, macs: [mac], claims: many }))?.claims?.length ?? 0) >= 80)
   t.true((usual?.claims?.length ?? 0) >= 150, String(usual?.claims?.length))
 })
 
 test("a section that is not known is skipped; one that is cut off makes the mark worthless", (t) => {
-  const known = encodeMark({ version: 2, macs: [mac], claims: [{ address: 7, epoch: 1 }] })
+  const known = encodeNodeMeta({ version: 2, macs: [mac], claims: [{ address: 7, epoch: 1 }] })
   const [head, sections] = [known.subarray(0, 10), known.subarray(10)]
   const mixed = Uint8Array.from([...head, 200, 0, 2, 1, 2, ...sections, 201, 0, 0])
-  t.deepEqual(decodeMark(mixed), { version: 2, macs: [mac], claims: [{ address: 7, epoch: 1 }] })
-  for (let cut = 11; cut < known.length; cut++) t.is(decodeMark(known.subarray(0, cut)), undefined, String(cut))
-  t.deepEqual(decodeMark(head), { version: 2, macs: [mac] })
+  t.deepEqual(decodeNodeMeta(mixed), { version: 2, macs: [mac], claims: [{ address: 7, epoch: 1 }] })
+  for (let cut = 11; cut < known.length; cut++) t.is(decodeNodeMeta(known.subarray(0, cut)), undefined, String(cut))
+  t.deepEqual(decodeNodeMeta(head), { version: 2, macs: [mac] })
 })
 
 test("any bytes give a mark or nothing", (t) => {
@@ -85,7 +91,7 @@ test("any bytes give a mark or nothing", (t) => {
     .map(([version, rest]) => Uint8Array.from([0x54, 0x72, version, ...rest]))
   t.notThrows(() =>
     fc.assert(
-      fc.property(bytes, (meta) => void decodeMark(meta)),
+      fc.property(bytes, (meta) => void decodeNodeMeta(meta)),
       { numRuns: 5000 },
     ),
   )
@@ -114,7 +120,7 @@ test("any mark that fits comes back as it was", (t) => {
       // Those of one epoch stand together.
       const byEpoch = Map.groupBy(given.claims, ({ epoch }) => epoch)
       const want = { ...given, claims: [...byEpoch.values()].flat() }
-      t.deepEqual(decodeMark(encodeMark(given)), JSON.parse(JSON.stringify(want)))
+      t.deepEqual(decodeNodeMeta(encodeNodeMeta(given)), JSON.parse(JSON.stringify(want)))
     }),
   )
 })

@@ -1,9 +1,9 @@
 import test from "ava"
 import { randomBytes } from "node:crypto"
-import { streamRoom } from "../../../../cluster/crowding.ts"
+import { inboundStreamLimits } from "../../../../cluster/stream-eviction.ts"
 import { KnownRing } from "../../../../cluster/known-ring.ts"
 import type { State } from "../../../../cluster/swim/state.ts"
-import { SpokenKeys } from "../../../../cluster/spoken-keys.ts"
+import { PeerKeys } from "../../../../cluster/peer-keys.ts"
 import { Streams } from "../../../../cluster/streams.ts"
 import type { StreamMessage } from "../../../../protocols/memberlist/message.ts"
 import { encodeStream } from "../../../../protocols/memberlist/stream.ts"
@@ -25,7 +25,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
     security: { keys: encrypted ? [key] : [], label },
     compress: false,
     sourceAddress: undefined,
-    spoken: new SpokenKeys([]),
+    spoken: new PeerKeys([]),
     sealing: () => undefined,
     inboundTimeoutMs: 10_000,
     ring,
@@ -103,7 +103,7 @@ test("unfinished encrypted frames share one budget, and a member is heard all th
     return stranger
   })
   const open = strangers.filter((stranger) => stranger.isOpen())
-  t.true(open.length * frameBytes <= streamRoom.bytes, `${open.length} are open`)
+  t.true(open.length * frameBytes <= inboundStreamLimits.bytes, `${open.length} are open`)
   t.true((faults["streams-too-large"] ?? 0) >= 16)
   early.say(encoded(true).subarray(20))
   t.is(requests.length, 1)
@@ -121,10 +121,10 @@ test("a frame is as large as the ring may need it, no larger", (t) => {
 test("who says nothing keeps nobody out: the newest always has a place", (t) => {
   const { connect, requests, faults } = server({ nodes: 3, encrypted: false })
   const idle = Array.from({ length: 1000 }, (_, i) => connect(`10.1.${i >> 8}.${i & 255}`))
-  t.is(idle.filter((stranger) => stranger.isOpen()).length, streamRoom.streams)
+  t.is(idle.filter((stranger) => stranger.isOpen()).length, inboundStreamLimits.streams)
   connect("10.2.0.1").say(encoded(false))
   t.is(requests.length, 1)
-  t.is(faults["too-many-streams"], 1000 + 1 - streamRoom.streams)
+  t.is(faults["too-many-streams"], 1000 + 1 - inboundStreamLimits.streams)
 })
 
 test("one address has few streams, and loses its own oldest", (t) => {
@@ -133,10 +133,10 @@ test("one address has few streams, and loses its own oldest", (t) => {
   const greedy = Array.from({ length: 100 }, () => connect("10.1.0.1"))
   t.deepEqual(
     greedy.map((stranger) => stranger.isOpen()),
-    greedy.map((_, i) => i >= 100 - streamRoom.ofOneAddress),
+    greedy.map((_, i) => i >= 100 - inboundStreamLimits.ofOneAddress),
   )
   t.true(other.isOpen())
-  t.is(faults["streams-of-one-address"], 100 - streamRoom.ofOneAddress)
+  t.is(faults["streams-of-one-address"], 100 - inboundStreamLimits.ofOneAddress)
 })
 
 test("answers that nobody fetches count, too", (t) => {

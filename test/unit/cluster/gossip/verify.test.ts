@@ -1,8 +1,8 @@
 // What others say of themselves, and whether they answer now: the real actor on simulated machines.
 import test from "ava"
 import { gossipActor } from "../../../../cluster/gossip.ts"
-import type { GossipCommand, Member, Members, Verified } from "../../../../cluster/messages.ts"
-import { decodeMark, encodeMark } from "../../../../cluster/speaker-mark.ts"
+import type { GossipCommand, Member, Members, VerifyResult } from "../../../../cluster/messages.ts"
+import { decodeNodeMeta, encodeNodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -16,16 +16,16 @@ const mac = "02:00:00:00:00:0a"
 
 test("marks: there and back, and whatever else stands in Meta", (t) => {
   for (const macs of [[], [mac], [mac, "ff:ff:ff:ff:ff:fe"]])
-    t.deepEqual(decodeMark(encodeMark({ version: 1, macs })), { version: 1, macs })
-  t.true(encodeMark({ version: 1, macs: Array<string>(200).fill(mac) }).length <= 512)
-  t.deepEqual(decodeMark(Uint8Array.of(0x54, 0x72, 2)), { version: 2, macs: [] })
+    t.deepEqual(decodeNodeMeta(encodeNodeMeta({ version: 1, macs })), { version: 1, macs })
+  t.true(encodeNodeMeta({ version: 1, macs: Array<string>(200).fill(mac) }).length <= 512)
+  t.deepEqual(decodeNodeMeta(Uint8Array.of(0x54, 0x72, 2)), { version: 2, macs: [] })
   for (const other of [undefined, [], [0x54], [0x54, 0x72], [0x54, 0x72, 0], [0x54, 0x72, 1, 2, 3], [1, 2, 3]])
-    t.is(decodeMark(other && Uint8Array.from(other)), undefined, String(other))
+    t.is(decodeNodeMeta(other && Uint8Array.from(other)), undefined, String(other))
 })
 
 interface Machine {
   members: readonly Member[]
-  readonly verified: Verified[]
+  readonly verified: VerifyResult[]
   send(command: GossipCommand): void
   verify(name: string, timeoutMs: number, at?: Ip): void
 }
@@ -37,7 +37,7 @@ function ring(seed: number, names: readonly string[]) {
   for (const [i, name] of names.entries()) {
     const address = addresses[i] ?? ""
     const system = startSystem({ name, environment: sim.environment(name, { addresses: [address] }), log: quiet })
-    const verified: Verified[] = []
+    const verified: VerifyResult[] = []
     const machine: Machine = {
       members: [],
       verified,
@@ -47,12 +47,12 @@ function ring(seed: number, names: readonly string[]) {
           kind: "verify",
           name: other,
           timeoutMs,
-          replyTo: refTo<Verified>("/owner"),
+          replyTo: refTo<VerifyResult>("/owner"),
           ...(at && { at: { address: at, port: 7946 } }),
         }),
     }
     machines.set(name, machine)
-    const owner: Actor<null, null, Members | Verified | { kind: "started"; gossip: ActorRef<GossipCommand> }> = {
+    const owner: Actor<null, null, Members | VerifyResult | { kind: "started"; gossip: ActorRef<GossipCommand> }> = {
       kind: "owner",
       start(_, context) {
         context.spawn({

@@ -1,6 +1,6 @@
 // The witness actor on virtual time: what it claims, what it finds, and that nothing waits for it.
 import test from "ava"
-import { rivalOf } from "../../../../cluster/witness/judge.ts"
+import { findConflictingClaim } from "../../../../cluster/witness/claims.ts"
 import type { WitnessClaim, WitnessCommand, WitnessReport } from "../../../../cluster/witness/messages.ts"
 import { type WitnessMessage, witnessActor } from "../../../../cluster/witness/witness.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
@@ -205,10 +205,10 @@ test("the rule: both renewed for three seconds after both had begun; the highest
   ]
   for (const [over, split] of rows) {
     const other = claim({ node: "bravo", ...over })
-    t.is(rivalOf({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
+    t.is(findConflictingClaim({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
   }
   const [older, newer] = [claim({ node: "bravo", epoch: 2 }), claim({ node: "charlie", epoch: 3 })]
-  t.is(rivalOf({ own, others: [older, newer] }), newer)
-  t.is(rivalOf({ own, others: [] }), undefined)
-  t.is(rivalOf({ others: [claim({ sinceMs: 9999 })] })?.node, "alpha", "who watches sees it at once")
+  t.is(findConflictingClaim({ own, others: [older, newer] }), newer)
+  t.is(findConflictingClaim({ own, others: [] }), undefined)
+  t.is(findConflictingClaim({ others: [claim({ sinceMs: 9999 })] })?.node, "alpha", "who watches sees it at once")
 })

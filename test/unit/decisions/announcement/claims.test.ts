@@ -1,7 +1,7 @@
 // What a node claims by the policy `sticky`, step by step in time.
 import test from "ava"
 import { type ClaimState, type HeldAddress, nextClaims } from "../../../../actors/announcer/sticky-claims.ts"
-import { addressTag } from "../../../../cluster/speaker-mark.ts"
+import { addressTag } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 

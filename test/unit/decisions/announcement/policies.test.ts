@@ -7,7 +7,7 @@ import { decideService } from "../../../../decisions/announcement/service.ts"
 import { type ElectionFacts, buildElectionFacts } from "../../../../decisions/announcement/policies.ts"
 import { noSpread, type Spread } from "../../../../decisions/announcement/spread.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { addressTag, interfaceTag, type SpeakerMark } from "../../../../cluster/speaker-mark.ts"
+import { addressTag, interfaceTag, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../../../config/election-policy.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -18,7 +18,7 @@ import { endpoints, ip, l2, node, pool, service, snapshot, view } from "../../..
 const web = ip("192.0.2.10")
 const web6 = ip("2001:db8::5")
 
-type Said = Partial<Pick<SpeakerMark, "subnets" | "claims">>
+type Said = Partial<Pick<NodeMeta, "subnets" | "claims">>
 const on = (said: Readonly<Record<string, Said>>, spread: Spread = noSpread): ElectionFacts =>
   buildElectionFacts(
     new Map(

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { type EchoPath, encodeEcho, readFrame } from "../../../../protocols/bfd/echo.ts"
+import { type EchoPath, encodeEcho, decodeBfdFrame } from "../../../../protocols/bfd/echo.ts"
 import { encode } from "../../../../protocols/bfd/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 
@@ -37,7 +37,7 @@ test("RFC 5881 §4: from us to us by way of the neighbour's MAC, TTL 255, to por
 test("it is known again when it comes back, forwarded once", (t) => {
   const frame = encodeEcho(path, echo)
   frame[22] = 254
-  t.deepEqual(readFrame(frame), { kind: "echo", address: path.own, ...echo })
+  t.deepEqual(decodeBfdFrame(frame), { kind: "echo", address: path.own, ...echo })
 })
 
 test("no echo of ours: another's payload, another source than destination, cut short, IPv6, TCP", (t) => {
@@ -46,13 +46,13 @@ test("no echo of ours: another's payload, another source than destination, cut s
     frame[at] = value
     return frame
   }
-  t.is(readFrame(bend(42, 0)), undefined)
-  t.is(readFrame(bend(29, 9)), undefined)
-  t.is(readFrame(bend(12, 0x86)), undefined)
-  t.is(readFrame(bend(23, 6)), undefined)
-  t.is(readFrame(bend(14, 0x4f)), undefined)
+  t.is(decodeBfdFrame(bend(42, 0)), undefined)
+  t.is(decodeBfdFrame(bend(29, 9)), undefined)
+  t.is(decodeBfdFrame(bend(12, 0x86)), undefined)
+  t.is(decodeBfdFrame(bend(23, 6)), undefined)
+  t.is(decodeBfdFrame(bend(14, 0x4f)), undefined)
   const frame = encodeEcho(path, echo)
-  for (let length = 0; length < frame.length; length++) t.is(readFrame(frame.subarray(0, length)), undefined)
+  for (let length = 0; length < frame.length; length++) t.is(decodeBfdFrame(frame.subarray(0, length)), undefined)
 })
 
 test("a neighbour's control packet tells its MAC, one that was forwarded does not", (t) => {
@@ -72,9 +72,9 @@ test("a neighbour's control packet tells its MAC, one that was forwarded does no
   })
   const frame = Uint8Array.from([...encodeEcho(path, echo).subarray(0, 42), ...control])
   new DataView(frame.buffer).setUint16(36, 3784)
-  t.deepEqual(readFrame(frame), { kind: "control", from: path.own, mac: path.ownMac })
+  t.deepEqual(decodeBfdFrame(frame), { kind: "control", from: path.own, mac: path.ownMac })
   frame[22] = 254
-  t.is(readFrame(frame), undefined)
+  t.is(decodeBfdFrame(frame), undefined)
 })
 
 test("any bytes are read without an exception", (t) => {
@@ -85,7 +85,7 @@ test("any bytes are read without an exception", (t) => {
   })
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 120 }), nearly), (bytes) => {
-      readFrame(bytes)
+      decodeBfdFrame(bytes)
     }),
     { numRuns: 2000 },
   )

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import type { Packet, State } from "../../../../protocols/bfd/packet.ts"
-import { type Effect, type Event, farewellMs, newSession, step } from "../../../../protocols/bfd/session.ts"
+import { type Effect, type Event, adminDownLingerMs, newSession, step } from "../../../../protocols/bfd/session.ts"
 import type { Session, Settings } from "../../../../protocols/bfd/state.ts"
 import { detectionTimeUs } from "../../../../protocols/bfd/timing.ts"
 
@@ -236,8 +236,8 @@ test("the same settings again say nothing; another multiplier is said at once wi
 })
 
 test("§6.8.16: AdminDown is said at once with diagnostic 7, and for as long as the peer may wait for us", (t) => {
-  t.is(farewellMs(up()), 150)
-  t.is(farewellMs(begun()), 0)
+  t.is(adminDownLingerMs(up()), 150)
+  t.is(adminDownLingerMs(begun()), 0)
   const { did, session } = play(up(), { kind: "disable" })
   t.deepEqual(did, [
     "up -> admin-down",

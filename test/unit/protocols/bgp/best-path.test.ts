@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { bestPaths, type Candidate } from "../../../../protocols/bgp/best-path.ts"
+import { bestPaths, type PathCandidate } from "../../../../protocols/bgp/best-path.ts"
 import type { InRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
@@ -15,7 +15,7 @@ const base: InRoute = {
   med: 0,
   localPref: 100,
 }
-const by = (peer: string, route: Partial<InRoute> = {}, more: Partial<Candidate> = {}): Candidate => ({
+const by = (peer: string, route: Partial<InRoute> = {}, more: Partial<PathCandidate> = {}): PathCandidate => ({
   route: { ...base, ...route },
   peer,
   external: true,
@@ -51,7 +51,7 @@ for (const [rule, candidates, want] of [
     ["b", "a"],
   ],
   ["and by name", [by("z"), by("y")], ["y", "z"]],
-] as const satisfies readonly (readonly [string, readonly Candidate[], readonly string[]])[])
+] as const satisfies readonly (readonly [string, readonly PathCandidate[], readonly string[]])[])
   test(rule, (t) => {
     const names: readonly string[] = bestPaths(candidates).map(({ peer }) => peer)
     t.deepEqual(names, want)

@@ -1,5 +1,5 @@
 import test from "ava"
-import { capabilityFrom } from "../../../../protocols/bgp/capability.ts"
+import { decodeCapability } from "../../../../protocols/bgp/capability.ts"
 import { capabilityCodeOf, describeCapability } from "../../../../protocols/bgp/capability-text.ts"
 import { hex } from "./goldens.ts"
 
@@ -24,7 +24,7 @@ for (const [code, value, text] of [
   [200, "ff", "capability 200"],
 ] as const)
   test(`${code} ${value}: ${text}`, (t) => {
-    const capability = capabilityFrom(code, hex(value))
+    const capability = decodeCapability(code, hex(value))
     if (typeof capability === "string") return t.fail(capability)
     t.is(describeCapability(capability), text)
     t.is(capabilityCodeOf(capability), code)

@@ -1,11 +1,11 @@
 import test from "ava"
-import { communitiesFrom } from "../../../../protocols/bgp/communities.ts"
+import { parseCommunities } from "../../../../protocols/bgp/communities.ts"
 import { decode, encode } from "../../../../protocols/bgp/packet.ts"
 import { hex, ip, prefix, toHex } from "./goldens.ts"
 
 test("each form goes into its attribute, ascending by number, none twice", (t) => {
   t.deepEqual(
-    communitiesFrom([
+    parseCommunities([
       "65000:10",
       "65000:9",
       "65000:9",
@@ -28,7 +28,7 @@ test("each form goes into its attribute, ascending by number, none twice", (t) =
       },
     },
   )
-  t.deepEqual(communitiesFrom([]), { ok: true, value: {} })
+  t.deepEqual(parseCommunities([]), { ok: true, value: {} })
 })
 
 for (const text of [
@@ -46,14 +46,14 @@ for (const text of [
   "1:2:",
 ]) {
   test(`no community: "${text}"`, (t) => {
-    const parsed = communitiesFrom([text])
+    const parsed = parseCommunities([text])
     t.false(parsed.ok)
     if (!parsed.ok) t.true(parsed.error.startsWith(`community ${text} is not of the form`))
   })
 }
 
 test("RFC 8092 §3, RFC 4360 §2: the octets of both attributes, and back", (t) => {
-  const communities = communitiesFrom(["65000:1", "65000:1:2", "4294967295:0:1", "rt:65000:1"])
+  const communities = parseCommunities(["65000:1", "65000:1:2", "4294967295:0:1", "rt:65000:1"])
   if (!communities.ok) return t.fail()
   const attributes = { origin: "igp", asPath: [], nextHop: ip("192.0.2.1"), ...communities.value } as const
   const update = { kind: "update", withdrawn: [], attributes, nlri: [prefix("198.51.100.7/32")] } as const

@@ -4,7 +4,7 @@ import { describeCapability } from "../../../../protocols/bgp/capability-text.ts
 import { takeFrames } from "../../../../protocols/bgp/framing.ts"
 import { acceptOpen } from "../../../../protocols/bgp/negotiation.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { decode, encode, headerLength, maximumLength, type Received } from "../../../../protocols/bgp/packet.ts"
+import { decode, encode, headerLength, maximumLength, type ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
 import { type Event, newSession, type Session, step } from "../../../../protocols/bgp/session.ts"
 import { routesIn } from "../../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -23,7 +23,7 @@ function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
 const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "192.0.2.1" as Ip } as const
 
 /** What is done with it does not throw either, and what people see is printable. */
-function usable(message: Received): boolean {
+function usable(message: ReceivedMessage): boolean {
   switch (message.kind) {
     case "open": {
       const verdict = acceptOpen(message, ours)
@@ -148,7 +148,7 @@ test(`${runs / 10} of them as a stream in pieces, into a session: it is up, or o
   t.true(states.has("established") && states.has("idle"), [...states].join())
 })
 
-function eventOf(message: Received): Event {
+function eventOf(message: ReceivedMessage): Event {
   switch (message.kind) {
     case "open":
       return { kind: "open", open: message }

@@ -1,12 +1,12 @@
 import test from "ava"
-import { acceptOpen, type Negotiated } from "../../../../protocols/bgp/negotiation.ts"
-import { type Offer, openFor } from "../../../../protocols/bgp/open.ts"
+import { acceptOpen, type NegotiatedParameters } from "../../../../protocols/bgp/negotiation.ts"
+import { type CapabilityOffer, buildOpen } from "../../../../protocols/bgp/open.ts"
 import { decode, encode } from "../../../../protocols/bgp/packet.ts"
 import { describeNotification, hardReset, notification } from "../../../../protocols/bgp/notification.ts"
 import { type Event, newSession, type Session, type SessionOffer, step } from "../../../../protocols/bgp/session.ts"
 import { ip } from "./goldens.ts"
 
-const everything: Offer = {
+const everything: CapabilityOffer = {
   families: ["ipv4", "ipv6"],
   extendedNextHop: true,
   routeRefresh: true,
@@ -15,9 +15,9 @@ const everything: Offer = {
 }
 
 /** What comes of two offers, over the wire. */
-function agreed(ours: Offer, theirs: Offer): Negotiated {
+function agreed(ours: CapabilityOffer, theirs: CapabilityOffer): NegotiatedParameters {
   const context = { fourOctet: true }
-  const decoded = decode(encode(openFor(64513, 90, ip("192.0.2.2"), theirs), context), context)
+  const decoded = decode(encode(buildOpen(64513, 90, ip("192.0.2.2"), theirs), context), context)
   if (!decoded.ok || decoded.value.kind !== "open") throw new Error("our own OPEN does not decode")
   const verdict = acceptOpen(decoded.value, {
     myASN: 64512,
@@ -59,7 +59,7 @@ test("RFC 4760 §8: a peer that names no family speaks IPv4; one that names othe
 
 const offer: SessionOffer = { families: ["ipv4"], routeRefresh: true, gracefulRestart: { seconds: 120 } }
 const full = 2 ** 32 - 1
-const peerOpen = openFor(64513, 90, ip("192.0.2.2"), everything)
+const peerOpen = buildOpen(64513, 90, ip("192.0.2.2"), everything)
 const up: readonly Event[] = [
   { kind: "start" },
   { kind: "tcp-opened", local: ip("192.0.2.1") },

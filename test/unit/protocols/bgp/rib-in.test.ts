@@ -1,8 +1,14 @@
 import test from "ava"
 import fc from "fast-check"
-import { inRange, parsePrefixRange, type PrefixRange } from "../../../../protocols/bgp/import-filter.ts"
+import { isInPrefixRange, parsePrefixRange, type PrefixRange } from "../../../../protocols/bgp/import-filter.ts"
 import { decode } from "../../../../protocols/bgp/packet.ts"
-import { emptyRibIn, type ImportContext, learn, type Rejection, rejections } from "../../../../protocols/bgp/rib-in.ts"
+import {
+  emptyRibIn,
+  type ImportContext,
+  importUpdate,
+  type Rejection,
+  rejections,
+} from "../../../../protocols/bgp/rib-in.ts"
 import type { ReceivedUpdate } from "../../../../protocols/bgp/update.ts"
 import type { PathAttributes } from "../../../../protocols/bgp/attributes.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -48,8 +54,8 @@ for (const [text, inside, outside] of [
   ["2001:db8::/32+", ["2001:db8::/32", "2001:db8:1::/48"], ["2001:db9::/32", "2000::/3"]],
 ] as const)
   test(`filter ${text}`, (t) => {
-    for (const one of inside) t.true(inRange(range(text), prefix(one)), one)
-    for (const one of outside) t.false(inRange(range(text), prefix(one)), one)
+    for (const one of inside) t.true(isInPrefixRange(range(text), prefix(one)), one)
+    for (const one of outside) t.false(isInPrefixRange(range(text), prefix(one)), one)
   })
 
 for (const [text, error] of [
@@ -69,7 +75,7 @@ for (const [text, error] of [
 
 test("what is announced is there, what is withdrawn is not; an announcement takes the place of the one before", (t) => {
   const rib = emptyRibIn()
-  t.true(learn(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).changed)
+  t.true(importUpdate(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).changed)
   t.deepEqual(rib.routes.get("10.0.0.0/8"), {
     prefix: prefix("10.0.0.0/8"),
     nextHop: "192.0.2.2" as Ip,
@@ -78,23 +84,28 @@ test("what is announced is there, what is withdrawn is not; an announcement take
     med: 0,
     localPref: 100,
   })
-  learn(
+  importUpdate(
     rib,
     update(["10.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 7, localPref: 500 } }),
     everything,
     context,
   )
   t.like(rib.routes.get("10.0.0.0/8"), { med: 7, localPref: 100 }, "LOCAL_PREF of an external peer is not ours")
-  t.true(learn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).changed)
+  t.true(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).changed)
   t.deepEqual([...rib.routes.keys()], ["0.0.0.0/0"])
-  t.false(learn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).changed)
+  t.false(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).changed)
 })
 
 test("an internal peer's LOCAL_PREF counts; without one it is 100", (t) => {
   const rib = emptyRibIn()
   const internal = { ...context, peerASN: 64512 }
-  learn(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: [], localPref: 5 } }), everything, internal)
-  learn(rib, update(["10.0.0.0/9"], { attributes: { ...plain, asPath: [] } }), everything, internal)
+  importUpdate(
+    rib,
+    update(["10.0.0.0/8"], { attributes: { ...plain, asPath: [], localPref: 5 } }),
+    everything,
+    internal,
+  )
+  importUpdate(rib, update(["10.0.0.0/9"], { attributes: { ...plain, asPath: [] } }), everything, internal)
   t.deepEqual(
     [...rib.routes.values()].map(({ localPref }) => localPref),
     [5, 100],
@@ -110,10 +121,10 @@ test("IPv6, with its link-local next hop; withdrawn again", (t) => {
     nlri: [prefix("2001:db8:7::/48"), prefix("::/0")],
   } as const
   const { nextHop: _, ...rest } = plain
-  learn(rib, update([], { attributes: { ...rest, mpReach } }), everything, context)
+  importUpdate(rib, update([], { attributes: { ...rest, mpReach } }), everything, context)
   t.like(rib.routes.get("::/0"), { nextHop: "2001:db8::2", linkLocal: "fe80::2" })
   const mpUnreach = { family: "ipv6", withdrawn: [prefix("::/0")] } as const
-  learn(rib, update([], { attributes: { mpUnreach } }), everything, context)
+  importUpdate(rib, update([], { attributes: { mpUnreach } }), everything, context)
   t.deepEqual([...rib.routes.keys()], ["2001:db8:7::/48"])
 })
 
@@ -144,7 +155,7 @@ for (const [why, given, change] of [
       policy?: typeof everything
       context?: ImportContext
     }
-    t.false(learn(rib, given, policy, around).changed)
+    t.false(importUpdate(rib, given, policy, around).changed)
     t.is(rib.routes.size, 0)
     t.deepEqual(
       rejections.filter((one) => rib.rejected[one] > 0),
@@ -154,8 +165,10 @@ for (const [why, given, change] of [
 
 test("a route that is not taken any more is gone", (t) => {
   const rib = emptyRibIn()
-  learn(rib, update(["10.0.0.0/8"]), everything, context)
-  t.true(learn(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context).changed)
+  importUpdate(rib, update(["10.0.0.0/8"]), everything, context)
+  t.true(
+    importUpdate(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context).changed,
+  )
   t.is(rib.routes.size, 0)
 })
 
@@ -163,32 +176,34 @@ test("IPv4 by an IPv6 next hop: only where that was agreed on (RFC 8950)", (t) =
   const mpReach = { family: "ipv4", nextHop: "fe80::2" as Ip, nlri: [prefix("10.0.0.0/8")] } as const
   const given = update([], { attributes: { origin: "igp", asPath: [], mpReach } })
   const rib = emptyRibIn()
-  learn(rib, given, everything, context)
+  importUpdate(rib, given, everything, context)
   t.is(rib.rejected["next-hop"], 1)
-  learn(rib, given, everything, { ...context, extendedNextHop: true })
+  importUpdate(rib, given, everything, { ...context, extendedNextHop: true })
   t.is(rib.routes.get("10.0.0.0/8")?.nextHop, "fe80::2" as Ip)
 })
 
 test("the maximum: nothing beyond it is kept, what is there can change, and what leaves makes room", (t) => {
   const rib = emptyRibIn()
   const policy = { ...everything, maximum: 2 }
-  t.deepEqual(learn(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { changed: true })
-  t.deepEqual(learn(rib, update(["12.0.0.0/8"]), policy, context), { changed: false, exceeded: "ipv4" })
+  t.deepEqual(importUpdate(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { changed: true })
+  t.deepEqual(importUpdate(rib, update(["12.0.0.0/8"]), policy, context), { changed: false, exceeded: "ipv4" })
   t.true(rib.surplus)
-  t.true(learn(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context).changed)
-  learn(rib, update(["13.0.0.0/8"], { withdrawn: [prefix("10.0.0.0/8")] }), policy, context)
+  t.true(
+    importUpdate(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context).changed,
+  )
+  importUpdate(rib, update(["13.0.0.0/8"], { withdrawn: [prefix("10.0.0.0/8")] }), policy, context)
   t.deepEqual([...rib.routes.keys()], ["11.0.0.0/8", "13.0.0.0/8"])
 })
 
 test("an UPDATE with a fault withdraws its routes (RFC 7606)", (t) => {
   const rib = emptyRibIn()
-  learn(rib, update(["10.0.0.0/8"]), everything, context)
+  importUpdate(rib, update(["10.0.0.0/8"]), everything, context)
   // ORIGIN 7, AS_PATH empty, NEXT_HOP, 10.0.0.0/8.
   const body = [0, 0, 0, 14, 0x40, 1, 1, 7, 0x40, 2, 0, 0x40, 3, 4, 192, 0, 2, 2, 8, 10]
   const message = Uint8Array.from([...Array.from({ length: 16 }, () => 255), 0, 19 + body.length, 2, ...body])
   const decoded = decode(message, { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
-  t.true(learn(rib, decoded.value, everything, context).changed)
+  t.true(importUpdate(rib, decoded.value, everything, context).changed)
   t.is(rib.routes.size, 0)
   t.is(rib.rejected.malformed, 1)
 })
@@ -202,10 +217,10 @@ test("any UPDATE leaves no more than the maximum, and only what the filter takes
   fc.assert(
     fc.property(fc.array(fc.tuple(some, some), { maxLength: 8 }), (updates) => {
       const rib = emptyRibIn()
-      for (const [nlri, withdrawn] of updates) learn(rib, { ...update([]), nlri, withdrawn }, policy, context)
+      for (const [nlri, withdrawn] of updates) importUpdate(rib, { ...update([]), nlri, withdrawn }, policy, context)
       return (
         rib.routes.size <= 5 &&
-        rib.routes.values().every((route) => policy.accept.some((a) => inRange(a, route.prefix)))
+        rib.routes.values().every((route) => policy.accept.some((a) => isInPrefixRange(a, route.prefix)))
       )
     }),
   )

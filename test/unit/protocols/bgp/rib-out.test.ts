@@ -3,12 +3,12 @@ import fc from "fast-check"
 import { decode, maximumLength } from "../../../../protocols/bgp/packet.ts"
 import { routesIn } from "../../../../protocols/bgp/update.ts"
 import {
-  type Difference,
-  difference,
+  type RibDiff,
+  diffRibOut,
   type OutGroup,
-  outUpdates,
+  buildUpdates,
   type RouteContext,
-  type Whole,
+  type RibBaseline,
 } from "../../../../protocols/bgp/rib-out.ts"
 import { ip, toHex } from "./goldens.ts"
 
@@ -32,7 +32,7 @@ const route = (prefix: string, localPref = 0, communities: readonly string[] = [
 /** What is said for these routes when the peer has that; and what the peer has after it. */
 function say(routes: readonly OutGroup[], sent: Map<string, string>, context: RouteContext): string[] {
   const said: string[] = []
-  for (const update of outUpdates(difference(routes, sent, context), context)) {
+  for (const update of buildUpdates(diffRibOut(routes, sent, context), context)) {
     for (const { text } of update.prefixes) {
       if (update.key === undefined) sent.delete(text)
       else sent.set(text, update.key)
@@ -52,7 +52,7 @@ function say(routes: readonly OutGroup[], sent: Map<string, string>, context: Ro
 
 test("golden bytes of MetalLB come out for its routes", (t) => {
   const bytes = (context: RouteContext, ...routes: OutGroup[]): string[] =>
-    [...outUpdates(difference(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
+    [...buildUpdates(diffRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
   const marker = "ff".repeat(16)
   t.deepEqual(bytes(ebgp, route("198.51.100.7/32", 100, ["65535:65281"])), [
     `${marker}0037020000001b4001010040020602010000fc00400304c0000201c00804ffffff0120c6336407`,
@@ -72,7 +72,7 @@ test("RFC 4271 §5.1.5: LOCAL_PREF to internal peers always, even 0; to external
 
 test("RFC 6793 §4.2.2: a large AS number to an old peer is AS_TRANS with AS4_PATH", (t) => {
   const context = { ...ebgp, myASN: 4200000000, fourOctet: false }
-  const [update] = outUpdates(difference([route("10.0.0.0/24")], new Map(), context), context)
+  const [update] = buildUpdates(diffRibOut([route("10.0.0.0/24")], new Map(), context), context)
   t.true(toHex(update?.bytes ?? new Uint8Array(0)).includes("400204 02015ba0".replace(" ", "")))
   t.true(toHex(update?.bytes ?? new Uint8Array(0)).includes("c011060201fa56ea00"))
 })
@@ -108,7 +108,7 @@ test("one prefix of several advertisements: communities united, first preference
 test("what cannot be said is refused with its reason; others go out; what was sent before is withdrawn", (t) => {
   const sent = new Map([["10.0.0.9/32", "0 "]])
   const many = Array.from({ length: 1100 }, (_, i) => `65000:${i}`)
-  const { refused, announce, withdraw } = difference(
+  const { refused, announce, withdraw } = diffRibOut(
     [
       route("2001:db8::1/128"),
       route("10.0.0.1/24"),
@@ -154,12 +154,12 @@ test("grouped sets in any order: from what was said in whole comes the same as f
       (sets, ipv6) => {
         const context = { ...ebgp, nextHops: { ...ebgp.nextHops, ipv6 } }
         const sent = new Map<string, string>()
-        let whole: Whole | undefined
+        let whole: RibBaseline | undefined
         for (const groups of sets) {
-          const slow = difference(groups, sent, context)
-          const diff = difference(groups, sent, context, whole)
+          const slow = diffRibOut(groups, sent, context)
+          const diff = diffRibOut(groups, sent, context, whole)
           if (whole !== undefined) quick++
-          const say = ({ announce, withdraw }: Difference): string =>
+          const say = ({ announce, withdraw }: RibDiff): string =>
             JSON.stringify([
               announce.flatMap(({ key, prefixes }) => prefixes.map(({ text }) => `${text} ${key}`)).sort(),
               withdraw.map(({ text }) => text).sort(),
@@ -188,10 +188,10 @@ test("one set of attributes for all, in order or not, prefixes twice or none: th
     fc.property(someHosts, someHosts, fc.boolean(), (before, after, sort) => {
       const sent = new Map(before.map((host) => [`10.0.0.${host}/32`, host % 2 === 0 ? "1 1:1" : "another"]))
       const one = group(after, sort)
-      const quick = difference([one], sent, ebgp)
+      const quick = diffRibOut([one], sent, ebgp)
       // A second group, although empty, is what takes the quick way from it.
-      const table = difference([one, { localPref: 2, communities: [], prefixes: [] }], sent, ebgp)
-      const plain = ({ announce, withdraw, refused, wanted }: Difference) => ({ announce, withdraw, refused, wanted })
+      const table = diffRibOut([one, { localPref: 2, communities: [], prefixes: [] }], sent, ebgp)
+      const plain = ({ announce, withdraw, refused, wanted }: RibDiff) => ({ announce, withdraw, refused, wanted })
       t.deepEqual(plain(quick), plain(table))
       t.is(quick.whole === undefined, table.whole === undefined)
     }),

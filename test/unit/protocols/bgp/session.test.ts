@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
-import { fault, notification } from "../../../../protocols/bgp/notification.ts"
-import { openFor } from "../../../../protocols/bgp/open.ts"
+import { protocolError, notification } from "../../../../protocols/bgp/notification.ts"
+import { buildOpen } from "../../../../protocols/bgp/open.ts"
 import {
   type Effect,
   type Event,
@@ -13,7 +13,7 @@ import {
   type State,
   step,
 } from "../../../../protocols/bgp/session.ts"
-import { describeWhy } from "../../../../protocols/bgp/why.ts"
+import { describeDownReason } from "../../../../protocols/bgp/down-reason.ts"
 import { hex, ip } from "./goldens.ts"
 
 const config: SessionConfig = {
@@ -24,7 +24,7 @@ const config: SessionConfig = {
 }
 /** The jitter takes nothing away. */
 const full = 2 ** 32 - 1
-const peerOpen = openFor(64513, 30, ip("192.0.2.2"))
+const peerOpen = buildOpen(64513, 30, ip("192.0.2.2"))
 const opened: Event = { kind: "tcp-opened", local: ip("192.0.2.1") }
 const admin = notification(6, 2)
 
@@ -38,7 +38,7 @@ function brief(effect: Effect): string {
     case "set-timer":
       return `${effect.timer} in ${effect.afterMs}`
     case "state-changed":
-      return effect.to + (effect.why === undefined ? "" : `: ${describeWhy(effect.why)}`)
+      return effect.to + (effect.why === undefined ? "" : `: ${describeDownReason(effect.why)}`)
     case "refresh":
       return `refresh ${effect.family}`
     case "connect":
@@ -64,7 +64,7 @@ const upTo: Readonly<Record<State, readonly Event[]>> = {
   established: [{ kind: "start" }, opened, { kind: "open", open: peerOpen }, { kind: "keepalive" }],
 }
 const inState = (state: State): Session => run(upTo[state])[0]
-const bad = fault(3, 10, "prefix length 99 is longer than 32")
+const bad = protocolError(3, 10, "prefix length 99 is longer than 32")
 
 /** RFC 4271 §8.2.2, row by row: state, event, what comes of it. Cells not named here do nothing (see the test below). */
 const cells: readonly [state: State, event: Event, next: State, effects: string[]][] = [
@@ -172,7 +172,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "open-sent",
-    { kind: "fault", fault: fault(1, 1, "marker is not all ones") },
+    { kind: "fault", fault: protocolError(1, 1, "marker is not all ones") },
     "idle",
     [
       "send NOTIFICATION 1/1",
@@ -369,25 +369,25 @@ const openChecks: readonly [
   code: string,
   because: string,
 ][] = [
-  ["§6.2 Bad Peer AS", openFor(65001, 30, ip("192.0.2.2")), {}, "2/2", "unexpected peer ASN 65001, want 64513"],
+  ["§6.2 Bad Peer AS", buildOpen(65001, 30, ip("192.0.2.2")), {}, "2/2", "unexpected peer ASN 65001, want 64513"],
   [
     "RFC 6793 §4.1: the capability says the real AS number",
-    openFor(4200000001, 30, ip("192.0.2.2")),
+    buildOpen(4200000001, 30, ip("192.0.2.2")),
     { peerASN: 23456 },
     "2/2",
     "unexpected peer ASN 4200000001, want 23456",
   ],
   [
     "§6.2 Unacceptable Hold Time",
-    openFor(64513, 2, ip("192.0.2.2")),
+    buildOpen(64513, 2, ip("192.0.2.2")),
     {},
     "2/6",
     "hold time of 2 s, must be 0 or at least 3",
   ],
-  ["§6.2 Bad BGP Identifier", openFor(64513, 30, ip("0.0.0.0")), {}, "2/3", "peer's BGP identifier is 0.0.0.0"],
+  ["§6.2 Bad BGP Identifier", buildOpen(64513, 30, ip("0.0.0.0")), {}, "2/3", "peer's BGP identifier is 0.0.0.0"],
   [
     "RFC 6286 §2.2: an internal peer with our identifier",
-    openFor(64512, 30, ip("192.0.2.1")),
+    buildOpen(64512, 30, ip("192.0.2.1")),
     { peerASN: 64512 },
     "2/3",
     "peer has our BGP identifier 192.0.2.1",
@@ -412,7 +412,7 @@ test("RFC 4271 §4.2: the hold time is the smaller of the two, whoever says it",
     [0, 90, 0],
     [90, 0, 0],
   ] as const) {
-    const open = openFor(64513, theirs, ip("192.0.2.2"))
+    const open = buildOpen(64513, theirs, ip("192.0.2.2"))
     const [session] = run(
       [{ kind: "start" }, opened, { kind: "open", open }],
       newSession({ ...config, holdSeconds: ours }),
@@ -430,10 +430,10 @@ test("RFC 4271 §4.4: with a hold time of 0 there is no KEEPALIVE and no hold ti
 
 test("the OPEN carries the configured router id, else the local address", (t) => {
   const [, first] = step(run([{ kind: "start" }])[0], opened, full)
-  t.deepEqual(first[0], { kind: "send", message: openFor(64512, 90, ip("192.0.2.1")) })
+  t.deepEqual(first[0], { kind: "send", message: buildOpen(64512, 90, ip("192.0.2.1")) })
   const configured = newSession({ ...config, routerId: ip("10.9.8.7") })
   const [, second] = step(run([{ kind: "start" }], configured)[0], opened, full)
-  t.deepEqual(second[0], { kind: "send", message: openFor(64512, 90, ip("10.9.8.7")) })
+  t.deepEqual(second[0], { kind: "send", message: buildOpen(64512, 90, ip("10.9.8.7")) })
 })
 
 test("failed tries wait 0, 1, 2, 4 … 120 s; the jitter takes a quarter at most (RFC 4271 §10)", (t) => {

@@ -1,7 +1,12 @@
 import test from "ava"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { decodePacket } from "../../../../protocols/memberlist/packet.ts"
-import { answerTo, encodeStream, type StreamDirection, StreamDecoder } from "../../../../protocols/memberlist/stream.ts"
+import {
+  errorReplyFor,
+  encodeStream,
+  type StreamDirection,
+  StreamDecoder,
+} from "../../../../protocols/memberlist/stream.ts"
 import { bytes, leaves, vectors } from "../../../support/memberlist/vectors.ts"
 
 /** Feeds a stream in chunks of one size. */
@@ -63,7 +68,7 @@ test("an encrypted stream is refused where there is no key, a plain one where th
   ] as const
   for (const [outcome, kind] of outcomes) {
     t.is(outcome?.ok === false ? outcome.error.kind : "accepted", kind)
-    if (outcome?.ok === false) t.is(typeof answerTo(outcome.error), "string")
+    if (outcome?.ok === false) t.is(typeof errorReplyFor(outcome.error), "string")
   }
 })
 

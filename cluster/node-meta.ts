@@ -4,30 +4,30 @@ import { familyOf, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
 import { bitsOf, parsePrefix, prefixAround } from "../protocols/prefix.ts"
 
 /**
- * The sections of a mark: a type, two bytes of length, the content. One that is not known is skipped, so that versions
+ * The sections of node metadata: a type, two bytes of length, the content. One that is not known is skipped, so that versions
  * may differ. All numbers are in network order.
  *
  * flags: one byte, 1 when drained, 2 when deaf; without any there is no such section.
  * subnets: one byte, 1 when they are all of them; then each as two bytes of interface tag, the length of the prefix
  * (plus 64 for IPv6), and as many bytes of it as are not zero by definition.
  * downLinks: the number of interfaces, two bytes of tag for each, then subnets as above.
- * claims: `mark-claims.ts`.
+ * claims: see `encodeClaims`.
  */
 const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
 const flags = { drained: 1, deaf: 2 } as const
 const headBytes = 3
-/** The most bytes for subnets, so that a node with very many subnets still has room for its claims. */
-const mostSubnetBytes = 180
+/** Limits the subnets so that space remains for claims. */
+const maxSubnetBytes = 180
 /** Limits for `downLinks`. Heartbeats still cover the links that are left out. */
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
 
-type Sections = Pick<SpeakerMark, "subnets" | "claims" | "drained" | "deaf" | "downLinks">
+type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "deaf" | "downLinks">
 
-/** Encodes as many subnets and claims as there is room for. */
+/** Encodes the sections with as many subnets and claims as fit into `budgetBytes`. */
 export function encodeSections(
   { subnets, claims, drained, deaf, downLinks }: Sections,
-  room: number,
+  budgetBytes: number,
 ): readonly number[] {
   const bytes: number[] = []
   const add = (type: number, content: readonly number[]) =>
@@ -44,7 +44,7 @@ export function encodeSections(
     for (const subnet of subnets.list) {
       const more = encodeSubnet(subnet)
       if (more === undefined) continue
-      if (content.length + more.length > Math.min(mostSubnetBytes, room - headBytes)) {
+      if (content.length + more.length > Math.min(maxSubnetBytes, budgetBytes - headBytes)) {
         content[0] = 0
         break
       }
@@ -53,11 +53,11 @@ export function encodeSections(
     if (!subnets.complete) content[0] = 0
     add(types.subnets, content)
   }
-  if (claims !== undefined) add(types.claims, encodeClaims(claims, room - bytes.length - headBytes))
+  if (claims !== undefined) add(types.claims, encodeClaims(claims, budgetBytes - bytes.length - headBytes))
   return bytes
 }
 
-/** Undefined: the bytes are cut off, or a known section has invalid content. */
+/** Returns undefined if the data is truncated or a known section is invalid. */
 export function decodeSections(bytes: Uint8Array): Sections | undefined {
   let sections: Sections = {}
   for (let at = 0; at < bytes.length; ) {
@@ -93,7 +93,7 @@ function decodeDownLinks(bytes: Uint8Array): DownLinks | undefined {
   return subnets && { interfaces, subnets }
 }
 
-function encodeSubnet({ interface: tag, prefix: text }: MarkSubnet): readonly number[] | undefined {
+function encodeSubnet({ interface: tag, prefix: text }: MetaSubnet): readonly number[] | undefined {
   const prefix = parsePrefix(text)
   if (prefix === undefined) return undefined
   const { length, family, address } = prefix
@@ -101,22 +101,22 @@ function encodeSubnet({ interface: tag, prefix: text }: MarkSubnet): readonly nu
   return [tag >> 8, tag & 255, code, ...ipToBytes(address).subarray(0, Math.ceil(length / 8))]
 }
 
-function decodeSubnets(bytes: Uint8Array): SpeakerMark["subnets"] {
+function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
   const [complete] = bytes
   if (complete === undefined) return undefined
-  const list: MarkSubnet[] = []
+  const list: MetaSubnet[] = []
   for (let at = 1; at < bytes.length; ) {
     const code = bytes[at + 2]
     if (code === undefined) return undefined
     const family = code < ipv6From ? "ipv4" : "ipv6"
     const length = code < ipv6From ? code : code - ipv6From
     const used = Math.ceil(length / 8)
-    const given = bytes.subarray(at + 3, at + 3 + used)
-    if (length > bitsOf(family) || given.length < used) return undefined
+    const leading = bytes.subarray(at + 3, at + 3 + used)
+    if (length > bitsOf(family) || leading.length < used) return undefined
     const full = new Uint8Array(family === "ipv4" ? 4 : 16)
-    full.set(given)
+    full.set(leading)
     const ip = ipFromBytes(full)
-    // An IPv4-mapped prefix became an IPv4 prefix here. Nobody announces addresses in it.
+    // Skip IPv4-mapped prefixes.
     if (ip !== undefined && familyOf(ip) === family) {
       list.push({ interface: ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0), prefix: prefixAround(ip, length).text })
     }
@@ -125,20 +125,17 @@ function decodeSubnets(bytes: Uint8Array): SpeakerMark["subnets"] {
   return { list, complete: complete === 1 }
 }
 
-/**
- * The claims of a mark, those of one epoch together, since most have one of a few: two bytes of epoch, one byte of how
- * many, then three bytes of address tag each.
- */
+/** Claims are grouped by epoch: two bytes of epoch, one byte of count, then three bytes per address tag. */
 const claimsHeadBytes = 3
 const tagBytes = 3
-const mostInGroup = 255
+const maxGroupSize = 255
 
-/** From the first on, as many as there is room for. */
-export function encodeClaims(claims: readonly MarkClaim[], room: number): readonly number[] {
+/** Encodes the leading claims that fit into `budgetBytes`. */
+export function encodeClaims(claims: readonly MetaClaim[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
-  let left = room
+  let left = budgetBytes
   for (const { address, epoch } of claims) {
-    const group = groups.find((each) => each.epoch === epoch && each.tags.length < mostInGroup)
+    const group = groups.find((each) => each.epoch === epoch && each.tags.length < maxGroupSize)
     left -= tagBytes + (group === undefined ? claimsHeadBytes : 0)
     if (left < 0) break
     if (group === undefined) groups.push({ epoch, tags: [address] })
@@ -152,9 +149,9 @@ export function encodeClaims(claims: readonly MarkClaim[], room: number): readon
   ])
 }
 
-/** Undefined: cut off. */
-export function decodeClaims(bytes: Uint8Array): readonly MarkClaim[] | undefined {
-  const claims: MarkClaim[] = []
+/** Returns undefined if the data is truncated. */
+export function decodeClaims(bytes: Uint8Array): readonly MetaClaim[] | undefined {
+  const claims: MetaClaim[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let at = 0; at < bytes.length; ) {
     if (at + claimsHeadBytes > bytes.length) return undefined
@@ -169,24 +166,20 @@ export function decodeClaims(bytes: Uint8Array): readonly MarkClaim[] | undefine
 }
 
 /**
- * What our speakers say of themselves in memberlist's Meta, which MetalLB leaves empty: whether they take part in
- * liveness on the wire and in election policies, what the others need to know for both, and whether they are drained. `Tr`, the version, then
- * version 1: six bytes a MAC to the end. Version 2: how many MACs, the MACs, and sections (`mark-sections.ts`).
+ * The metadata that a Troupe speaker publishes in memberlist's Meta field, which MetalLB leaves empty. The encoding is
+ * `Tr` and the version, followed in version 1 by MACs, and in version 2 by a count, MACs and sections.
  */
-export interface SpeakerMark {
+export interface NodeMeta {
   readonly version: number
-  /** `52:54:00:12:34:56`, of the interfaces that can announce now. */
+  /** The MACs of the interfaces that can announce, as `52:54:00:12:34:56`. */
   readonly macs: readonly string[]
-  /** Of those interfaces. Absent: not said yet. */
-  readonly subnets?: MarkSubnets
-  /**
-   * The addresses that this node keeps by the policy `sticky`. Absent: it says nothing about them now, and what it said
-   * before still holds.
-   */
-  readonly claims?: readonly MarkClaim[]
-  /** This node hands over what it announces, and takes nothing over. Absent: it is not drained. */
+  /** The subnets of those interfaces. Absent until they are known. */
+  readonly subnets?: MetaSubnets
+  /** The addresses that this node keeps under the `sticky` policy. Absent: its earlier claims still apply. */
+  readonly claims?: readonly MetaClaim[]
+  /** The node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
-  /** It does not listen on the wire. Absent: it does. */
+  /** The node does not take part in layer 2 liveness detection. */
   readonly deaf?: true
   /** Absent if no link that matters to an election is down. */
   readonly downLinks?: DownLinks
@@ -197,21 +190,21 @@ export interface DownLinks {
   /** `interfaceTag` of those that an L2Advertisement names. */
   readonly interfaces: readonly number[]
   /** The subnets that only these links reach. */
-  readonly subnets: readonly MarkSubnet[]
+  readonly subnets: readonly MetaSubnet[]
 }
 
-export interface MarkSubnets {
-  readonly list: readonly MarkSubnet[]
-  /** False: there are more than fit. */
+export interface MetaSubnets {
+  readonly list: readonly MetaSubnet[]
+  /** False if the list was truncated. */
   readonly complete: boolean
 }
-export interface MarkSubnet {
+export interface MetaSubnet {
   /** `interfaceTag` of the name. */
   readonly interface: number
   /** `192.0.2.0/24`. */
   readonly prefix: string
 }
-export interface MarkClaim {
+export interface MetaClaim {
   /** `addressTag` of the address. */
   readonly address: number
   /** From 1 to 65535. A node that takes the address over uses the next number after the highest that it knows. */
@@ -222,29 +215,27 @@ export interface MarkClaim {
 export const policiesVersion = 2
 /** From this version on a speaker knows that others may be drained. */
 export const drainVersion = 2
-export const markVersion = 2
+export const nodeMetaVersion = 2
 const prefix = [0x54, 0x72] as const
 const headerBytes = 3
-/** memberlist takes no more. */
-const mostBytes = 512
+/** memberlist's size limit for Meta. */
+const maxBytes = 512
 /** Further MACs are known only from heartbeats. */
-const mostMacs = { 1: 84, 2: 16 } as const
+const maxMacs = { 1: 84, 2: 16 } as const
 
-/** What does not fit is left out: subnets with a note, claims from the end. */
-export function encodeMark(mark: SpeakerMark): Uint8Array {
-  const { version } = mark
-  const macs = mark.macs.slice(0, version === 1 ? mostMacs[1] : mostMacs[2]).flatMap((mac) => {
+/** Encodes node metadata. Subnets and claims that do not fit are truncated. */
+export function encodeNodeMeta(meta: NodeMeta): Uint8Array {
+  const { version } = meta
+  const macs = meta.macs.slice(0, version === 1 ? maxMacs[1] : maxMacs[2]).flatMap((mac) => {
     const bytes = parseMac(mac)
     return bytes === undefined ? [] : [bytes]
   })
   const head = [...prefix, version, ...(version === 1 ? [] : [macs.length]), ...macs.flatMap((mac) => [...mac])]
-  return Uint8Array.from(version === 1 ? head : [...head, ...encodeSections(mark, mostBytes - head.length)])
+  return Uint8Array.from(version === 1 ? head : [...head, ...encodeSections(meta, maxBytes - head.length)])
 }
 
-/**
- * Total. Undefined: not one of ours, or what it says is cut off. Later versions may add sections that we do not read.
- */
-export function decodeMark(meta: Uint8Array | undefined): SpeakerMark | undefined {
+/** Decodes node metadata, skipping unknown sections. Returns undefined for foreign or truncated data. Never throws. */
+export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefined {
   const [first, second, version] = meta ?? []
   if (meta === undefined || first !== prefix[0] || second !== prefix[1] || version === undefined) return undefined
   if (version === 0) return undefined
@@ -259,9 +250,9 @@ export function decodeMark(meta: Uint8Array | undefined): SpeakerMark | undefine
   return sections && { version, macs, ...sections }
 }
 
-/** Two interfaces of a node have the same tag once in some thousand nodes. Then one is taken for the other. */
+/** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
 export const interfaceTag = (name: string): number => tag(name, 2)
-/** Two addresses may have the same tag. Then whoever claims one claims both, and all nodes agree on that. */
+/** Returns a 24-bit hash of an address. After a collision, a claim covers both addresses, consistently on all nodes. */
 export const addressTag = (ip: string): number => tag(ip, 3)
 
 const tag = (text: string, bytes: number): number =>

@@ -1,0 +1,30 @@
+import type { Log } from "../supervision/actor.ts"
+
+const PERIOD_MS = 60_000
+/** A safeguard only. The reasons come from a fixed list. */
+const MAX_KINDS = 256
+
+/** Counts errors by reason, and logs each reason at most once a minute. */
+export class ErrorCounter {
+  readonly #log: Log
+  readonly #kinds = new Map<string, { total: number; unlogged: number; loggedMs: number }>()
+
+  constructor(log: Log) {
+    this.#log = log
+  }
+
+  note(kind: string, nowMs: number, message: string, fields: Readonly<Record<string, unknown>>): void {
+    const seen = this.#kinds.get(kind) ?? { total: 0, unlogged: 0, loggedMs: -Infinity }
+    if (this.#kinds.size < MAX_KINDS) this.#kinds.set(kind, seen)
+    seen.total++
+    seen.unlogged++
+    if (nowMs - seen.loggedMs < PERIOD_MS) return
+    this.#log.warn(message, { component: "Memberlist", ...fields, times: seen.unlogged })
+    seen.unlogged = 0
+    seen.loggedMs = nowMs
+  }
+
+  totals(): Record<string, number> {
+    return Object.fromEntries([...this.#kinds].map(([kind, { total }]) => [kind, total]))
+  }
+}

@@ -1,0 +1,31 @@
+/** Limits for all inbound streams together. A new stream evicts an old one, so idle connections cannot lock members out. */
+export const inboundStreamLimits = {
+  /** Maximum number of concurrent streams, as in memberlist. */
+  streams: 128,
+  /** Maximum number of streams per source address. A node needs one or two; the rest allows for NAT. */
+  ofOneAddress: 16,
+  /** Maximum buffered bytes of incomplete requests and unread replies. The state of 5000 nodes takes 3 MiB. */
+  bytes: 32 << 20,
+} as const
+
+export interface StreamUsage {
+  readonly address: string
+  readonly heldBytes: number
+}
+
+/**
+ * Selects the stream to evict: the oldest one of the address that uses the most, preferring non-members. `streams` must
+ * be in arrival order.
+ */
+export function selectEviction<G extends StreamUsage>(
+  streams: readonly G[],
+  weigh: (stream: G) => number,
+  isKnown: (address: string) => boolean,
+): G | undefined {
+  const taken = new Map<string, number>()
+  for (const stream of streams) taken.set(stream.address, (taken.get(stream.address) ?? 0) + weigh(stream))
+  const nonMembers = [...taken].filter(([address]) => !isKnown(address))
+  const among = nonMembers.some(([, weight]) => weight > 0) ? nonMembers : [...taken]
+  const [heaviest] = among.reduce((max, one) => (one[1] > max[1] ? one : max), ["", 0])
+  return streams.find((stream) => stream.address === heaviest && weigh(stream) > 0)
+}

@@ -1,0 +1,146 @@
+import { ipToBytes } from "../../protocols/ip.ts"
+import {
+  encodeMessage,
+  type PacketMessage,
+  type Ping,
+  type PushPullNode,
+  type StreamMessage,
+} from "../../protocols/memberlist/message.ts"
+import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
+import { type Broadcast, takeBroadcasts } from "./broadcasts.ts"
+import { retransmitLimit } from "./formulas.ts"
+import type {
+  Effect,
+  Endpoint,
+  Node,
+  StreamPurpose,
+  Random,
+  GossipRejection,
+  Relay,
+  State,
+  Suspicion,
+} from "./state.ts"
+
+type Mutable<T> = { -readonly [K in keyof T]: T[K] }
+type Draft = Omit<
+  Mutable<State>,
+  "nodes" | "ring" | "suspicions" | "queue" | "relays" | "verifications" | "exchanges"
+> & {
+  nodes: Map<string, Node>
+  ring: string[]
+  suspicions: Map<string, Suspicion>
+  queue: Broadcast[]
+  relays: Map<number, Relay>
+  verifications: Map<number, string>
+  exchanges: Map<string, StreamPurpose>
+}
+
+/** The working copy of the state and the collected effects of one step. */
+export interface StepContext {
+  readonly draft: Draft
+  readonly effects: Effect[]
+  readonly nowMs: number
+  readonly random: Random
+}
+
+export function createStepContext(state: State, nowMs: number, random: Random): StepContext {
+  const draft: Draft = {
+    ...state,
+    nodes: new Map(state.nodes),
+    ring: [...state.ring],
+    suspicions: new Map(state.suspicions),
+    queue: [...state.queue],
+    relays: new Map(state.relays),
+    verifications: new Map(state.verifications),
+    exchanges: new Map(state.exchanges),
+  }
+  return { draft, effects: [], nowMs, random }
+}
+
+export function ownAddress(context: StepContext): Uint8Array {
+  return ipToBytes(context.draft.advertise.address)
+}
+
+/** Returns the source fields of a ping. */
+export function pingSource(context: StepContext): Pick<Ping, "sourceAddr" | "sourcePort" | "sourceNode"> {
+  const { advertise, name } = context.draft
+  return { sourceAddr: ownAddress(context), sourcePort: advertise.port, sourceNode: name }
+}
+
+export function nextSeqNo(context: StepContext): number {
+  context.draft.seqNo = (context.draft.seqNo + 1) >>> 0
+  return context.draft.seqNo
+}
+
+export function setTimer(context: StepContext, timer: string, afterMs: number): void {
+  context.effects.push({ kind: "set-timer", timer, afterMs: Math.max(0, afterMs) })
+}
+
+export function rejectMessage(context: StepContext, what: GossipRejection, detail: string): void {
+  context.effects.push({ kind: "refused", what, detail })
+}
+
+/** Opens a stream. The result arrives as a `reply` or `no-reply` event. */
+export function openStream(
+  context: StepContext,
+  purpose: StreamPurpose,
+  to: Endpoint,
+  message: StreamMessage,
+  timeoutMs: number,
+): void {
+  const exchange = `out/${++context.draft.opened}`
+  context.draft.exchanges.set(exchange, purpose)
+  context.effects.push({ kind: "open", exchange, to, message, timeoutMs })
+}
+
+/** Sends a message with as many piggybacked broadcasts as fit. */
+export function sendWithGossip(context: StepContext, to: Endpoint, message: PacketMessage): void {
+  const first = encodeMessage(message)
+  const parts = [first, ...drawBroadcasts(context, first.length)]
+  context.effects.push({ kind: "send", to, payload: encodeCompound(parts), checksum: false })
+}
+
+/** Takes the broadcasts that fit beside `usedBytes` and a compound header. */
+export function drawBroadcasts(context: StepContext, usedBytes: number): Uint8Array[] {
+  const { draft } = context
+  const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
+  const taken = takeBroadcasts(draft.queue, budget, retransmitLimit(draft.settings.retransmitMult, draft.nodes.size))
+  draft.queue = taken.queue
+  if (taken.finished.some(({ farewell }) => farewell)) endLeave(context, true)
+  return taken.messages
+}
+
+export function endLeave(context: StepContext, complete: boolean): void {
+  if (context.draft.leaving !== "under way") return
+  context.draft.leaving = "done"
+  context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", complete })
+}
+
+/** Up to `count` of the candidates, none twice. */
+export function pickRandom<T>(candidates: readonly T[], count: number, random: Random): T[] {
+  const rest = [...candidates]
+  shuffle(rest, random, count)
+  return rest.slice(0, count)
+}
+
+/** Shuffles the first `count` positions in place (Fisher–Yates). */
+export function shuffle(items: unknown[], random: Random, count = items.length): void {
+  for (let i = 0; i < Math.min(count, items.length - 1); i++) {
+    const j = i + (random.u32() % (items.length - i))
+    ;[items[i], items[j]] = [items[j], items[i]]
+  }
+}
+
+export const wireStates = ["alive", "suspect", "dead", "left"] as const
+export const pushPullNodes = (context: StepContext): PushPullNode[] => [...context.draft.nodes.values()].map(entryOf)
+
+/** Caches the entry of each node, so that tables can be compared by identity. */
+const entries = new WeakMap<Node, PushPullNode>()
+function entryOf(node: Node): PushPullNode {
+  const { name, addr, port, meta, vsn, incarnation, state } = node
+  const known = entries.get(node)
+  if (known !== undefined) return known
+  const entry = { name, addr, port, meta, incarnation, state: wireStates.indexOf(state), vsn }
+  entries.set(node, entry)
+  return entry
+}

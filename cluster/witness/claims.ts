@@ -1,0 +1,22 @@
+import type { WitnessResponse, WitnessClaim } from "./messages.ts"
+
+/** Claims overlap briefly during a hand-over or after a node failure. An overlap of this length is a split brain. */
+const splitAfterMs = 3000
+
+/** Returns the highest-ranking conflicting claim, or undefined if none has overlapped long enough. */
+export function findConflictingClaim({ own, others }: WitnessResponse): WitnessClaim | undefined {
+  const rivals = own === undefined ? others : others.filter((other) => overlapMs(own, other) >= splitAfterMs)
+  return [...rivals].sort((a, b) => (outranksClaim(a, b) ? -1 : 1))[0]
+}
+
+const overlapMs = (a: WitnessClaim, b: WitnessClaim): number =>
+  Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
+
+/**
+ * The newer claim comes first. If both have the same epoch (the store has lost its data), the first by name does. So
+ * both nodes come to the same result.
+ */
+export const outranksClaim = (
+  a: Pick<WitnessClaim, "epoch" | "node">,
+  b: Pick<WitnessClaim, "epoch" | "node">,
+): boolean => (a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch)

@@ -1,0 +1,30 @@
+import { describeNotification, type Notification } from "./notification.ts"
+
+/** The reason why a session went down or failed to come up. */
+export type SessionDownReason =
+  | { readonly kind: "connect-failed"; readonly error: string }
+  /** Without `error`, the peer closed the connection normally but sent no NOTIFICATION. */
+  | { readonly kind: "connection-lost"; readonly error?: string }
+  | { readonly kind: "notification-received"; readonly notification: Notification }
+  /** We detected a protocol error. */
+  | { readonly kind: "notification-sent"; readonly notification: Notification; readonly because: string }
+  | { readonly kind: "restarting" }
+  | { readonly kind: "stopped"; readonly notification: Notification }
+
+/** Describes the reason for logs and status. */
+export function describeDownReason(cause: SessionDownReason): string {
+  switch (cause.kind) {
+    case "connect-failed":
+      return cause.error
+    case "connection-lost":
+      return cause.error === undefined ? "peer closed the connection" : `connection lost: ${cause.error}`
+    case "notification-received":
+      return `peer sent NOTIFICATION ${describeNotification(cause.notification)}`
+    case "notification-sent":
+      return `${cause.because}; sent NOTIFICATION ${describeNotification(cause.notification)}`
+    case "restarting":
+      return "closed without a NOTIFICATION for a graceful restart"
+    case "stopped":
+      return `stopped: ${describeNotification(cause.notification)}`
+  }
+}
