@@ -1,4 +1,4 @@
-import { exactJsonText } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 import { apiVersionOf, type ServedKind } from "./kinds/kind.ts"
 import { decodeMetadata, validateMetadata } from "./metadata.ts"
 import { type StatusCause, copy, display, isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
@@ -27,7 +27,7 @@ export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
     decoded["kind"] ??= kind.kind
   }
   if (typeof decoded["kind"] !== "string" || decoded["kind"] === "") {
-    throw badRequest(`Object 'Kind' is missing in '${exactJsonText(body).slice(0, MAX_SHOWN)}'`)
+    throw badRequest(`Object 'Kind' is missing in '${stringifyExactJson(body).slice(0, MAX_SHOWN)}'`)
   }
   if (typeof decoded["apiVersion"] !== "string" || decoded["apiVersion"] !== apiVersion) {
     throw badRequest(

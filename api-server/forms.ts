@@ -1,4 +1,4 @@
-import { exactJsonText } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 import type { ServedKind } from "./kinds/kind.ts"
 import { equal, get, isObject, type JsonObject, type KubeObject, type ManagedFieldsEntry, omit, set } from "./object.ts"
 
@@ -35,7 +35,7 @@ export function refreshLastApplied(merged: KubeObject, applied: unknown): void {
 
 /** Serializes with sorted keys, as Go does. */
 function sortedJson(value: unknown): string {
-  return exactJsonText(sorted(value))
+  return stringifyExactJson(sorted(value))
 }
 
 function sorted(value: unknown): unknown {

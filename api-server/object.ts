@@ -1,4 +1,4 @@
-import { exactJsonText } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 
 /** JSON objects as the API carries them. The shape of everything below `metadata` is checked by schemas, not by types. */
 export type JsonObject = Record<string, unknown>
@@ -100,7 +100,7 @@ export function listAt(value: unknown, ...path: readonly (string | number)[]): u
 /** A scalar as text, anything else as JSON: for messages and columns. */
 export function display(value: unknown): string {
   if (typeof value === "string") return value
-  return typeof value === "object" && value !== null ? exactJsonText(value) : `${value as number}`
+  return typeof value === "object" && value !== null ? stringifyExactJson(value) : `${value as number}`
 }
 
 export function omit<T extends object, K extends keyof T>(object: T, ...keys: readonly K[]): Omit<T, K> {

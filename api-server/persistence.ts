@@ -1,4 +1,4 @@
-import { exactJsonText, readExactJson } from "../common/exact-json.ts"
+import { stringifyExactJson, readExactJson } from "../common/exact-json.ts"
 import { readFile, rename, writeFile } from "node:fs/promises"
 import { isObject } from "./object.ts"
 import type { Store, StoreDump } from "./store.ts"
@@ -53,7 +53,7 @@ export class Persistence {
   }
 
   #write(): void {
-    const text = exactJsonText(this.#store.dump())
+    const text = stringifyExactJson(this.#store.dump())
     this.#writing = this.#writing.then(async () => {
       try {
         const temporary = `${this.#file}.tmp`

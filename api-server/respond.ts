@@ -1,4 +1,4 @@
-import { exactJsonText } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 import type { ServerResponse } from "node:http"
 import type { JsonObject } from "./object.ts"
 
@@ -15,7 +15,7 @@ function printable(text: string): string {
 }
 
 export function respond(response: ServerResponse, code: number, body: JsonObject): void {
-  const text = exactJsonText(body)
+  const text = stringifyExactJson(body)
   if (!response.hasHeader("content-type")) response.setHeader("content-type", "application/json")
   finish(response, code, text)
 }

@@ -1,4 +1,4 @@
-import { exactJsonText } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ServedKind } from "./kinds/kind.ts"
 import type { StatusCause, JsonObject } from "./object.ts"
@@ -159,7 +159,7 @@ export const required = (field: string, detail = ""): StatusCause => ({
 /** How the API prints a bad value inside an error text. */
 export function formatErrorValue(value: unknown): string {
   return typeof value === "string" || Array.isArray(value) || (typeof value === "object" && value !== null)
-    ? exactJsonText(value)
+    ? stringifyExactJson(value)
     : String(value)
 }
 

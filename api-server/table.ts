@@ -1,4 +1,4 @@
-import { exactJsonText } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 import { ageOf } from "./duration.ts"
 import type { PrinterColumn } from "./definition.ts"
 import { jsonPath } from "./jsonpath.ts"
@@ -69,6 +69,6 @@ function cell(column: PrinterColumn, found: readonly unknown[], nowMs: number): 
     case "date":
       return typeof value === "string" ? ageOf(value, nowMs) : null
     default:
-      return found.map((item) => (typeof item === "string" ? item : exactJsonText(item))).join(",")
+      return found.map((item) => (typeof item === "string" ? item : stringifyExactJson(item))).join(",")
   }
 }

@@ -1,5 +1,5 @@
 import { Option } from "commander"
-import { complain } from "../common/output.ts"
+import { printError } from "../common/output.ts"
 import { UserError } from "../common/user-error.ts"
 import type { TroupeCommand } from "./command.ts"
 
@@ -66,7 +66,7 @@ export const clusterScoped = (command: TroupeCommand, mismatch: "warn" | "refuse
       if (namespace === undefined || namespace === troupeNamespace) return
       const message = "-n does not apply: this command covers all namespaces. Use --troupe-namespace for Troupe's own."
       if (mismatch === "refuse") throw new UserError(message)
-      complain(`Warning: ${message}`)
+      printError(`Warning: ${message}`)
     })
 
 export const waitOptions = (command: TroupeCommand): TroupeCommand =>

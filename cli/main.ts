@@ -1,7 +1,7 @@
 import { UsageError, UserError } from "../common/user-error.ts"
 import { completions } from "./complete.ts"
 import { exitCode } from "../common/exit-code.ts"
-import { complain, endWithOutput, print } from "../common/output.ts"
+import { printError, exitOnOutputError, print } from "../common/output.ts"
 import { troupeProgram } from "./program.ts"
 import { normalizeArguments, type TroupeCommand } from "./command.ts"
 
@@ -15,8 +15,8 @@ async function main(args: readonly string[]): Promise<number> {
   if (args[0] === "controller") return (await import("../daemon/programs/controller.ts")).start(args.slice(1))
   if (args[0] === "speaker") return (await import("../daemon/programs/speaker.ts")).start(args.slice(1))
 
-  endWithOutput()
-  let code: number = exitCode.fine
+  exitOnOutputError()
+  let code: number = exitCode.ok
   const program = troupeProgram((result) => {
     code = result
   })
@@ -25,7 +25,7 @@ async function main(args: readonly string[]): Promise<number> {
     // An unreachable cluster must not block the shell.
     setTimeout(() => process.exit(), completionTimeoutMs).unref()
     for (const word of await completions(program, args.slice(1))) print(word)
-    return exitCode.fine
+    return exitCode.ok
   }
   program.hook("preAction", (_, action) => {
     running = action as TroupeCommand
@@ -38,9 +38,9 @@ try {
   process.exitCode = await main(process.argv.slice(2))
 } catch (error) {
   if (!(error instanceof UserError)) throw error
-  complain(`troupe: ${error.message}`)
+  printError(`troupe: ${error.message}`)
   // A message that begins with a flag is about the value of that flag.
   if (running !== undefined && (error instanceof UsageError || error.message.startsWith("-")))
-    complain(running.helpHint())
+    printError(running.helpHint())
   process.exitCode = exitCode.unknown
 }

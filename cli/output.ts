@@ -1,5 +1,5 @@
 import { stringify } from "yaml"
-import { plainText } from "../common/plain-text.ts"
+import { escapeControlCharacters } from "../common/plain-text.ts"
 import type { Output } from "./connect-options.ts"
 
 /** Returns true for the formats that programs read. */
@@ -7,14 +7,18 @@ export const isStructured = (output: Output): output is "json" | "yaml" => outpu
 
 /** Prints a value as JSON or YAML, with the same fields in both. */
 export function printStructured(format: "json" | "yaml", value: unknown): void {
-  process.stdout.write(format === "json" ? `${plainText(JSON.stringify(value, null, 2))}\n` : toYaml(value))
+  process.stdout.write(
+    format === "json" ? `${escapeControlCharacters(JSON.stringify(value, null, 2))}\n` : toYaml(value),
+  )
 }
 
 /** Prints one item of a stream: a line of JSON, or a YAML document. */
 export function printStreamItem(format: "json" | "yaml", value: unknown): void {
-  process.stdout.write(format === "json" ? `${plainText(JSON.stringify(value))}\n` : `---\n${toYaml(value)}`)
+  process.stdout.write(
+    format === "json" ? `${escapeControlCharacters(JSON.stringify(value))}\n` : `---\n${toYaml(value)}`,
+  )
 }
 
 /** Kubernetes' tools read YAML 1.1, in which `no` and `12:30` need quotes. */
 const toYaml = (value: unknown): string =>
-  plainText(stringify(JSON.parse(JSON.stringify(value)), { lineWidth: 0, version: "1.1" }))
+  escapeControlCharacters(stringify(JSON.parse(JSON.stringify(value)), { lineWidth: 0, version: "1.1" }))

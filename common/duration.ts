@@ -9,7 +9,7 @@ const unitsMs: Readonly<Record<string, number>> = {
   h: 3_600_000,
 }
 
-/** Go duration text (`90s`, `1m30s`, `1.5h`, `500ms`) in milliseconds, fractions included. Undefined when it is none. */
+/** Parses a Go duration (`90s`, `1m30s`, `1.5h`) into milliseconds, with fractions. Returns undefined if it is invalid. */
 export function parseDurationMs(text: string): number | undefined {
   const sign = text.startsWith("-") ? -1 : 1
   const body = text.replace(/^[-+]/, "")
@@ -26,18 +26,18 @@ export function parseDurationMs(text: string): number | undefined {
   return total > 9_223_372_036_854 ? undefined : sign * total
 }
 
-/** As Go prints a duration: `1m30s`, `2.5s`, `900ms`, `0s`. */
-export function durationText(ms: number): string {
+/** Formats milliseconds as Go's `Duration.String` does: `1m30s`, `2.5s`, `900ms`, `0s`. */
+export function formatDuration(ms: number): string {
   if (ms === 0) return "0s"
-  if (ms < 0) return `-${durationText(-ms)}`
+  if (ms < 0) return `-${formatDuration(-ms)}`
   if (ms < 1e-3) return `${Math.round(ms * 1e6)}ns`
-  if (ms < 1) return `${decimal(ms * 1e3, 3)}\u00b5s`
-  if (ms < 1000) return `${decimal(ms, 6)}ms`
+  if (ms < 1) return `${formatDecimal(ms * 1e3, 3)}\u00b5s`
+  if (ms < 1000) return `${formatDecimal(ms, 6)}ms`
   const hours = Math.floor(ms / 3_600_000)
   const minutes = Math.floor(ms / 60_000) % 60
-  const seconds = `${decimal((ms % 60_000) / 1000, 9)}s`
+  const seconds = `${formatDecimal((ms % 60_000) / 1000, 9)}s`
   if (hours > 0) return `${hours}h${minutes}m${seconds}`
   return minutes > 0 ? `${minutes}m${seconds}` : seconds
 }
 
-const decimal = (value: number, places: number): string => String(Number(value.toFixed(places)))
+const formatDecimal = (value: number, places: number): string => String(Number(value.toFixed(places)))

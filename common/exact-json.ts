@@ -1,25 +1,25 @@
-/**
- * JSON whose whole numbers keep every digit. Kubernetes' int64 fields reach 2⁶³−1, and a number is exact up to 2⁵³ only:
- * past that they are BigInts here. Text without such a number costs what JSON costs.
- */
+/** JSON with lossless integers. Kubernetes' int64 fields can exceed 2⁵³, so such values are represented as BigInt. */
 
 // From the ECMAScript proposal "JSON.parse source text access"; TypeScript's library does not declare it yet.
 const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => unknown }
 type Reviver = (this: unknown, key: string, value: unknown) => unknown
 
-const digits = (_: string, member: unknown) => (typeof member === "bigint" ? rawJSON(String(member)) : member)
+const replaceBigInt = (_: string, member: unknown) => (typeof member === "bigint" ? rawJSON(String(member)) : member)
 
-/** Like `JSON.stringify`, and a BigInt becomes its digits. */
-export function exactJsonText(value: unknown): string {
+/** Serializes like `JSON.stringify`, and writes a BigInt as a JSON number. */
+export function stringifyExactJson(value: unknown): string {
   try {
     return JSON.stringify(value)
   } catch (thrown) {
     if (!(thrown instanceof TypeError)) throw thrown
-    return JSON.stringify(value, digits)
+    return JSON.stringify(value, replaceBigInt)
   }
 }
 
-/** Like `JSON.parse`, and throws as it does. */
+/**
+ * Parses like `JSON.parse`, and returns a BigInt for an unsafe integer.
+ * @throws {SyntaxError} if `text` is not JSON.
+ */
 export function readExactJson(text: string): unknown {
   return /\d{16}/.test(text) ? JSON.parse(text, revive as unknown as Reviver) : JSON.parse(text)
 }
@@ -30,7 +30,7 @@ function revive(_: string, value: unknown, context: { readonly source?: string }
     : value
 }
 
-/** JSON or undefined; what is undefined is never JSON. */
+/** Parses like `readExactJson`. Returns undefined if `text` is not JSON. */
 export function parseExactJson(text: string): unknown {
   try {
     return readExactJson(text)

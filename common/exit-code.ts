@@ -1,9 +1,9 @@
-/** What every command for people ends with. */
+/** Exit codes of all commands except the daemons. */
 export const exitCode = {
-  /** All is as it should be. */
-  fine: 0,
-  /** It could not look: a wrong option, a missing file, no answer. */
+  /** The command succeeded, and every check passed. */
+  ok: 0,
+  /** The command could not complete, for example because of an invalid option, a missing file or a timeout. */
   unknown: 1,
-  /** It has looked, and something is wrong. */
-  wrong: 2,
+  /** The command found a problem. */
+  failed: 2,
 } as const

@@ -1,43 +1,46 @@
 import fs from "node:fs"
-import { plainText, shortened } from "./plain-text.ts"
+import { escapeControlCharacters, truncateText } from "./plain-text.ts"
 import { UserError } from "./user-error.ts"
 
-/** No line that a person reads is longer; one annotation of a Service may hold 250,000 characters. */
-const longestLine = 4_000
+/** Longer output lines are truncated. A single annotation can hold 250,000 characters. */
+const maxLineLength = 4_000
 
-/** For people: much of it was written by others, who must not draw on the reader's terminal. */
-const readable = (text: string): string =>
-  plainText(text)
+/** Escapes control characters and truncates long lines, because output includes untrusted text. */
+const sanitize = (text: string): string =>
+  escapeControlCharacters(text)
     .split("\n")
-    .map((line) => shortened(line, longestLine))
+    .map((line) => truncateText(line, maxLineLength))
     .join("\n")
 
-/** What a command has to say, on standard output. `console.log` would hide that it could not be written. */
-export const print = (text: string): void => void process.stdout.write(`${readable(text)}\n`)
+/** Prints a line to standard output. Unlike `console.log`, it does not suppress write errors. */
+export const print = (text: string): void => void process.stdout.write(`${sanitize(text)}\n`)
 
-/** One sentence on standard error. */
-export const complain = (text: string): void => void process.stderr.write(`${readable(text)}\n`)
+/** Prints a line to standard error. */
+export const printError = (text: string): void => void process.stderr.write(`${sanitize(text)}\n`)
 
 /**
- * Ends the program when standard output is gone. A reader that has left, as `head` does, has seen enough: that is no
- * fault. Anything else, as a full disk, is one sentence and exit code 1.
+ * Exits the process when standard output fails. A closed pipe, as after `head`, is not an error. Any other failure
+ * prints a message and exits with 1.
  */
-export function endWithOutput(): void {
+export function exitOnOutputError(): void {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
     if (error.code === "EPIPE") process.exit()
-    complain(`troupe: standard output cannot be written: ${reasonOf(error)}`)
+    printError(`troupe: standard output cannot be written: ${describeSystemError(error)}`)
     process.exit(1)
   })
-  // Nobody is left to be told.
+  // A failure of standard error cannot be reported.
   process.stderr.on("error", () => process.exit(1))
 }
 
-/** Writes a file that a person named; a UserError says why it cannot be. */
-export function save(file: string, text: string): void {
+/**
+ * Writes `text` to `file`.
+ * @throws {UserError} if the file cannot be written.
+ */
+export function writeOutputFile(file: string, text: string): void {
   try {
     fs.writeFileSync(file, text)
   } catch (thrown) {
-    throw new UserError(`${file} cannot be written: ${reasonOf(thrown)}`)
+    throw new UserError(`${file} cannot be written: ${describeSystemError(thrown)}`)
   }
 }
 
@@ -52,9 +55,9 @@ const reasons: Readonly<Record<string, string>> = {
   ECONNRESET: "it closed the connection",
 }
 
-/** The words of a system error, without a stack, a path or the name of a system call. */
-export function reasonOf(thrown: unknown): string {
-  const said = thrown instanceof Error ? thrown.message : String(thrown)
-  const code = thrown instanceof Error && "code" in thrown ? String(thrown.code) : said
+/** Returns a short description of a system error, without stack, path or system call. */
+export function describeSystemError(thrown: unknown): string {
+  const message = thrown instanceof Error ? thrown.message : String(thrown)
+  const code = thrown instanceof Error && "code" in thrown ? String(thrown.code) : message
   return reasons[code] ?? code
 }

@@ -1,4 +1,4 @@
-/** Something a person can act on: printed as one sentence, without a stack, and the exit code is 1. */
+/** An error that the user can fix. The command prints its message without a stack trace and exits with 1. */
 export class UserError extends Error {}
 
 /** A mistake on the command line. It is printed with a pointer to the command's help. */

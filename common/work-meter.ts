@@ -1,11 +1,11 @@
-/** Counts by size. `counts` has one entry for each bound, then one for what is larger; they do not add up. */
+/** A histogram. `counts` has one bucket for each bound and one for larger values. The counts are not cumulative. */
 export interface Histogram {
   readonly bounds: readonly number[]
   readonly counts: readonly number[]
   readonly sum: number
 }
 
-/** client-go's bounds for time in a queue and time of work, in seconds: from 10 ns by tens. */
+/** client-go's bucket bounds for queue and work durations, in seconds. */
 const queueBounds: readonly number[] = [1e-8, 1e-7, 1e-6, 1e-5, 1e-4, 1e-3, 1e-2, 0.1, 1, 10, 100, 1000]
 
 /** controller-runtime's bounds for the time of one reconciliation, in seconds. */
@@ -14,12 +14,12 @@ const reconcileBounds: readonly number[] = [
   2.5, 3, 3.5, 4, 4.5, 5, 6, 7, 8, 9, 10, 15, 20, 25, 30, 40, 50, 60,
 ]
 
-/** What became of one piece of work, in controller-runtime's words. `error` and `requeue_after` are tried again. */
+/** The result of a reconcile, as controller-runtime labels it. `error` and `requeue_after` are retried. */
 export type WorkResult = "success" | "error" | "requeue_after"
 
-/** One queue of keys and those who work on them, with the numbers that client-go and controller-runtime keep. */
+/** The metrics of one work queue, as client-go and controller-runtime define them. */
 export interface WorkCounts {
-  /** Waiting to be worked on, now. */
+  /** Number of keys in the queue. */
   readonly depth: number
   readonly active: number
   readonly adds: number
@@ -28,29 +28,31 @@ export interface WorkCounts {
   readonly workSeconds: Histogram
   /** The same durations in the bounds of `controller_runtime_reconcile_time_seconds`. */
   readonly reconcileSeconds: Histogram
-  /** Of what is under way: added up, and of the one that began first. */
+  /** Total age of all running reconciles. */
   readonly unfinishedSeconds: number
   readonly longestRunningSeconds: number
 }
 
+/** Records the metrics of a work queue. */
 export interface WorkMeter {
-  /** It waits from now on; said again while it waits, nothing changes. */
+  /** Records that `key` was queued. Has no effect if it is in the queue already. */
   add(key: string): void
-  /** It is worked on. What was not added counts as added now. */
+  /** Records the start of a reconcile. A key that was not queued counts as queued now. */
   begin(key: string): void
   end(key: string, result: WorkResult): void
-  /** It waits no more and nobody works on it; without a key, none of them. */
+  /** Forgets a queued or running key. Omit `key` to forget all. */
   drop(key?: string): void
   read(): WorkCounts
 }
 
-export function workMeter(nowMs: () => number): WorkMeter {
+/** Creates a WorkMeter that reads a monotonic clock in milliseconds. */
+export function createWorkMeter(nowMs: () => number): WorkMeter {
   const waiting = new Map<string, number>()
   const running = new Map<string, number>()
   const results: Record<WorkResult, number> = { success: 0, error: 0, requeue_after: 0 }
-  const queue = histogram(queueBounds)
-  const work = histogram(queueBounds)
-  const reconcile = histogram(reconcileBounds)
+  const queue = createHistogram(queueBounds)
+  const work = createHistogram(queueBounds)
+  const reconcile = createHistogram(reconcileBounds)
   let adds = 0
 
   function add(key: string): void {
@@ -100,7 +102,8 @@ export function workMeter(nowMs: () => number): WorkMeter {
   }
 }
 
-export function histogram(bounds: readonly number[]): { observe(value: number): void; read(): Histogram } {
+/** Creates an empty histogram with ascending upper bounds. */
+export function createHistogram(bounds: readonly number[]): { observe(value: number): void; read(): Histogram } {
   const counts: number[] = Array.from({ length: bounds.length + 1 }, () => 0)
   let sum = 0
   return {

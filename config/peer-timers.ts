@@ -1,4 +1,4 @@
-import { durationText, parseDurationMs } from "../common/duration.ts"
+import { formatDuration, parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec } from "./facts.ts"
 import type { AddError } from "./validation-error.ts"
 import { quote } from "./go-text.ts"
@@ -29,11 +29,11 @@ export function readTimers({ holdTime, keepaliveTime }: BGPPeerSpec, addError: A
   const keepaliveMs = configuredKeepaliveMs ?? holdMs / 3
   const holdSeconds = Math.min(Math.trunc(holdMs / 1000), maxHoldSeconds)
   if (holdSeconds !== 0 && holdSeconds < 3)
-    addError("holdTime", `invalid hold time ${quote(durationText(holdSeconds * 1000))}: must be 0 or >=3s`)
+    addError("holdTime", `invalid hold time ${quote(formatDuration(holdSeconds * 1000))}: must be 0 or >=3s`)
   if (keepaliveMs > holdMs)
     addError(
       "keepaliveTime",
-      `invalid keepaliveTime ${quote(durationText(keepaliveMs))}, must be lower than holdTime ${quote(durationText(holdMs))}`,
+      `invalid keepaliveTime ${quote(formatDuration(keepaliveMs))}, must be lower than holdTime ${quote(formatDuration(holdMs))}`,
     )
   const keepaliveSeconds = configuredKeepaliveMs === undefined ? 0 : Math.trunc(configuredKeepaliveMs / 1000)
   return keepaliveSeconds < 1 ? { holdSeconds } : { holdSeconds, keepaliveSeconds }

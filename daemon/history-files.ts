@@ -2,7 +2,7 @@ import fs from "node:fs/promises"
 import path from "node:path"
 import type { HistoryFiles } from "../actors/history/history.ts"
 import type { Log } from "../supervision/actor.ts"
-import { reasonOf } from "../common/output.ts"
+import { describeSystemError } from "../common/output.ts"
 
 /** New lines are dropped while this many characters are queued. */
 const maxQueuedCharacters = 4 * 1024 * 1024
@@ -117,7 +117,7 @@ export class EntryFiles implements HistoryFiles {
     if (!this.#isFailing)
       this.#log.warn(`cannot ${op} the history file; entries are kept in memory`, {
         file: this.#file,
-        error: reasonOf(thrown),
+        error: describeSystemError(thrown),
       })
     this.#isFailing = true
   }

@@ -24,7 +24,7 @@ export interface DaemonHistory {
   readonly ref?: ActorRef<HistoryCommand>
   readonly handler: HttpHandler
   readonly metrics: (to: Exporter) => Promise<void>
-  readonly crashed: (actor: string, because: string) => void
+  readonly crashed: (actor: string, reasons: string) => void
   /** Records the shutdown. Call it just before the actors stop. */
   readonly stopping: () => Promise<void>
 }
@@ -96,8 +96,8 @@ export function startHistory(
       to.counter("troupe_history_written_total", "History entries recorded", [], [[[], written]])
       to.counter("troupe_history_lost_total", "History entries that could not be written to the file", [], [[[], lost]])
     },
-    crashed(actor, because) {
-      const entry = { atMs: Date.now(), what: "actor-crashed", actor, because } as const
+    crashed(actor, reasons) {
+      const entry = { atMs: Date.now(), what: "actor-crashed", actor, reasons } as const
       system.send(historyRef, { kind: "entry", entry })
     },
     async stopping() {

@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import { plainText, shortened } from "../common/plain-text.ts"
+import { escapeControlCharacters, truncateText } from "../common/plain-text.ts"
 import type { Log } from "../supervision/actor.ts"
 import { findLogCaller } from "./log-caller.ts"
 
@@ -24,7 +24,7 @@ export function jsonLog(level: LogLevel, fd = 1): Log {
     (message, fields) => {
       if (levels[at] < levels[level]) return
       const head = { level: at, ts: new Date().toISOString(), caller: findLogCaller() }
-      write(fd, plainText(`${jsonText({ ...head, ...fields, msg: message })}\n`))
+      write(fd, escapeControlCharacters(`${jsonText({ ...head, ...fields, msg: message })}\n`))
     }
   const debugs = levels.debug >= levels[level]
   return { debugs, debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") }
@@ -33,7 +33,7 @@ export function jsonLog(level: LogLevel, fd = 1): Log {
 /** Truncates long strings and lists, recursively. */
 function truncate<T>(value: T): T
 function truncate(value: unknown): unknown {
-  if (typeof value === "string") return shortened(value, maxTextLength)
+  if (typeof value === "string") return truncateText(value, maxTextLength)
   if (Array.isArray(value)) {
     const left = value.length - maxListLength
     return [
@@ -48,7 +48,7 @@ function truncate(value: unknown): unknown {
 
 function jsonText(line: object): string {
   const plain = (_: string, value: unknown) => {
-    if (value instanceof Error) return shortened(value.message, maxTextLength)
+    if (value instanceof Error) return truncateText(value.message, maxTextLength)
     return typeof value === "bigint" ? String(value) : value
   }
   try {

@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import { exitCode } from "../common/exit-code.ts"
-import { complain } from "../common/output.ts"
+import { printError } from "../common/output.ts"
 import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
 import { logFatalError } from "./fatal.ts"
 
@@ -16,14 +16,14 @@ export async function startDaemon(program: DaemonProgram, args: readonly string[
     process.exit(await logFatalError(runDaemon(program, args)))
   } catch (error) {
     if (!(error instanceof UserError)) throw error
-    complain(`troupe: ${error.message}`)
+    printError(`troupe: ${error.message}`)
     process.exit(exitCode.unknown)
   }
 }
 
 async function runDaemon({ run, ...daemon }: DaemonProgram, args: readonly string[]): Promise<number> {
   const context = initializeDaemon(daemon, args)
-  if (context === undefined) return exitCode.fine
+  if (context === undefined) return exitCode.ok
   const { ports, log, flags } = context
   try {
     const code = await run(context)

@@ -64,7 +64,7 @@ const settledMs = 10_000
  */
 export function judgeNode(evidence: NodeEvidence): NodeVerdict {
   const { node, nodes, dead, limits } = evidence
-  const notDead = (...because: readonly NodeReason[]): NodeVerdict => ({ decision: "not-dead", because })
+  const notDead = (...reasons: readonly NodeReason[]): NodeVerdict => ({ decision: "not-dead", reasons })
   const known = nodes.get(node)
   if (known === undefined || known.notReady) return notDead({ rule: "node-not-ready" })
   if (evidence.leaseRenewed) return notDead({ rule: "lease-renewed" })
@@ -81,7 +81,7 @@ export function judgeNode(evidence: NodeEvidence): NodeVerdict {
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
   const silent: NodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
   // A node stays dead until there is a sign of life, even while the reporting speakers restart.
-  if (dead.has(node)) return { decision: "dead", because: silences.length > 0 ? [silent] : [] }
+  if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return notDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)
   if (silences.length - late.length < 2)
@@ -95,7 +95,7 @@ export function judgeNode(evidence: NodeEvidence): NodeVerdict {
   const max = Math.min(limits.atOnce, Math.floor(nodes.size / 3))
   if (dead.size >= max) return notDead(silent, { rule: "too-many-dead", dead: [...dead].toSorted(), max })
   if (evidence.answersController === "not-known-yet") return notDead(silent, { rule: "probe-pending" })
-  return { decision: "dead", because: [silent] }
+  return { decision: "dead", reasons: [silent] }
 }
 
 /** Formats a reason for logs, Events and `troupe explain node`. */

@@ -1,5 +1,8 @@
-/** A decision that says why. `Because` is a closed union, one case per rule; status, events and explain print the same ones. */
-export interface Verdict<Decision, Because> {
+/**
+ * A decision with its reasons. `Reason` has one case for each rule. Status, Events and `explain` print the same
+ * reasons.
+ */
+export interface Verdict<Decision, Reason> {
   readonly decision: Decision
-  readonly because: readonly Because[]
+  readonly reasons: readonly Reason[]
 }

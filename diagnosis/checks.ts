@@ -8,8 +8,8 @@ export function getProbeResult<Name extends ProbeName>(
   node: string,
   probeName: Name,
 ): ProbeResult<ProbeValues[Name]> {
-  const missing = (because: string) => ({ error: { reason: "failed", because } }) as const
-  if (network.kind === "skipped") return missing(network.because)
+  const missing = (reasons: string) => ({ error: { reason: "failed", reasons } }) as const
+  if (network.kind === "skipped") return missing(network.reasons)
   const observed = network.observations.find((one) => one.node === node && one.answers[probeName] !== undefined)
   return observed?.answers[probeName] ?? missing("no result was received")
 }
@@ -62,6 +62,6 @@ export function notProbed(
   subject: CheckSubject,
 ): ServiceCheck {
   const answer = getProbeResult(input, node, probeName)
-  const reason = "seen" in answer ? "the result is incomplete" : answer.error.because
+  const reason = "seen" in answer ? "the result is incomplete" : answer.error.reasons
   return unknown(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
 }

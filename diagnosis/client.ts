@@ -1,4 +1,4 @@
-import { elapsed } from "../common/elapsed.ts"
+import { formatElapsed } from "../common/elapsed.ts"
 import type { DiagnosisInput } from "./input.ts"
 import type { ObservedClient } from "./observations.ts"
 import { getObservation } from "./checks.ts"
@@ -25,5 +25,5 @@ export function clientOf(input: DiagnosisInput): Client | undefined {
   const arriving = getObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
   const last = recentClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
-  return last && { address: last.client, origin: ` (it sent an ARP request ${elapsed(last.lastAgoMs)} ago)` }
+  return last && { address: last.client, origin: ` (it sent an ARP request ${formatElapsed(last.lastAgoMs)} ago)` }
 }

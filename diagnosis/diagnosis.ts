@@ -66,7 +66,7 @@ export interface Finding
   /** The effect on clients, to follow the name of the Service: `does not answer at 192.0.2.200`. */
   readonly effect: string
   /** The cause as one clause. It states only what the evidence shows, or says "probably". */
-  readonly because: string
+  readonly reasons: string
   /** The observation that failed the check. */
   readonly measured: string
 }

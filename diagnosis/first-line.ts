@@ -3,29 +3,29 @@
 /** The two parts of a summary line: the effect on clients, and its cause. */
 export interface FailureSummary {
   readonly effect: string
-  readonly because: string
+  readonly reasons: string
 }
 
 /** Describes lost ARP or NDP replies. `isCertain` means that the announcing node has confirmed sending them. */
 export const repliesLost = (address: string, leader: string, isCertain: boolean): FailureSummary => ({
   effect: `does not answer at ${address}`,
-  because: `the ${protocolOf(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
+  reasons: `the ${protocolOf(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
 })
 
 /** Describes ARP or NDP requests that do not reach the announcing node. */
 export const requestsLost = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
-  because: `the ${protocolOf(address)} requests to ${leader} are lost on the way`,
+  reasons: `the ${protocolOf(address)} requests to ${leader} are lost on the way`,
 })
 
 /** Describes an announcing node that receives requests and sends no replies. */
 export const notAnswering = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
-  because: `${leader} gets the ${protocolOf(address)} requests and does not answer them`,
+  reasons: `${leader} gets the ${protocolOf(address)} requests and does not answer them`,
 })
 
 export const protocolOf = (address: string): "ARP" | "NDP" => (address.includes(":") ? "NDP" : "ARP")
 
 /** Formats the summary line of a broken Service. */
-export const firstLine = (service: string, { effect, because }: FailureSummary): string =>
-  `${service} ${effect}: ${because}`
+export const firstLine = (service: string, { effect, reasons }: FailureSummary): string =>
+  `${service} ${effect}: ${reasons}`

@@ -1,4 +1,4 @@
-import { elapsed } from "../common/elapsed.ts"
+import { formatElapsed } from "../common/elapsed.ts"
 import { quoted } from "../common/plain-text.ts"
 import type { Finding, ServiceCheck } from "./diagnosis.ts"
 import type { Disruption, DiagnosisInput } from "./input.ts"
@@ -34,7 +34,8 @@ const programOf = (manager: string): string =>
   manager === "" ? "another program" : `another program (${quoted(manager)})`
 
 function describe({ kind, by, reason, count, agoMs }: Series): string {
-  const when = count === 1 ? `${elapsed(agoMs)} ago` : `${plural(count, "time")}, last ${elapsed(agoMs)} ago`
+  const when =
+    count === 1 ? `${formatElapsed(agoMs)} ago` : `${plural(count, "time")}, last ${formatElapsed(agoMs)} ago`
   const what = {
     overwritten: `${programOf(by)} overwrote the address`,
     withdrawn: `${by} stopped announcing the address`,
@@ -54,7 +55,7 @@ export function statusConflict(input: DiagnosisInput): Finding | undefined {
   return {
     cause: "other-load-balancer",
     effect: "has no stable address",
-    because: `${programOf(manager)} also writes status.loadBalancer`,
+    reasons: `${programOf(manager)} also writes status.loadBalancer`,
     measured: series === undefined ? `${list(addressesOf(input))} is in no pool` : describe(series),
     fix: [
       { text: "Disable the other load balancer. For k3s, start the servers with --disable=servicelb" },
@@ -75,7 +76,7 @@ export const flappingChecks = (input: DiagnosisInput): readonly ServiceCheck[] =
           cause: "announcement-flaps",
           certainty: "probable",
           effect: `is unstable at ${list(addressesOf(input))}`,
-          because: "the announcement is flapping",
+          reasons: "the announcement is flapping",
           measured: describe(series),
           candidates: [
             {

@@ -86,4 +86,4 @@ export interface Disruption {
 export type NetworkEvidence =
   | { readonly kind: "probed"; readonly observations: readonly Observations[] }
   /** Nothing was probed, for the reason in `because`. */
-  | { readonly kind: "skipped"; readonly because: string }
+  | { readonly kind: "skipped"; readonly reasons: string }

@@ -62,7 +62,7 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   return omitUndefined({
     ...common,
     line: summaryLine(input, plan, checks, summary, common.warnings.length),
-    skippedReason: network.kind === "skipped" ? network.because : undefined,
+    skippedReason: network.kind === "skipped" ? network.reasons : undefined,
   })
 }
 
@@ -78,7 +78,7 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
   add("ingress", checkSourceRanges(input))
   if (input.network.kind === "skipped") {
     add("found", reportedBySpeakers(input))
-    const skipped = unknown({}, `the network was not probed (${input.network.because})`)
+    const skipped = unknown({}, `the network was not probed (${input.network.reasons})`)
     for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
     return checks
   }
@@ -109,7 +109,7 @@ function causeOf(service: string, finding: Finding, isComplete: boolean) {
   return {
     line: singleLine(firstLine(service, finding)),
     cause,
-    reason: singleLine(finding.because),
+    reason: singleLine(finding.reasons),
     certainty: isComplete ? certainty : "probable",
     why: [...why, ...caveat].map(singleLine),
     candidates: candidates.map(sanitized),

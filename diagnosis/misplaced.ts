@@ -12,7 +12,7 @@ export function misplacedResource(
     found && {
       cause: "resource-in-wrong-namespace",
       certainty: name === undefined ? "probable" : "certain",
-      because: `${found.kind} ${found.name} is in namespace ${found.namespace}, but Troupe reads only namespace ${home}`,
+      reasons: `${found.kind} ${found.name} is in namespace ${found.namespace}, but Troupe reads only namespace ${home}`,
       fix: [{ text: `Create the ${found.kind} in namespace ${home}` }],
     }
   )

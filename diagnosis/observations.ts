@@ -40,7 +40,7 @@ export type ProbeResult<Seen> = { readonly seen: Seen } | { readonly error: Prob
 export interface ProbeError {
   readonly reason: ProbeErrorReason
   /** A clause for users. */
-  readonly because: string
+  readonly reasons: string
 }
 
 /**

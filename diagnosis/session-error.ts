@@ -7,7 +7,7 @@ import { silentAt } from "./words.ts"
 export interface SessionCause<Known extends Cause = Cause> {
   readonly cause: Known
   readonly certainty?: "probable"
-  readonly because: string
+  readonly reasons: string
 }
 
 /** The causes that a session's last error can show, without a test connection. */
@@ -33,14 +33,14 @@ interface FailedSession {
 /** The first line for a Service without a BGP session. The cause comes from the last error alone, without a test connection. */
 export const noSession = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
   effect: silentAt(addresses),
-  because: withoutSession(session, byNotification(session) ?? byLastAttempt(session)),
+  reasons: withoutSession(session, byNotification(session) ?? byLastAttempt(session)),
 })
 
 export const withoutSession = (
   { peer, address }: Pick<FailedSession, "peer" | "address">,
-  { because }: SessionCause,
+  { reasons }: SessionCause,
 ): string =>
-  `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down${because === "" ? "" : `, ${because}`}`
+  `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down${reasons === "" ? "" : `, ${reasons}`}`
 
 const nameOf = (code: number, subcode: number): string => notificationNames[code]?.subcodes[subcode] ?? ""
 
@@ -55,20 +55,20 @@ export function byNotification({
     subcodes.some((subcode) => lastError.includes(nameOf(code, subcode)))
   const { open, cease, holdTimer } = errorCode
   if (hasSubcode(open, openSubcode.badPeerAs))
-    return { cause: "bgp-wrong-as", because: "because the AS numbers do not match" }
+    return { cause: "bgp-wrong-as", reasons: "because the AS numbers do not match" }
   if (hasSubcode(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
-    return { cause: "bgp-shut-down-by-router", because: "because the router has shut it down" }
+    return { cause: "bgp-shut-down-by-router", reasons: "because the router has shut it down" }
   if (hasSubcode(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
-    return { cause: "bgp-refused-by-router", because: "because the router rejects this neighbor" }
+    return { cause: "bgp-refused-by-router", reasons: "because the router rejects this neighbor" }
   if (
     hasSubcode(open, openSubcode.badIdentifier, openSubcode.unacceptableHoldTime, openSubcode.unsupportedCapability) ||
     hasSubcode(open, openSubcode.unsupportedVersion, openSubcode.unsupportedParameter)
   )
-    return { cause: "bgp-not-agreed", because: "because an OPEN message was rejected" }
+    return { cause: "bgp-not-agreed", reasons: "because an OPEN message was rejected" }
   if (lastError.includes(notificationNames[holdTimer]?.name ?? "-"))
     return {
       cause: "bgp-hold-timer",
-      because: "because the hold timer expired",
+      reasons: "because the hold timer expired",
     }
   return undefined
 }
@@ -79,12 +79,12 @@ export function byLastAttempt({
   lastError = "",
 }: Pick<FailedSession, "port" | "lastError">): SessionCause<ErrorCause> {
   if (/refused/i.test(lastError))
-    return { cause: "bgp-port-closed", because: `because connections to port ${port} are refused` }
+    return { cause: "bgp-port-closed", reasons: `because connections to port ${port} are refused` }
   if (/closed the connection|reset/i.test(lastError))
     return {
       cause: "bgp-refused-by-router",
       certainty: "probable",
-      because: "because the router closes the connection",
+      reasons: "because the router closes the connection",
     }
-  return { cause: "bgp-session-down", certainty: "probable", because: "" }
+  return { cause: "bgp-session-down", certainty: "probable", reasons: "" }
 }

@@ -28,7 +28,7 @@ export interface Summary {
   readonly untestable: readonly string[]
 }
 
-const exitCodes = { works: exitCode.fine, broken: exitCode.wrong, unknown: exitCode.unknown }
+const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCode.unknown }
 
 /**
  * Computes the verdict for `diagnose`, `status`, `top` and the web page. One failed check gives `broken`. The state `works`

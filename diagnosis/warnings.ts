@@ -58,5 +58,5 @@ function unusedBgpWarnings(input: DiagnosisInput): readonly string[] {
   if (layer2 === undefined || bgp.length > 0 || !input.pool?.bgpAdvertisements.length) return []
   const finding = explainNoBgp(input, [...verdicts.values()])
   const isIntended = finding === undefined || finding.cause === "advertisement-for-other-services"
-  return isIntended ? [] : [`the address is not announced by BGP because ${finding.because}`]
+  return isIntended ? [] : [`the address is not announced by BGP because ${finding.reasons}`]
 }

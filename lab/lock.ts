@@ -10,7 +10,7 @@ import {
 import type { Layout } from "./layout.ts"
 import { removeNetwork } from "./network.ts"
 import { installed } from "./run.ts"
-import { reasonOf } from "../common/output.ts"
+import { describeSystemError } from "../common/output.ts"
 
 /**
  * Checks that this process can create network namespaces directly.
@@ -51,7 +51,9 @@ export async function lock(lab: Layout): Promise<void> {
   try {
     fs.mkdirSync(labRoot(), { recursive: true, mode: 0o700 })
   } catch (error) {
-    throw new UserError(`Cannot create ${labRoot()}: ${reasonOf(error)}. Set ${labRootVariable} to another directory.`)
+    throw new UserError(
+      `Cannot create ${labRoot()}: ${describeSystemError(error)}. Set ${labRootVariable} to another directory.`,
+    )
   }
   if (!isLabRootTrusted())
     throw new UserError(`${labRoot()} belongs to another user. Set ${labRootVariable} to a directory of your own.`)

@@ -2,7 +2,7 @@ import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
+import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import { ingressOf } from "../../decisions/allocation/pending-write.ts"
@@ -134,8 +134,8 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     stalled: new Set(),
     running: undefined,
     reconciles: 0,
-    deciding: workMeter(() => clock.monotonicMs()),
-    configuring: workMeter(() => clock.monotonicMs()),
+    deciding: createWorkMeter(() => clock.monotonicMs()),
+    configuring: createWorkMeter(() => clock.monotonicMs()),
     updates: 0,
     updateErrors: 0,
     isReady: false,

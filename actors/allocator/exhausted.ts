@@ -11,8 +11,8 @@ export function cacheExhaustedPools(state: State, because: readonly AllocationRe
   if (mayHaveChanged) return
   const { exhausted } = state.directory
   const found = because.flatMap((reason) => {
-    if (reason.kind !== "pool-passed-over" || reason.because === "auto-assign-off") return []
-    const { pool, because: refusal } = reason
+    if (reason.kind !== "pool-passed-over" || reason.reasons === "auto-assign-off") return []
+    const { pool, reasons: refusal } = reason
     return refusal.kind === "pool-exhausted" && refusal.free.length === 0 && !exhausted.has(pool) ? [pool] : []
   })
   if (found.length > 0) state.directory = { ...state.directory, exhausted: new Set([...exhausted, ...found]) }

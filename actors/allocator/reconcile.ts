@@ -173,14 +173,14 @@ export function onReconciled(
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })
   }
-  cacheExhaustedPools(state, outcome.verdict?.because ?? [], mayHaveChanged)
+  cacheExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)
   if (outcome.hasReleasedAddress) onAddressReleased(state)
 }
 
 function recordVerdict(
   state: AllocatorState,
   entry: ServiceEntry,
-  { decision, because }: AllocationVerdict,
+  { decision, reasons }: AllocationVerdict,
   context: AllocatorContext,
 ): void {
   const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
@@ -190,7 +190,7 @@ function recordVerdict(
     state.directory.definitions,
     context.environment.clock.wallMs(),
   )
-  const pendingProbe = findPendingProbe(because)
+  const pendingProbe = findPendingProbe(reasons)
   state.probes?.setWaiting(entry.facts.key, pendingProbe)
   if (pendingProbe !== undefined) return
   if (entry.isDirty && decision.state === "waiting") state.updateErrors++
@@ -199,7 +199,7 @@ function recordVerdict(
 
 /** Drops the reasons for skipped pools. Their number grows with pools times Services. */
 function withoutSkippedPools(verdict: AllocationVerdict | undefined): AllocationVerdict | undefined {
-  return verdict && { ...verdict, because: verdict.because.filter(({ kind }) => kind !== "pool-passed-over") }
+  return verdict && { ...verdict, reasons: verdict.reasons.filter(({ kind }) => kind !== "pool-passed-over") }
 }
 
 /** Requeues Services that wait for an address. Omit `pool` if it is unknown. */

@@ -1,4 +1,4 @@
-import { durationText } from "../../common/duration.ts"
+import { formatDuration } from "../../common/duration.ts"
 import { formatRecords, parseRecords, retentionConfigMap } from "../../config/address-records.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
 import type { RetentionTable } from "../../decisions/allocation/retention-table.ts"
@@ -124,7 +124,7 @@ export class RetentionSync {
     table.prune(this.#context.environment.clock.wallMs())
     const { revision, retentionMs } = table
     if (!this.#canWrite || revision === this.#savedRevision) return
-    const data = { retention: durationText(retentionMs), assignments: formatRecords(table.records) }
+    const data = { retention: formatDuration(retentionMs), assignments: formatRecords(table.records) }
     const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
     if (retention !== data.retention || assignments !== data.assignments) {
       const result = await this.#store.apply(data, this.#stored?.resourceVersion)

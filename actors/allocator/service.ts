@@ -257,7 +257,7 @@ function overwriterOf({ assignment }: ServiceState, { facts, pendingWrite }: Obs
 function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
-  { decision, because }: AllocationVerdict,
+  { decision, reasons }: AllocationVerdict,
   on: Omit<AllocationInputs, "service">,
   overwrittenBy: string | undefined,
   context: Self,
@@ -265,7 +265,7 @@ function applyVerdict(
   const { key, writer, history } = state
   const { facts, pendingWrite, effective } = observed
   // A reconcile that changes nothing is not logged.
-  for (const { level, message, fields } of decision.hasChanged ? logLinesOf(because, decision.events) : [])
+  for (const { level, message, fields } of decision.hasChanged ? logLinesOf(reasons, decision.events) : [])
     context.log[level](message, { service: key, ...fields })
   if (decision.hasChanged && decision.ingress.length === 0 && ingressOf(effective).length > 0) {
     const message = "removed loadbalancer from service, services will be reprocessed"
@@ -283,7 +283,7 @@ function applyVerdict(
       service: key,
       before: ingressOf(effective),
       decision,
-      because,
+      reasons,
       ...(overwrittenBy !== undefined && { overwrittenBy }),
       on: { service: effective, ...on },
     }

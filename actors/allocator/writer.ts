@@ -1,6 +1,6 @@
 import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
+import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { ingressOf, type PendingWrite, type DesiredStatus } from "../../decisions/allocation/pending-write.ts"
 import type { WriterMessage } from "./messages.ts"
@@ -54,7 +54,7 @@ export const writerActor: Actor<WriterConfig, WriterState, Message> = {
     entries: new Map(),
     ready: new Set(),
     inFlight: new Map(),
-    writing: workMeter(() => environment.clock.monotonicMs()),
+    writing: createWorkMeter(() => environment.clock.monotonicMs()),
   }),
   receive(state, message, context) {
     const { entries } = state

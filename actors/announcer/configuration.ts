@@ -5,7 +5,7 @@ import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import type { ConfigurationFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
-import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
+import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { Announcements } from "./facts.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
@@ -40,7 +40,7 @@ export const initialConfiguration = (nowMs: () => number): SpeakerConfiguration 
   refusedFor: undefined,
   reported: undefined,
   updateErrors: 0,
-  meter: workMeter(nowMs),
+  meter: createWorkMeter(nowMs),
 })
 
 export type ConfigurationVerdict =

@@ -81,7 +81,7 @@ function layer2Status(
   const isHere = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
   const isDrained = findIneligibleReason(view, nodeName) !== undefined
-  const leader = then.layer2.because.find((reason) => reason.rule === "election")?.candidates[0]?.node
+  const leader = then.layer2.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
   const to = leader === nodeName ? undefined : leader
   const wasHere = ips.some(wasOwn) && (isDrained || !isDone)
   const nobody = to === undefined && !isHere && isOnlyDrained(now.layer2, nodeName)
@@ -97,7 +97,7 @@ function bgpStatus(
   view: ClusterView,
 ): DrainedService | undefined {
   const isHere = announcement?.bgp !== undefined
-  const dropped = now.bgp.because.some((reason) => reason.rule === "node-fault" && isTroupeOnlyReason(reason.fault))
+  const dropped = now.bgp.reasons.some((reason) => reason.rule === "node-fault" && isTroupeOnlyReason(reason.fault))
   if (!isHere && !dropped) return undefined
   const pool = findServicePool(now.ips, view.snapshot, service.labels)
   const { speakers, nodes, nodeName } = view

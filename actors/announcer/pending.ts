@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import { type WorkMeter, workMeter } from "../../common/work-meter.ts"
+import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The announcer's work queues. Changed in place. */
@@ -40,5 +40,5 @@ export const initialPendingWork = (nowMs: () => number): PendingWork => ({
   isDirty: false,
   flushing: false,
   reportDeadlineMs: undefined,
-  deciding: workMeter(nowMs),
+  deciding: createWorkMeter(nowMs),
 })

@@ -119,7 +119,7 @@ function outcomeOf(
       considered &&
       advertisements &&
       computeFailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
-    leader: layer2?.because.find((reason) => reason.rule === "election")?.candidates[0]?.node,
+    leader: layer2?.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node,
     canHandOver: layer2 !== undefined && findSuccessor(layer2, view.nodeName) !== undefined,
     isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",
     isProvisional: view.speakers === "unknown",
@@ -130,7 +130,7 @@ function outcomeOf(
 /** The reasons that election policies gave, for the log. */
 const describePolicyReasons = ({ decision }: ServiceVerdict): readonly string[] =>
   decision.kind === "considered"
-    ? decision.layer2.because.flatMap((reason) => (isPolicyReason(reason) ? [describePolicy(reason)] : []))
+    ? decision.layer2.reasons.flatMap((reason) => (isPolicyReason(reason) ? [describePolicy(reason)] : []))
     : []
 
 /** Describes the named interfaces that answer nothing because they are ports, unless their master is named too. */
@@ -185,7 +185,7 @@ function reportStep(
           numAds,
         })
       }
-      const policyFields = protocol === "layer2" && policies.length > 0 ? { because: policies } : {}
+      const policyFields = protocol === "layer2" && policies.length > 0 ? { reasons: policies } : {}
       log.info("service has IP, announcing", {
         event: "serviceAnnounced",
         service: key,

@@ -131,15 +131,15 @@ function serviceStatus(
   announcement: Announcement | undefined,
   verdict: ServiceVerdict,
 ): ServiceStatus {
-  const { decision, because } = verdict
-  const common = { key, reasons: because.map(describeServiceReason), verdict }
+  const { decision, reasons } = verdict
+  const common = { key, reasons: reasons.map(describeServiceReason), verdict }
   if (decision.kind !== "considered") {
     const withheld = decision.kind === "stopped" ? decision.reason : undefined
     const neither: ServiceStatus["bgp"] = omitUndefined({ announced: false, withheld, reasons: [] })
     return { ...common, ips: [], bgp: neither, layer2: neither }
   }
   const { pool, ips, bgp, layer2 } = decision
-  const election = layer2.because.find((reason) => reason.rule === "election")
+  const election = layer2.reasons.find((reason) => reason.rule === "election")
   return {
     ...common,
     ips,
@@ -147,12 +147,12 @@ function serviceStatus(
     bgp: omitUndefined({
       announced: announcement?.bgp !== undefined,
       withheld: withheldBy(bgp.decision),
-      reasons: bgp.because.map(describeBgpReason),
+      reasons: bgp.reasons.map(describeBgpReason),
     }),
     layer2: omitUndefined({
       announced: announcement?.layer2 !== undefined,
       withheld: withheldBy(layer2.decision),
-      reasons: layer2.because.map(describeLayer2Reason),
+      reasons: layer2.reasons.map(describeLayer2Reason),
       interfaces: layer2.decision.kind === "announce" ? layer2.decision.interfaces : undefined,
       leader: election?.candidates[0]?.node,
     }),

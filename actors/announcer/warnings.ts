@@ -15,11 +15,11 @@ export interface VerdictWarning {
 }
 
 /** Returns the warnings and errors to log for a verdict. */
-export function findVerdictWarnings({ decision, because }: ServiceVerdict): readonly VerdictWarning[] {
+export function findVerdictWarnings({ decision, reasons }: ServiceVerdict): readonly VerdictWarning[] {
   const warnings: VerdictWarning[] = []
   const addWarning = (level: VerdictWarning["level"], message: string, fields: VerdictWarning["fields"]) =>
     void warnings.push({ level, message, fields })
-  for (const reason of because) {
+  for (const reason of reasons) {
     if (reason.rule === "invalid-address") {
       addWarning("error", "invalid IP allocated by controller", { error: describeServiceReason(reason) })
     } else if (reason.rule === "address-not-allowed") {
@@ -27,7 +27,7 @@ export function findVerdictWarnings({ decision, because }: ServiceVerdict): read
     }
   }
   if (decision.kind !== "considered") return warnings
-  for (const reason of decision.bgp.because) {
+  for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
       // A drain is intended, so it causes no warning. The withdrawal is logged anyway.
@@ -36,7 +36,7 @@ export function findVerdictWarnings({ decision, because }: ServiceVerdict): read
       addWarning("warn", message, { event: "skipping should announce bgp", reason: metallbReasons[reason.fault] ?? "" })
     }
   }
-  for (const reason of decision.layer2.because) {
+  for (const reason of decision.layer2.reasons) {
     if (reason.rule === "leader-lacks-endpoint") {
       addWarning("warn", describeLayer2Reason(reason), { event: "skipping should announce l2" })
     } else if (reason.rule === "shared-ip-with-service-selector") {

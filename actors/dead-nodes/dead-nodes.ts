@@ -208,7 +208,7 @@ function evaluate(state: DeadNodesState, nowMs: number, context: Context<Message
   const suspected = new Map<string, NodeVerdict>()
   for (const node of suspects) {
     const verdict = verdictOn(state, node, nowMs)
-    const mayBeDead = dead.has(node) || verdict.because.at(-1)?.rule === "probe-pending"
+    const mayBeDead = dead.has(node) || verdict.reasons.at(-1)?.rule === "probe-pending"
     if (mayBeDead && recentProbeResult(state, node, nowMs) === undefined) startProbe(state, node, context)
     if (verdict.decision === "not-dead") suspected.set(node, verdict)
     if (verdict.decision === "dead" && !dead.has(node)) markDead(state, node, verdict, context)
@@ -228,7 +228,7 @@ function logSuspicion(
   verdict: NodeVerdict,
   context: Context<Message>,
 ): void {
-  const rule = verdict.because.at(-1)?.rule
+  const rule = verdict.reasons.at(-1)?.rule
   if (rule === undefined || rule === "probe-pending" || rule === loggedRules.get(node)) return
   loggedRules.set(node, rule)
   context.log.info("a silent node is not fenced", { event: "nodeSuspected", node, reason: textOf(verdict) })
@@ -302,7 +302,7 @@ function markDead(state: DeadNodesState, node: string, verdict: NodeVerdict, con
   config.api.desiredPodReadiness(node, "not-ready")
 }
 
-const textOf = ({ because }: NodeVerdict): string => because.map(formatNodeReason).join("; ")
+const textOf = ({ reasons }: NodeVerdict): string => reasons.map(formatNodeReason).join("; ")
 
 /** Records one Event for each dead node. A new leader does so too, because its predecessor may have died first. */
 function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
@@ -323,7 +323,7 @@ function markAlive(state: DeadNodesState, node: string, verdict: NodeVerdict, co
   const hasEvent = nodesWithEvent.delete(node)
   const reason = textOf(verdict)
   // The Pods stay not ready until the node recovers.
-  if (verdict.because.some(({ rule }) => rule === "node-not-ready")) {
+  if (verdict.reasons.some(({ rule }) => rule === "node-not-ready")) {
     context.log.info("Kubernetes has marked the dead node as not ready", { event: "nodeDead", node })
     return
   }
@@ -343,8 +343,8 @@ function statusOf(state: DeadNodesState, requested: string | undefined, nowMs: n
     ...(requested !== undefined && nodes.has(requested) ? [requested] : []),
   ])
   const statuses = [...names].map((node) => {
-    const { decision, because } = verdictOn(state, node, nowMs)
-    return { node, dead: decision === "dead", because: because.map(formatNodeReason) }
+    const { decision, reasons } = verdictOn(state, node, nowMs)
+    return { node, dead: decision === "dead", reasons: reasons.map(formatNodeReason) }
   })
   return { kind: "dead-nodes", fences: config.fence, nodes: statuses, deaths, returns }
 }

@@ -16,7 +16,7 @@ export interface DeadNodesStatus {
     readonly node: string
     readonly dead: boolean
     /** Human-readable reasons for the verdict. */
-    readonly because: readonly string[]
+    readonly reasons: readonly string[]
   }[]
   /** Nodes declared dead since the controller started. `returns` counts those that recovered. */
   readonly deaths: number

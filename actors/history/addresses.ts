@@ -8,14 +8,14 @@ export function addressEntry({
   service,
   before,
   decision,
-  because,
+  reasons,
   overwrittenBy,
 }: Omit<AddressesDecided, "kind" | "on">): HistoryEntry | undefined {
   const { state, ingress, condition } = decision
   const about = {
     atMs,
     service,
-    ...(condition !== undefined && { because: [condition.message, ...describeReservations(because)].join("; ") }),
+    ...(condition !== undefined && { reasons: [condition.message, ...describeReservations(reasons)].join("; ") }),
     ...(overwrittenBy !== undefined && { overwrittenBy }),
   }
   if (ingress.length > 0) {
@@ -35,5 +35,5 @@ export const serviceGoneEntry = ({
   what: "address-freed",
   service,
   ips,
-  because: "the Service was deleted or changed its load-balancer class",
+  reasons: "the Service was deleted or changed its load-balancer class",
 })

@@ -36,7 +36,7 @@ export function announcementEntry(
   { atMs, service, verdict, on }: Pick<AnnouncementChanged, "atMs" | "service" | "verdict" | "on">,
 ): HistoryEntry | undefined {
   if (before?.join() === after?.join()) return undefined
-  const about = { atMs, service, protocol, because: describeAnnouncementReasons(verdict, protocol) }
+  const about = { atMs, service, protocol, reasons: describeAnnouncementReasons(verdict, protocol) }
   if (after !== undefined) return { ...about, what: "announcement-begun", ips: after }
   const to = protocol === "layer2" ? leaderIn(verdict.decision, on.view.nodeName) : undefined
   return { ...about, what: "announcement-ended", ips: before ?? [], ...(to !== undefined && { to }) }
@@ -47,12 +47,12 @@ const leaderIn = (decision: ServiceDecision, nodeName: string): string | undefin
 
 /** Describes a verdict's reasons for one protocol in one line. */
 export function describeAnnouncementReasons(
-  { decision, because }: ServiceVerdict,
+  { decision, reasons: because }: ServiceVerdict,
   protocol: AnnouncementProtocol,
 ): string {
   if (decision.kind !== "considered") return because.map(describeServiceReason).join("; ")
-  if (protocol === "bgp") return decision.bgp.because.map(describeBgpReason).join("; ")
-  const reasons = decision.layer2.because.filter(({ rule }) => rule !== "interfaces")
+  if (protocol === "bgp") return decision.bgp.reasons.map(describeBgpReason).join("; ")
+  const reasons = decision.layer2.reasons.filter(({ rule }) => rule !== "interfaces")
   return reasons.map(summarizeLayer2).join("; ")
 }
 

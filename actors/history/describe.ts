@@ -8,7 +8,7 @@ export const sourceNameOf = ({ component, by }: Pick<SourcedEntry, "component" |
 /** Describes an entry as a sentence whose omitted subject is the recording node or controller. */
 export function describeEntry(entry: HistoryEntry): string {
   // An allocation's reason starts with the addresses, which the action already names.
-  const reason = entry.because?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
+  const reason = entry.reasons?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
   if (reason === "") return describeAction(entry)
   const isDetail = /^(pool |leader: |on \S+$)/.test(reason)
   return isDetail ? `${describeAction(entry)} (${reason})` : `${describeAction(entry)}: ${reason}`

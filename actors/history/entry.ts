@@ -6,7 +6,7 @@ export type HistoryEntry = {
   /** Unix milliseconds on the recording host's clock. */
   readonly atMs: number
   /** The reason, as text. */
-  readonly because?: string
+  readonly reasons?: string
 } & (
   | AddressEntry
   | AnnouncementEntry

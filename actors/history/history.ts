@@ -1,4 +1,4 @@
-import { shortened } from "../../common/plain-text.ts"
+import { truncateText } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -153,8 +153,8 @@ function configurationEntry({
   atMs,
   condition,
 }: HistoryCommand & { readonly kind: "configuration-judged" }): HistoryEntry {
-  const { status, message: because } = condition
-  return { atMs, what: status === "True" ? "configuration-adopted" : "configuration-refused", because }
+  const { status, message: reasons } = condition
+  return { atMs, what: status === "True" ? "configuration-adopted" : "configuration-refused", reasons }
 }
 
 function write(
@@ -169,9 +169,9 @@ function write(
 }
 
 const truncateReason = (entry: HistoryEntry | RecordedFact): HistoryEntry | RecordedFact =>
-  entry.what === "fact" || entry.because === undefined
+  entry.what === "fact" || entry.reasons === undefined
     ? entry
-    : { ...entry, because: shortened(entry.because, maxReasonLength) }
+    : { ...entry, reasons: truncateText(entry.reasons, maxReasonLength) }
 
 /** Appends lines to the file. After a rotation the new file starts with the active entries. */
 function persist(state: EntriesState, lines: readonly string[]): EntriesState {

@@ -6,26 +6,26 @@ import type { HistoryEntry } from "./entry.ts"
 export function layer2Entry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
   switch (event.what) {
     case "taken-over": {
-      const { ip, from, cause, because } = event
-      const evidence = because.join("; ")
+      const { ip, from, cause, reasons } = event
+      const evidence = reasons.join("; ")
       const reason = `${describeCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
-      return { atMs, what: "taken-over", ips: [ip], from, because: `on ${name}, ${reason}` }
+      return { atMs, what: "taken-over", ips: [ip], from, reasons: `on ${name}, ${reason}` }
     }
     case "yielded":
-      return { atMs, what: "given-back", ips: [event.ip], to: event.to, because: `on ${name}` }
+      return { atMs, what: "given-back", ips: [event.ip], to: event.to, reasons: `on ${name}` }
     case "handed-over": {
       const { ip, to, mac, afterMs } = event
       const observation =
         mac === undefined ? "no takeover was observed" : `${to ?? "the new leader"} announced it from ${mac}`
-      const because = `on ${name}, ${observation} after ${Math.round(afterMs)} ms`
-      return { atMs, what: "handed-over", ips: [ip], ...(to !== undefined && { to }), because }
+      const reasons = `on ${name}, ${observation} after ${Math.round(afterMs)} ms`
+      return { atMs, what: "handed-over", ips: [ip], ...(to !== undefined && { to }), reasons }
     }
     case "conflict": {
       const { ip, mac, answer } = event
-      return { atMs, what: "conflict", ips: [ip], mac, because: `on ${name}, ${conflictActions[answer]}` }
+      return { atMs, what: "conflict", ips: [ip], mac, reasons: `on ${name}, ${conflictActions[answer]}` }
     }
     case "split-brain":
-      return { atMs, what: "split-brain", ips: [event.ip], node: event.node, because: `on ${name}` }
+      return { atMs, what: "split-brain", ips: [event.ip], node: event.node, reasons: `on ${name}` }
     case "contested":
     case "paused":
       return undefined

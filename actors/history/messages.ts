@@ -49,7 +49,7 @@ export interface AddressesDecided {
   /** The Service's addresses before the decision. */
   readonly before: readonly string[]
   readonly decision: Pick<ServiceOutcome, "state" | "ingress" | "condition">
-  readonly because: readonly AllocationReason[]
+  readonly reasons: readonly AllocationReason[]
   readonly on: AllocationInputs
 }
 

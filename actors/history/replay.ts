@@ -46,7 +46,7 @@ export interface ReplayDifference {
 /** This version would make no change. */
 interface Unchanged {
   readonly what: "unchanged"
-  readonly because?: string
+  readonly reasons?: string
 }
 
 /** The entries that can be replayed. */
@@ -78,7 +78,7 @@ export function replay(recorded: readonly (HistoryEntry | RecordedFact)[]): Repl
 /** Ignores the reason text, whose wording may differ between versions. */
 const isSame = (was: Decision, now: ReplayDifference["now"]): boolean =>
   "what" in now &&
-  isDeepStrictEqual({ ...was, because: "", overwrittenBy: "" }, { ...now, because: "", overwrittenBy: "" })
+  isDeepStrictEqual({ ...was, reasons: "", overwrittenBy: "" }, { ...now, reasons: "", overwrittenBy: "" })
 
 function replayAnnouncement(
   entry: Extract<Decision, { readonly protocol: AnnouncementProtocol }>,
@@ -96,7 +96,7 @@ function replayAnnouncement(
   return (
     announcementEntry(change, { atMs, service: key, verdict, on }) ?? {
       what: "unchanged",
-      because: describeAnnouncementReasons(verdict, protocol),
+      reasons: describeAnnouncementReasons(verdict, protocol),
     }
   )
 }

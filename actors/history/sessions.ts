@@ -17,7 +17,7 @@ export function sessionEntries(
     // The session may have flapped between the two reports.
     const wasLost = was && (!is || earlier?.sinceMs !== sinceMs)
     return [
-      ...(wasLost ? [{ ...aboutOf(session), atMs: sinceMs, what: "session-down" as const, because: lastError }] : []),
+      ...(wasLost ? [{ ...aboutOf(session), atMs: sinceMs, what: "session-down" as const, reasons: lastError }] : []),
       ...(is && (!was || wasLost) ? [{ ...aboutOf(session), atMs: sinceMs, what: "session-up" as const }] : []),
       ...(is && session.prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0))
         ? [{ ...aboutOf(session), atMs, what: "routes-sent" as const, routes: session.prefixesSent }]
@@ -28,8 +28,8 @@ export function sessionEntries(
   return [
     ...changes,
     ...gone.map((session): HistoryEntry => {
-      const because = "the BGPPeer no longer applies to this node"
-      return { ...aboutOf(session), atMs, what: "session-down", because }
+      const reasons = "the BGPPeer no longer applies to this node"
+      return { ...aboutOf(session), atMs, what: "session-down", reasons }
     }),
   ]
 }
@@ -43,7 +43,7 @@ export function bfdEntries(
   return now.flatMap(({ key, state, peer: address, sinceMs: atMs, diagnostic }): HistoryEntry[] => {
     const isUp = state === "up"
     if (isUp === (wasUp.get(key) ?? false)) return []
-    return [isUp ? { atMs, what: "path-up", address } : { atMs, what: "path-down", address, because: diagnostic }]
+    return [isUp ? { atMs, what: "path-up", address } : { atMs, what: "path-down", address, reasons: diagnostic }]
   })
 }
 

@@ -5,8 +5,8 @@ import type { Log } from "../../supervision/actor.ts"
 export function logLivenessEvent(event: LivenessEvent, where: Readonly<Record<string, string>>, log: Log): void {
   switch (event.what) {
     case "taken-over": {
-      const { ip, from, cause, because } = event
-      const fields = { event: "takeOver", ip, from, cause, because, ...where }
+      const { ip, from, cause, reasons } = event
+      const fields = { event: "takeOver", ip, from, cause, reasons, ...where }
       return log.warn("taking over the address of a failed node", fields)
     }
     case "yielded":

@@ -33,17 +33,17 @@ export function decideInterfaceUse(
   exclude: NamePattern | undefined,
 ): Verdict<InterfaceUse, InterfaceReason> {
   if (exclude?.test(link.name) === true) {
-    return { decision: { ...silent, present: false }, because: [{ rule: "excluded", pattern: exclude.source }] }
+    return { decision: { ...silent, present: false }, reasons: [{ rule: "excluded", pattern: exclude.source }] }
   }
-  if (!link.up) return { decision: silent, because: [{ rule: "down" }] }
-  if (link.hasMaster) return { decision: silent, because: [{ rule: "has-master" }] }
-  if (link.noArp) return { decision: silent, because: [{ rule: "no-arp" }] }
+  if (!link.up) return { decision: silent, reasons: [{ rule: "down" }] }
+  if (link.hasMaster) return { decision: silent, reasons: [{ rule: "has-master" }] }
+  if (link.noArp) return { decision: silent, reasons: [{ rule: "no-arp" }] }
   const arp = link.broadcast && link.mac.length === 6
   const ndp = link.mac.length === 6 && link.addresses.some(isUsableLinkLocal)
   const reasons: InterfaceReason[] = []
   if (!arp) reasons.push({ rule: "no-broadcast" })
   if (!ndp) reasons.push({ rule: "no-link-local" })
-  return { decision: { present: true, arp, ndp }, because: reasons }
+  return { decision: { present: true, arp, ndp }, reasons }
 }
 
 /** fe80::/10, RFC 4291 §2.5.6, past duplicate address detection. */

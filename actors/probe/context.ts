@@ -32,20 +32,20 @@ export function linksOf(
   exclude: NamePattern | undefined,
 ): readonly ProbeLink[] {
   return interfaces.map((link) => {
-    const { decision, because } = decideInterfaceUse(link, exclude)
-    return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: because[0]?.rule }
+    const { decision, reasons } = decideInterfaceUse(link, exclude)
+    return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: reasons[0]?.rule }
   })
 }
 
 export const succeed = <Seen>(value: Seen): ProbeResult<Seen> => ({ seen: value })
 
-export const probeError = (reason: ProbeErrorReason, because: string): { readonly error: ProbeError } => ({
-  error: { reason, because },
+export const probeError = (reason: ProbeErrorReason, reasons: string): { readonly error: ProbeError } => ({
+  error: { reason, reasons },
 })
 
 /** Returns the same error for all of these probes. */
-export const failAll = (probeNames: readonly ProbeName[], because: string): Observations["answers"] =>
-  Object.fromEntries(probeNames.map((name) => [name, probeError("failed", because)]))
+export const failAll = (probeNames: readonly ProbeName[], reasons: string): Observations["answers"] =>
+  Object.fromEntries(probeNames.map((name) => [name, probeError("failed", reasons)]))
 
 export const systemError = ({ code, message }: NetworkError): { readonly error: ProbeError } =>
   probeError(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)

@@ -57,7 +57,7 @@ export interface KernelState {
 export interface KernelPlan extends KernelState {
   readonly unreachable: number
   /** The error for the first unreachable next hop. */
-  readonly because?: string
+  readonly reasons?: string
   /** Number of rules that exceed the limit. */
   readonly rulesLeft: number
 }
@@ -78,13 +78,13 @@ export function planKernel(
   >()
   const hops = new Map<PathCandidate, NextHop>()
   let unreachable = 0
-  let because: string | undefined
+  let reasons: string | undefined
   for (const { peer, table, external, peerRouterId, device, routes } of imports) {
     for (const route of routes) {
       const hop = reach(route.nextHop, device)
       if (!hop.ok) {
         unreachable++
-        because ??= hop.error
+        reasons ??= hop.error
         continue
       }
       const key = `${table} ${route.prefix.text}`
@@ -101,7 +101,7 @@ export function planKernel(
     const route = { table, prefix, metric, nextHops: distinct(best.filter((hop) => hop !== undefined)) }
     routes.set(routeKey(route), route)
   }
-  return omitUndefined({ routes, ...planRules(announced), unreachable, because })
+  return omitUndefined({ routes, ...planRules(announced), unreachable, reasons })
 }
 
 const hopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} ${interfaceIndex}`

@@ -140,7 +140,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   state.failed = 0
   state.error = undefined
   state.pending = [...diffKernelState(installed, plan)].reverse()
-  if (plan.because !== undefined) recordError(state, plan.because, context.log)
+  if (plan.reasons !== undefined) recordError(state, plan.reasons, context.log)
   if (plan.rulesLeft > 0) {
     const error = `${plan.rulesLeft} service addresses have no rule: there are at most ${maxRoutingRules}; announce aggregates`
     recordError(state, error, context.log)

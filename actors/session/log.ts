@@ -39,10 +39,10 @@ export function logRefused(
   before: readonly RefusedRoute[],
   now: readonly RefusedRoute[],
 ): void {
-  const known = new Set(before.map(({ prefix, because }) => `${prefix} ${because}`))
-  const fresh = now.filter(({ prefix, because }) => !known.has(`${prefix} ${because}`))
-  for (const { prefix, because } of fresh.slice(0, refusalsLogged)) {
-    log.error("failed to send BGP update", { op: "sendUpdate", ...keys(peer), prefix, error: because })
+  const known = new Set(before.map(({ prefix, reasons }) => `${prefix} ${reasons}`))
+  const fresh = now.filter(({ prefix, reasons }) => !known.has(`${prefix} ${reasons}`))
+  for (const { prefix, reasons } of fresh.slice(0, refusalsLogged)) {
+    log.error("failed to send BGP update", { op: "sendUpdate", ...keys(peer), prefix, error: reasons })
   }
   if (fresh.length > refusalsLogged) {
     const error = `${fresh.length - refusalsLogged} more prefixes cannot be announced`

@@ -205,7 +205,7 @@ export interface RoutesReport {
   readonly nextHops: Partial<Readonly<Record<Family, string>>>
   readonly groups: readonly SentGroup[]
   /** Prefixes that cannot be advertised to this peer, with the reason. */
-  readonly refused: readonly { readonly prefix: string; readonly because: string }[]
+  readonly refused: readonly { readonly prefix: string; readonly reasons: string }[]
 }
 
 export interface SentGroup extends Omit<RouteGroup, "prefixes"> {

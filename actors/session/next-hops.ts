@@ -37,7 +37,7 @@ const names: Readonly<Record<Family, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
 function nextHopOf(family: Family, facts: Facts): NextHop {
   if (!facts.families.includes(family)) return { kind: "unwanted" }
   if (!facts.negotiated.families.includes(family)) {
-    return { kind: "unreachable", because: `the peer does not speak ${names[family]} unicast` }
+    return { kind: "unreachable", reasons: `the peer does not speak ${names[family]} unicast` }
   }
   return family === "ipv4" ? ipv4Hop(facts) : ipv6Hop(facts)
 }
@@ -49,9 +49,9 @@ function ipv4Hop(facts: Facts): NextHop {
   const own = addresses(facts).find((ip) => familyOf(ip) === "ipv4" && !isLinkLocal(ip))
   if (own !== undefined && !isLinkLocal(local)) return { kind: "reachable", nextHop: own }
   if (negotiated.extendedNextHop) return ipv6Hop(facts)
-  const because =
+  const reasons =
     "no IPv4 address on the interface for the next hop, and the peer takes no IPv6 one for IPv4 routes (RFC 8950)"
-  return own === undefined ? { kind: "unreachable", because } : { kind: "reachable", nextHop: own }
+  return own === undefined ? { kind: "unreachable", reasons } : { kind: "reachable", nextHop: own }
 }
 
 function ipv6Hop(facts: Facts): NextHop {
@@ -62,7 +62,7 @@ function ipv6Hop(facts: Facts): NextHop {
   if (global === undefined) {
     // FRR fills both next-hop fields with the link-local address, and routers that peer with MetalLB accept that form.
     if (isLinkLocal(local)) return { kind: "reachable", nextHop: local, linkLocal: local }
-    return { kind: "unreachable", because: "no global IPv6 address on the interface for the next hop" }
+    return { kind: "unreachable", reasons: "no global IPv6 address on the interface for the next hop" }
   }
   return link !== undefined && isOnLink(local, peer)
     ? { kind: "reachable", nextHop: global, linkLocal: link }

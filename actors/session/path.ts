@@ -26,5 +26,5 @@ const tryNow: Event = { kind: "retry-timer" }
 function bfdDownEvent({ negotiated }: Session): Event {
   const plain = notification(errorCode.cease, ceaseSubcode.bfdDown)
   const { code, subcode, data } = negotiated?.gracefulRestart?.notifications === true ? hardReset(plain) : plain
-  return { kind: "fault", fault: { code, subcode, data, because: "BFD lost the path to the peer" } }
+  return { kind: "fault", fault: { code, subcode, data, reasons: "BFD lost the path to the peer" } }
 }

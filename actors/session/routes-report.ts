@@ -10,7 +10,7 @@ export const noRoutes: RoutesReport = { kind: "routes-report", nextHops: {}, gro
 export function buildRoutesReport(desired: DesiredPeer | undefined, ribOut: AdjRibOut | undefined): RoutesReport {
   if (desired === undefined) return noRoutes
   const families = sessionFamilies(desired.session)
-  const refused = new Map(ribOut?.refused.map(({ prefix, because }) => [prefix, because]))
+  const refused = new Map(ribOut?.refused.map(({ prefix, reasons }) => [prefix, reasons]))
   const familyIn = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
   const skipped = (prefix: string): boolean => refused.has(prefix) || !families.includes(familyIn(prefix))
   const hops = Object.entries(ribOut?.context.nextHops ?? {})

@@ -10,7 +10,7 @@ import type { RoutesReport } from "../../actors/session/messages.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
 import type { SystemCounters, TreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
-import { reasonOf } from "../../common/output.ts"
+import { describeSystemError } from "../../common/output.ts"
 
 /**
  * A daemon's debug socket, its health port, or a forwarded connection to that port. All requests in this file throw a
@@ -194,7 +194,7 @@ function readResponse(name: string, options: http.RequestOptions): Promise<strin
     // A forwarded port is no socket and has no timeout of its own.
     const timer = setTimeout(giveUp, options.timeout).unref()
     request.on("timeout", giveUp).on("response", () => clearTimeout(timer))
-    request.on("error", (error) => reject(new UserError(`no response from ${name}: ${reasonOf(error)}`)))
+    request.on("error", (error) => reject(new UserError(`no response from ${name}: ${describeSystemError(error)}`)))
     request.end()
   })
 }

@@ -67,7 +67,7 @@ export async function diagnoseServices(
         const found =
           skipped === undefined
             ? await test(known, prober, earlier.at(-1))
-            : diagnose({ ...known, network: { kind: "skipped", because: skipped } })
+            : diagnose({ ...known, network: { kind: "skipped", reasons: skipped } })
         const all = [...earlier, { ...found, warnings: [...found.warnings, ...gathered.unread] }]
         attempts.set(key, all)
         if (skipped !== undefined || isSettled(all)) keys.delete(key)

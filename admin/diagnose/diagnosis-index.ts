@@ -133,7 +133,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         pool,
         ...(known.length > 0 && { sessions: known }),
         disruptions: historyKeys.flatMap((one) => disruptions.get(one) ?? []).filter(({ agoMs }) => agoMs < ageMs),
-        network: { kind: "skipped", because: "only the state was read" },
+        network: { kind: "skipped", reasons: "only the state was read" },
         client,
       })
     },

@@ -17,7 +17,7 @@ export function disruptionsIn(
 }
 
 function classify(entry: HistoryEntry, node: string): readonly (readonly [string, Omit<Disruption, "agoMs">])[] {
-  const reason = entry.because ?? ""
+  const reason = entry.reasons ?? ""
   if ("overwrittenBy" in entry)
     return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]
   if (entry.what === "session-down")

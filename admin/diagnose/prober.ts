@@ -35,7 +35,7 @@ export class Prober {
     this.#queue = this.#queue.then(() => this.#admit(input, finished.promise))
     await this.#queue
     try {
-      if (this.#signal.aborted) return { kind: "skipped", because: timedOut }
+      if (this.#signal.aborted) return { kind: "skipped", reasons: timedOut }
       return { kind: "probed", observations: await this.#run(input, countsRequests) }
     } finally {
       this.#running.delete(finished.promise)
@@ -86,8 +86,8 @@ export class Prober {
     targets: ProbeTargets,
   ): Promise<Observations> {
     const service = input.service.key
-    const failure = (because: string): Observations => {
-      const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", because } }]))
+    const failure = (reasons: string): Observations => {
+      const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", reasons } }]))
       return { service, node, atMs: Date.now(), tookMs: 0, answers }
     }
     const speaker = this.#speakers.find(({ name }) => name === node)

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import path from "node:path"
 import { UserError } from "../../common/user-error.ts"
-import { reasonOf } from "../../common/output.ts"
+import { describeSystemError } from "../../common/output.ts"
 import { parseManifests, type ManifestSource } from "./parse.ts"
 import { type ClassifiedManifests, classifyManifests } from "./unrendered.ts"
 
@@ -58,7 +58,7 @@ async function readStandardInput(limitBytes: number): Promise<string> {
       if (bytes > limitBytes) break
     }
   } catch (thrown) {
-    throw new UserError(`standard input cannot be read: ${reasonOf(thrown)}`)
+    throw new UserError(`standard input cannot be read: ${describeSystemError(thrown)}`)
   }
   return Buffer.concat(chunks).toString("utf8")
 }
@@ -79,6 +79,6 @@ function readOrThrow<T>(name: string, read: () => T): T {
   try {
     return read()
   } catch (thrown) {
-    throw new UserError(`${name} cannot be read: ${reasonOf(thrown)}`)
+    throw new UserError(`${name} cannot be read: ${describeSystemError(thrown)}`)
   }
 }

@@ -7,11 +7,11 @@ import { bgpReasons, layer2Reasons } from "./announcements.ts"
 
 export interface AnnouncementChange {
   readonly changes: boolean
-  readonly layer2: { readonly before?: string; readonly after?: string; readonly because: readonly string[] }
+  readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }
   readonly bgp: {
     readonly starts: readonly PlannedRoute[]
     readonly stops: readonly PlannedRoute[]
-    readonly because: readonly string[]
+    readonly reasons: readonly string[]
   }
 }
 
@@ -32,12 +32,12 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
     layer2: omitUndefined({
       before: was,
       after: is,
-      because: was === is ? [] : describeLayer2Reasons(after),
+      reasons: was === is ? [] : describeLayer2Reasons(after),
     }),
     bgp: {
       starts: groupRoutes(starts),
       stops: groupRoutes(stops),
-      because: unique(
+      reasons: unique(
         [...changed].flatMap(
           (node) => serviceReasons(after, node) ?? bgpReasons(after.verdicts.get(node)).map(describeBgpReason),
         ),
@@ -82,7 +82,7 @@ function serviceReasons({ verdicts }: ServiceAnnouncers, node: string): readonly
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined
-    : verdict.because.map(describeServiceReason)
+    : verdict.reasons.map(describeServiceReason)
 }
 
 const unique = (texts: readonly string[]): readonly string[] => [...new Set(texts)]

@@ -148,7 +148,7 @@ export function predictAnnouncements(
     verdicts.set(node, verdict)
     const { decision } = verdict
     if (decision.kind !== "considered") continue
-    leader ??= leaderIn(decision.layer2.because)
+    leader ??= leaderIn(decision.layer2.reasons)
     if (decision.bgp.decision.kind !== "announce") continue
     for (const { prefix, peers } of decision.bgp.decision.routes) {
       const to = peersOf(speakerContext.live?.peers(node) ?? peersFor(snapshot, speakerContext.nodes.get(node)), peers)
@@ -209,6 +209,6 @@ const peersOf = (peers: readonly string[], named: readonly string[]): readonly s
   peers.filter((name) => named.length === 0 || named.includes(name))
 
 export const bgpReasons = (verdict: ServiceVerdict | undefined): readonly BgpReason[] =>
-  verdict?.decision.kind === "considered" ? verdict.decision.bgp.because : []
+  verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : []
 export const layer2Reasons = (verdict: ServiceVerdict | undefined): readonly Layer2Reason[] =>
-  verdict?.decision.kind === "considered" ? verdict.decision.layer2.because : []
+  verdict?.decision.kind === "considered" ? verdict.decision.layer2.reasons : []

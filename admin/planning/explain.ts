@@ -41,7 +41,7 @@ export interface Explanation {
   readonly allocation: {
     readonly state: "assigned" | "waiting" | "not-wanted" | "not-decided"
     /** The reasons of the allocation decision, in order. */
-    readonly because: readonly string[]
+    readonly reasons: readonly string[]
     /** The rule that selects the pool. */
     readonly rule?: string
     /** The result of each pool, in the order in which they are tried. */
@@ -68,7 +68,7 @@ export interface NodeExplanation {
 
 interface ProtocolExplanation {
   readonly announces: boolean
-  readonly because: readonly string[]
+  readonly reasons: readonly string[]
 }
 
 export interface ExplainOptions {
@@ -171,18 +171,18 @@ function explainAllocation(
   const { pools } = allocation
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass) {
     const theirs = service.loadBalancerClass ?? "none"
-    const because = [`its load-balancer class is ${theirs}, but the controller's is ${loadBalancerClass || "none"}`]
-    return { state: "not-decided", because, pools: [] }
+    const reasons = [`its load-balancer class is ${theirs}, but the controller's is ${loadBalancerClass || "none"}`]
+    return { state: "not-decided", reasons, pools: [] }
   }
-  if (pools === undefined) return { state: "not-decided", because: ["no valid pools are known"], pools: [] }
+  if (pools === undefined) return { state: "not-decided", reasons: ["no valid pools are known"], pools: [] }
   const verdict = allocation.preview(service)
   const { state, hasChanged: changed, ingress } = verdict.decision
   const rule = verdict.decision.condition?.status === "True" ? verdict.decision.condition.message : undefined
   return omitUndefined({
     state,
-    because: verdict.because.map(describeAllocationReason),
+    reasons: verdict.reasons.map(describeAllocationReason),
     rule,
-    pools: explainPools(service, pools, allocation.preview({ ...service, ingress: [] }).because),
+    pools: explainPools(service, pools, allocation.preview({ ...service, ingress: [] }).reasons),
     ...(changed &&
       ingress.join() !== service.ingress.map(({ ip }) => ip).join() && {
         due: [`it should have ${ingress.join(", ") || "no address"}, but the controller has not updated it yet`],
@@ -191,15 +191,15 @@ function explainAllocation(
 }
 
 /** Describes each pool's result for the Service as if it were new, in the order in which pools are tried. */
-function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, because: readonly AllocationReason[]) {
+function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, reasons: readonly AllocationReason[]) {
   const { pinned, open } = rankPools(service, pools)
   const tried = [...pinned, ...open]
   const order = [...tried, ...[...pools.values()].filter((pool) => !tried.includes(pool))]
   const requested = requestedAddresses(service)
   const requestedName = requestedPool(service)
-  const assigned = because.find((reason) => reason.kind === "assigned")
+  const assigned = reasons.find((reason) => reason.kind === "assigned")
   return order.map((pool) => {
-    const refusals = because.filter((reason) => reason.kind === "pool-passed-over" && reason.pool === pool.name)
+    const refusals = reasons.filter((reason) => reason.kind === "pool-passed-over" && reason.pool === pool.name)
     const refused = checkPoolAccess(pool, service)
     const result = (): string => {
       if (assigned?.pool.split(",").includes(pool.name))
@@ -209,10 +209,10 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, b
       if (requested.ok && requested.value.length > 0) return "skipped: the Service requests specific addresses"
       if (requestedName !== "" && !requestedPools(service).includes(pool.name))
         return `skipped: the Service requests pool ${requestedName}`
-      const refusal = because.findLast((reason) => reason.kind === "not-assigned")
+      const refusal = reasons.findLast((reason) => reason.kind === "not-assigned")
       if (requestedName !== "") return refusal === undefined ? "skipped" : describeAllocationReason(refusal)
       if (!pool.autoAssign)
-        return describeAllocationReason({ kind: "pool-passed-over", pool: pool.name, because: "auto-assign-off" })
+        return describeAllocationReason({ kind: "pool-passed-over", pool: pool.name, reasons: "auto-assign-off" })
       if (!tried.includes(pool)) return "skipped: its serviceAllocation matches no namespace"
       if (assigned?.method === "retained") return "skipped: the Service has a retained address"
       if (assigned !== undefined) return `skipped: pool ${assigned.pool} comes first`
@@ -254,10 +254,10 @@ function explainAnnouncements(
         const down = own.length === 0 ? [] : downSessions(reported, node, own)
         return {
           node,
-          layer2: { announces: leads, because: describeLayer2Reasons(verdict, leads, layer2?.node) },
+          layer2: { announces: leads, reasons: describeLayer2Reasons(verdict, leads, layer2?.node) },
           bgp: {
             announces: own.some(({ peers }) => peers.some((peer) => !down.some((one) => one.peer === peer))),
-            because:
+            reasons:
               own.length > 0
                 ? [...own.map(({ prefix, peers }) => `${prefix} to ${peers.join(", ")}`), ...down.map(downText)]
                 : describeBgpReasons(verdict, active.snapshots.get(node)?.peers.length ?? 0),
@@ -265,12 +265,12 @@ function explainAnnouncements(
         }
       }),
       ...unevaluated.map((node): NodeExplanation => {
-        const because = [
+        const reasons = [
           active.snapshots.has(node)
             ? "no speaker Pod runs there"
             : `no valid configuration: ${active.errors[0]?.text ?? ""}`,
         ]
-        return { node, layer2: { announces: false, because }, bgp: { announces: false, because } }
+        return { node, layer2: { announces: false, reasons }, bgp: { announces: false, reasons } }
       }),
     ],
   })
@@ -294,24 +294,24 @@ const consideredIn = ({ decision }: ServiceVerdict): Considered | undefined =>
   decision.kind === "considered" ? decision : undefined
 
 function layer2Texts(verdict: ServiceVerdict | undefined, rule: "election"): readonly string[] {
-  const because = (verdict && consideredIn(verdict))?.layer2.because ?? []
-  return because.filter((reason) => reason.rule === rule || reason.rule === "node-dropped").map(describeLayer2Reason)
+  const reasons = (verdict && consideredIn(verdict))?.layer2.reasons ?? []
+  return reasons.filter((reason) => reason.rule === rule || reason.rule === "node-dropped").map(describeLayer2Reason)
 }
 
 /** Returns one node's layer 2 reasons, without the election, which is shown once for all nodes. */
 function describeLayer2Reasons(verdict: ServiceVerdict, leads: boolean, leader: string | undefined): readonly string[] {
   const considered = consideredIn(verdict)
-  if (considered === undefined) return verdict.because.map(describeServiceReason)
-  const { because } = considered.layer2
-  const own = because.filter(({ rule }) => rule !== "election" && (leader === undefined || rule !== "node-dropped"))
+  if (considered === undefined) return verdict.reasons.map(describeServiceReason)
+  const { reasons } = considered.layer2
+  const own = reasons.filter(({ rule }) => rule !== "election" && (leader === undefined || rule !== "node-dropped"))
   if (leads) return own.map(describeLayer2Reason)
   return own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} leads`]
 }
 
 function describeBgpReasons(verdict: ServiceVerdict, peers: number): readonly string[] {
   const considered = consideredIn(verdict)
-  if (considered === undefined) return verdict.because.map(describeServiceReason)
-  const { decision, because } = considered.bgp
-  if (decision.kind === "withhold") return because.map(describeBgpReason)
+  if (considered === undefined) return verdict.reasons.map(describeServiceReason)
+  const { decision, reasons } = considered.bgp
+  if (decision.kind === "withhold") return reasons.map(describeBgpReason)
   return [peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node"]
 }

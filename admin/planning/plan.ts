@@ -57,7 +57,7 @@ export interface ServiceChange {
   readonly addresses: {
     readonly before: readonly string[]
     readonly after: readonly string[]
-    readonly because: readonly string[]
+    readonly reasons: readonly string[]
   }
   readonly pool?: string
   readonly announcements: AnnouncementChange
@@ -248,7 +248,7 @@ function createComparer(
       addresses: {
         before: addressesOf(was),
         after: addresses,
-        because: reasonsOf(reconcilesByService.get(key) ?? []),
+        reasons: reasonsOf(reconcilesByService.get(key) ?? []),
       },
       pool,
       announcements: compareAnnouncements(old, next),
@@ -266,7 +266,7 @@ const addressesOf = (facts: ServiceFacts | undefined): readonly string[] =>
 const reasonsOf = (reconciles: readonly SimulatedReconcile[]): readonly string[] => {
   const changing = reconciles.filter(({ verdict }) => verdict.decision.hasChanged)
   return (changing.length > 0 ? changing : reconciles.slice(-1)).flatMap(({ verdict }) =>
-    verdict.because.map(describeAllocationReason),
+    verdict.reasons.map(describeAllocationReason),
   )
 }
 

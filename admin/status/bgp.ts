@@ -2,7 +2,7 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { BfdSessionReport } from "../../actors/bfd/messages.ts"
 import type { NegotiatedReport, MessageCounts, RoutesReport, SessionReport } from "../../actors/session/messages.ts"
 import type { Family } from "../../protocols/ip.ts"
-import { elapsed } from "../../common/elapsed.ts"
+import { formatElapsed } from "../../common/elapsed.ts"
 import { table } from "./table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
@@ -32,7 +32,7 @@ export function describeSessions(views: readonly SessionView[], nowMs: number): 
     session.name,
     session.port === 179 ? session.address : withPort(session),
     session.state,
-    elapsed(nowMs - session.sinceMs),
+    formatElapsed(nowMs - session.sinceMs),
     session.downs === 0 ? "-" : `${session.downs}x`,
     `${session.prefixesSent} of ${session.prefixesWanted}`,
     session.bfd ?? (bfd.map(({ state }) => state).join() || "-"),
@@ -49,7 +49,7 @@ const withPort = ({ address, port }: { readonly address: string; readonly port: 
 /** Formats the details of one session. */
 export function describeSession({ node, session, bfd, routes }: SessionView, nowMs: number): string {
   const { name, state, sinceMs } = session
-  const lines = [`${name} on ${node}: ${state} for ${elapsed(nowMs - sinceMs)}, since ${time(sinceMs)}`, ""]
+  const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${time(sinceMs)}`, ""]
   const items = [
     ...aboutPeer(session),
     ["came up", `${times(session.ups)}, lost ${times(session.downs)}`],
@@ -158,7 +158,7 @@ function bfdText(
 ) {
   const detects = detectionTimeMs === undefined ? "" : `, detection time ${round(detectionTimeMs)} ms`
   const every = `a packet every ${round(transmitIntervalMs)} ms${detects}`
-  return `${state} for ${elapsed(nowMs - sinceMs)} (${diagnostic}), ${every}, ${key}`
+  return `${state} for ${formatElapsed(nowMs - sinceMs)} (${diagnostic}), ${every}, ${key}`
 }
 
 function messagesTable({ sent, received }: NonNullable<SessionReport["messages"]>): string {
@@ -190,7 +190,7 @@ function describeRoutes({ groups, refused, nextHops }: RoutesReport): string[] {
     for (const prefix of sent) lines.push(`      ${prefix}`)
     for (const prefix of waiting) lines.push(`      ${prefix}  not sent yet`)
   }
-  for (const { prefix, because } of refused) lines.push(`    ${prefix}  not sent: ${because}`)
+  for (const { prefix, reasons } of refused) lines.push(`    ${prefix}  not sent: ${reasons}`)
   if (groups.length === 0 && refused.length === 0) lines.push("    none")
   return lines
 }

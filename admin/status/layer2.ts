@@ -13,7 +13,7 @@ interface Answering {
   readonly interfaces: string
   readonly next: readonly string[]
   /** Set if no node announces the Service. */
-  readonly because: readonly string[]
+  readonly reasons: readonly string[]
 }
 
 /** Formats a table of layer 2 addresses, followed by the reasons for unannounced ones. Omits Services that use BGP only. */
@@ -27,7 +27,7 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
   const rows = all.flatMap(({ service, ips, nodes, interfaces, next }) =>
     ips.map((ip) => [service, ip, nodes.join(", ") || "<none>", interfaces, next.slice(0, 2).join(", ") || "-"]),
   )
-  const silent = all.flatMap(({ service, because }) => because.map((why) => `${service}: ${why}`))
+  const silent = all.flatMap(({ service, reasons }) => reasons.map((why) => `${service}: ${why}`))
   return [table([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")
 }
 
@@ -46,7 +46,7 @@ function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
         nodes: nodes.toSorted(),
         interfaces: interfaces === undefined ? "-" : interfaces === "all" ? "all" : interfaces.join(", "),
         next: order.filter((node) => !nodes.includes(node)),
-        because: nodes.length > 0 ? [] : [...new Set(views.flatMap((view) => view.service.layer2.reasons))],
+        reasons: nodes.length > 0 ? [] : [...new Set(views.flatMap((view) => view.service.layer2.reasons))],
       }
     })
     .toSorted((a, b) => (a.service < b.service ? -1 : 1))
@@ -55,7 +55,7 @@ function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
 /** Returns the candidates of the election in fail-over order. */
 export function orderIn({ decision }: ServiceStatus["verdict"]): readonly string[] {
   if (decision.kind !== "considered") return []
-  const election = decision.layer2.because.find((reason) => reason.rule === "election")
+  const election = decision.layer2.reasons.find((reason) => reason.rule === "election")
   return election?.candidates.map(({ node }) => node) ?? []
 }
 

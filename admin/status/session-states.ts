@@ -1,5 +1,5 @@
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
-import { elapsed } from "../../common/elapsed.ts"
+import { formatElapsed } from "../../common/elapsed.ts"
 import { table } from "./table.ts"
 
 /** The status of a BGPSessionState. */
@@ -33,7 +33,7 @@ export function describeSessionStates(states: readonly SessionStateFields[], now
   const sorted = [...states].sort((a, b) => (`${a.node} ${a.peerName}` < `${b.node} ${b.peerName}` ? -1 : 1))
   const rows = sorted.map(({ node, peerName, peer, bgpStatus, bfdStatus, establishedSince }) => {
     const sinceMs = Date.parse(establishedSince)
-    return [node, peerName, peer, bgpStatus, Number.isNaN(sinceMs) ? "-" : elapsed(nowMs - sinceMs), bfdStatus]
+    return [node, peerName, peer, bgpStatus, Number.isNaN(sinceMs) ? "-" : formatElapsed(nowMs - sinceMs), bfdStatus]
   })
   const errors = sorted.flatMap(({ node, peerName, bgpStatus, lastError }) =>
     lastError === "" ? [] : [`${peerName} on ${node}${isUp(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],

@@ -1,4 +1,4 @@
-import { exactJsonText } from "../../common/exact-json.ts"
+import { stringifyExactJson } from "../../common/exact-json.ts"
 import type { Schema } from "../definition.ts"
 import { get, isObject, type JsonObject } from "../object.ts"
 
@@ -27,11 +27,11 @@ export function itemStep(schema: Schema | undefined, item: JsonObject): string {
     const value = get(item, key) ?? fieldSchema(schema?.items, key)?.default
     if (value !== undefined) keys[key] = value
   }
-  return `k:${exactJsonText(keys)}`
+  return `k:${stringifyExactJson(keys)}`
 }
 
 export function valueStep(value: unknown): string {
-  return `v:${exactJsonText(value)}`
+  return `v:${stringifyExactJson(value)}`
 }
 
 const text: Schema = { type: "string" }

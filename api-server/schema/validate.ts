@@ -1,5 +1,5 @@
 import { isIP } from "node:net"
-import { exactJsonText } from "../../common/exact-json.ts"
+import { stringifyExactJson } from "../../common/exact-json.ts"
 import { addToCache } from "../cache.ts"
 import type { Schema } from "../definition.ts"
 import { type StatusCause, equal, get, isObject } from "../object.ts"
@@ -138,7 +138,7 @@ function checkList(schema: Schema, value: readonly unknown[], path: string, out:
   const seen = new Set<string>()
   for (const [i, item] of value.entries()) {
     const id = identity(item)
-    const text = exactJsonText(id)
+    const text = stringifyExactJson(id)
     if (seen.has(text)) out.push(duplicate(`${path}[${i}]`, id))
     seen.add(text)
     if (out.length >= MAX_CAUSES) return

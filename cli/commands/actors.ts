@@ -2,7 +2,7 @@ import type { TreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { type ActorsResponse, fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { complain, print } from "../../common/output.ts"
+import { printError, print } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
 import { isStructured, printStructured } from "../output.ts"
@@ -32,8 +32,8 @@ export const actorsCommand = (options: ActorsOptions): Promise<number> =>
         print(renderTree(tree))
         print(`${actors} actors, ${messages} messages, ${restarts} restarts, ${deadLetters} dead letters\n`)
       }
-    for (const one of silent) complain(`troupe: ${one}`)
-    return silent.length > 0 ? exitCode.unknown : exitCode.fine
+    for (const one of silent) printError(`troupe: ${one}`)
+    return silent.length > 0 ? exitCode.unknown : exitCode.ok
   })
 
 /** Crashes the actor `PATH` or `PROCESS:PATH`, and returns the exit code. */
@@ -47,7 +47,7 @@ export const killCommand = (target: string, options: DaemonOptions): Promise<num
     }
     await killActor(chosen.at, path)
     print(`killed ${target}`)
-    return exitCode.fine
+    return exitCode.ok
   })
 
 /** Formats an actor tree with its restarts, queued messages and last errors. */

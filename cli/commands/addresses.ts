@@ -14,7 +14,7 @@ interface AddressesOptions extends ClusterOptions {
 export async function exportCommand(options: AddressesOptions): Promise<number> {
   const records = await withCluster(options, (cluster) => exportAddresses(cluster, options.troupeNamespace))
   print(`# SERVICE ADDRESSES [RELEASED]\n${formatRecords(records)}`.trimEnd())
-  return exitCode.fine
+  return exitCode.ok
 }
 
 /** Runs `troupe addresses import` and returns the exit code. */
@@ -31,5 +31,5 @@ export async function importCommand(options: AddressesOptions & { readonly filen
     importAddresses(cluster, options.troupeNamespace, records, Date.now()),
   )
   print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
-  return skipped.length === 0 ? exitCode.fine : exitCode.wrong
+  return skipped.length === 0 ? exitCode.ok : exitCode.failed
 }

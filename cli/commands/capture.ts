@@ -6,7 +6,7 @@ import { type NodeFrame, PcapngWriter } from "../capture/pcapng-writer.ts"
 import { UsageError, UserError } from "../../common/user-error.ts"
 import { fetchCapture, fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { complain, reasonOf } from "../../common/output.ts"
+import { printError, describeSystemError } from "../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import type { Target } from "../../admin/connect/target.ts"
@@ -67,15 +67,15 @@ export async function captureCommand(target: Target, options: CaptureOptions): P
       }).catch(() => undefined)
     }
     const lost = dropped === 0 ? "" : `, and ${dropped} more were dropped`
-    complain(`${Math.min(packets, maxPackets)} packets from ${speakers.length - problems.size} nodes${lost}`)
-    for (const one of missing) complain(`troupe: ${one}`)
-    return problems.size + missing.length > 0 ? exitCode.unknown : exitCode.fine
+    printError(`${Math.min(packets, maxPackets)} packets from ${speakers.length - problems.size} nodes${lost}`)
+    for (const one of missing) printError(`troupe: ${one}`)
+    return problems.size + missing.length > 0 ? exitCode.unknown : exitCode.ok
   })
 }
 
 /** Prints a node's problem, unless it is the same as before. */
 function note(problems: Map<string, string>, node: string, problem: string): void {
-  if (problems.get(node) !== problem) complain(`troupe: ${node}: ${problem}`)
+  if (problems.get(node) !== problem) printError(`troupe: ${node}: ${problem}`)
   problems.set(node, problem)
 }
 
@@ -95,7 +95,7 @@ function writeTo(file: string | undefined): (bytes: Uint8Array) => void {
       descriptor ??= fs.openSync(file, "w", 0o600)
       fs.writeSync(descriptor, bytes)
     } catch (thrown) {
-      throw new UserError(`${file} cannot be written: ${reasonOf(thrown)}`)
+      throw new UserError(`${file} cannot be written: ${describeSystemError(thrown)}`)
     }
   }
 }
@@ -127,7 +127,7 @@ async function addressOf(
   const services = await withCluster(options, (cluster) => fetchServices(cluster, name, options))
   const [first, ...others] = services.flatMap(ingressAddresses)
   if (first === undefined) throw new UserError(`Service ${name} has no address.`)
-  if (others.length > 0) complain(`Capturing ${first}. To capture ${others.join(" or ")}, name that address.`)
+  if (others.length > 0) printError(`Capturing ${first}. To capture ${others.join(" or ")}, name that address.`)
   return first
 }
 

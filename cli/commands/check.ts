@@ -66,7 +66,7 @@ export function checkCommand(options: CheckOptions): Promise<number> {
     const ready = findings.every(({ fate }) => fate !== "first")
     if (isStructured(options.output)) printStructured(options.output, { ready, findings })
     else print(describeFindings(findings))
-    return ready ? exitCode.fine : exitCode.wrong
+    return ready ? exitCode.ok : exitCode.failed
   })
 }
 

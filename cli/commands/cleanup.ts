@@ -6,7 +6,7 @@ import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
 import { detectInstallation } from "../migrate/installed.ts"
-import { complain, print } from "../../common/output.ts"
+import { printError, print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
 
@@ -32,7 +32,7 @@ export function cleanupCommand({ yes = false, ...options }: CleanupOptions): Pro
     const left = await leftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
       print("nothing of Troupe is left in this cluster")
-      return exitCode.fine
+      return exitCode.ok
     }
     let failed = 0
     for (const { what, removal } of left) {
@@ -40,11 +40,11 @@ export function cleanupCommand({ yes = false, ...options }: CleanupOptions): Pro
       const gone = answer?.ok === false && answer.error.kind === "refused" && answer.error.status === 404
       if (answer?.ok === false && !gone) {
         failed++
-        complain(`troupe: ${what} is still there: ${answer.error.message}`)
+        printError(`troupe: ${what} is still there: ${answer.error.message}`)
       } else print(yes ? `removed: ${what}` : what)
     }
     if (!yes) print("\nNothing was changed. With --yes all of this is removed.")
-    return yes && failed === 0 ? exitCode.fine : exitCode.wrong
+    return yes && failed === 0 ? exitCode.ok : exitCode.failed
   })
 }
 

@@ -3,7 +3,7 @@ import { stringify } from "yaml"
 import pkg from "../../package.json" with { type: "json" }
 import { parseDurationMs } from "../../common/duration.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { exactJsonText } from "../../common/exact-json.ts"
+import { stringifyExactJson } from "../../common/exact-json.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { loadCluster } from "../../kubernetes/client/load.ts"
 import { labDirectory } from "../../admin/connect/local-labs.ts"
@@ -21,7 +21,7 @@ import { archivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
-import { complain, reasonOf } from "../../common/output.ts"
+import { printError, describeSystemError } from "../../common/output.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
 
 export interface CollectOptions extends ClusterOptions {
@@ -65,7 +65,7 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
     await archive.finish()
   } catch (error) {
     if (!toStdout) discard(file)
-    throw new UserError(`${file} cannot be written: ${reasonOf(error)}`)
+    throw new UserError(`${file} cannot be written: ${describeSystemError(error)}`)
   } finally {
     if (cluster.ok) await cluster.value.close()
   }
@@ -73,7 +73,7 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
   const gaps =
     errors.length === 0 ? "" : `; ${plural(errors.length, "thing")} could not be collected, see errors.txt in it`
   const size = `${(bytes / 1024 / 1024).toFixed(1)} MiB before compression`
-  complain(`${toStdout ? "the archive" : file}: ${files} files, ${size}${gaps}`)
+  printError(`${toStdout ? "the archive" : file}: ${files} files, ${size}${gaps}`)
   return 0
 }
 
@@ -187,7 +187,7 @@ async function addObjects(collecting: CollectContext, file: string, items: reado
     const list = { apiVersion: "v1", kind: "List", items }
     await add(collecting, `objects/${file}.yaml`, stringify(list, { lineWidth: 0, aliasDuplicateObjects: false }))
   } else {
-    const lines = items.map(exactJsonText).join(",\n")
+    const lines = items.map(stringifyExactJson).join(",\n")
     await add(collecting, `objects/${file}.json`, `{"apiVersion":"v1","kind":"List","items":[\n${lines}\n]}\n`)
   }
 }
@@ -280,7 +280,7 @@ function opened(file: string): Promise<fs.WriteStream> {
   const stream = fs.createWriteStream(file, { mode: 0o600 })
   return new Promise((resolve, reject) => {
     stream.once("open", () => resolve(stream))
-    stream.once("error", (error) => reject(new UserError(`${file} cannot be written: ${reasonOf(error)}`)))
+    stream.once("error", (error) => reject(new UserError(`${file} cannot be written: ${describeSystemError(error)}`)))
   })
 }
 

@@ -25,5 +25,5 @@ export function completionCommand(shell: string): number {
   if (script === undefined)
     throw new UsageError(`Unknown shell "${shell}". Available: ${Object.keys(scripts).join(", ")}.`)
   print(script)
-  return exitCode.fine
+  return exitCode.ok
 }

@@ -11,7 +11,7 @@ import { exitCode } from "../../common/exit-code.ts"
 import { idOf, isMetalLBResource, keyOfId, metallbGroup } from "../../admin/manifests/objects.ts"
 import type { Manifest } from "../../admin/manifests/parse.ts"
 import { loadManifests } from "../../admin/manifests/sources.ts"
-import { complain, print } from "../../common/output.ts"
+import { printError, print } from "../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { Output } from "../connect-options.ts"
 import { isStructured, printStructured } from "../output.ts"
@@ -53,7 +53,7 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
   const checked =
     filename.length === 0 ? report.resources : parsed.manifests.filter(({ object }) => isMetalLBResource(object)).length
   if (checked + unrendered.length === 0 && report.valid) {
-    for (const one of whole.findings) complain(describeFinding(one))
+    for (const one of whole.findings) printError(describeFinding(one))
     throw new UserError(
       filename.length === 0
         ? `the cluster has no ${metallbGroup} resource in namespace ${installNamespace}: nothing was checked. Use --troupe-namespace for another namespace.`
@@ -62,7 +62,7 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
   }
   if (isStructured(output)) printStructured(output, whole)
   else print(describeReport(whole))
-  return report.valid ? exitCode.fine : exitCode.wrong
+  return report.valid ? exitCode.ok : exitCode.failed
 }
 
 /** Lists the kinds that the files contain, to reveal a wrong file. */

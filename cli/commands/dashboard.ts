@@ -22,5 +22,5 @@ export async function dashboardCommand(options: DashboardOptions): Promise<numbe
     (address) => print(`${address}\nOpen this URL in a browser. Press Ctrl-C to stop.`),
     stopped.signal,
   )
-  return exitCode.fine
+  return exitCode.ok
 }

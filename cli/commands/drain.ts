@@ -3,7 +3,7 @@ import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { requestDrain } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { complain, print } from "../../common/output.ts"
+import { printError, print } from "../../common/output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
@@ -46,9 +46,9 @@ export async function drainCommand(named: string | undefined, options: DrainOpti
     const shown = action === "undo" ? { ...status, services: [], routes: {} } : status
     if (isStructured(options.output)) printStructured(options.output, shown)
     else print(describeDrain(shown))
-    if (options.wait !== true || isDone(status)) return exitCode.fine
-    complain(`troupe: Timed out after ${options.timeout}. The operation continues.`)
-    return exitCode.wrong
+    if (options.wait !== true || isDone(status)) return exitCode.ok
+    printError(`troupe: Timed out after ${options.timeout}. The operation continues.`)
+    return exitCode.failed
   })
 }
 
@@ -58,8 +58,8 @@ async function statusOfAll(daemons: readonly Daemon[], missing: readonly string[
   const all = await Promise.all(speakers.map(({ at }) => requestDrain(at, "status", false)))
   if (isStructured(output)) printStructured(output, all.length === 1 ? all[0] : all)
   else print(all.map(describeDrain).join("\n"))
-  for (const one of missing) complain(`troupe: ${one}`)
-  return missing.length > 0 ? exitCode.unknown : exitCode.fine
+  for (const one of missing) printError(`troupe: ${one}`)
+  return missing.length > 0 ? exitCode.unknown : exitCode.ok
 }
 
 /** Returns the only selected speaker. A drain moves traffic, so an ambiguous selection is an error. */

@@ -26,11 +26,11 @@ export async function explainNodeCommand(name: string, options: ExplainNodeOptio
   if (node === undefined) throw new UserError(`Node ${name} not found.`)
   if (isStructured(options.output)) printStructured(options.output, node)
   else print(describeNode(node, status.fences))
-  return node.dead ? exitCode.wrong : exitCode.fine
+  return node.dead ? exitCode.failed : exitCode.ok
 }
 
-function describeNode({ node, dead, because }: DeadNodesStatus["nodes"][number], fences: boolean): string {
-  const why = because.join("; ")
+function describeNode({ node, dead, reasons }: DeadNodesStatus["nodes"][number], fences: boolean): string {
+  const why = reasons.join("; ")
   if (!dead) return `${node} does not count as dead: ${why}`
   const then = fences
     ? "Its Pods get no requests from Services until it answers again."

@@ -29,7 +29,7 @@ interface SpeakerReport {
   readonly node: string
   readonly layer2: boolean
   readonly bgp: boolean
-  readonly because: readonly string[]
+  readonly reasons: readonly string[]
   readonly sessions: readonly string[]
 }
 
@@ -43,7 +43,7 @@ export async function explainServiceCommand(name: string | undefined, options: E
   for (const key of keys) all.push(await explainOne(key, present, options))
   if (isStructured(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
   else print(all.map(describeExplanation).join("\n\n"))
-  return all.every(isServed) ? exitCode.fine : exitCode.wrong
+  return all.every(isServed) ? exitCode.ok : exitCode.failed
 }
 
 async function explainOne(
@@ -121,7 +121,7 @@ function liveOf(status: SpeakerStatus, key: string): SpeakerReport {
     layer2: service?.layer2.announced ?? false,
     // A route counts as announced only with an established session.
     bgp: service?.bgp.announced === true && status.sessions.some(({ state }) => state === "established"),
-    because: service === undefined ? ["the speaker does not know this Service"] : service.reasons,
+    reasons: service === undefined ? ["the speaker does not know this Service"] : service.reasons,
     sessions: status.sessions.map(({ name, state }) => `${name} ${state}`),
   }
 }
@@ -155,7 +155,7 @@ export function describeExplanation(explanation: FullExplanation): string {
   const item = (text: string) => lines.push(`  ${text.replaceAll("\n", "\n    ")}`)
   request.forEach(item)
   lines.push("", "Allocation")
-  allocation.because.forEach(item)
+  allocation.reasons.forEach(item)
   if (allocation.rule !== undefined) item(allocation.rule)
   allocation.due?.forEach(item)
   if (sharesWith.length > 0) item(`shares it with ${sharesWith.join(", ")}`)
@@ -165,20 +165,20 @@ export function describeExplanation(explanation: FullExplanation): string {
   lines.push("", `Layer 2 announcer: ${layer2 ?? "none"}`)
   election.forEach(item)
   for (const { node, layer2 } of nodes)
-    item(`${node} ${layer2.announces ? "answers" : "does not"}: ${layer2.because.join("; ")}`)
+    item(`${node} ${layer2.announces ? "answers" : "does not"}: ${layer2.reasons.join("; ")}`)
   lines.push(
     "",
     `BGP announcers: ${nodes.flatMap(({ node, bgp }) => (bgp.announces ? [node] : [])).join(", ") || "none"}`,
   )
   for (const { node, bgp } of nodes)
-    item(`${node} ${bgp.announces ? "announces" : "does not"}: ${bgp.because.join("; ")}`)
+    item(`${node} ${bgp.announces ? "announces" : "does not"}: ${bgp.reasons.join("; ")}`)
   if (live.length > 0) lines.push("", "Reported by the speakers")
   for (const one of live) {
     if ("failure" in one) item(`${one.speaker}: ${one.failure}`)
     else {
       const does = [...(one.layer2 ? ["answers ARP and NDP"] : []), ...(one.bgp ? ["announces by BGP"] : [])]
       const sessions = one.sessions.length === 0 ? "" : `; sessions: ${one.sessions.join(", ")}`
-      item(`${one.node}: ${does.join(", ") || "announces nothing"} (${one.because.join("; ")})${sessions}`)
+      item(`${one.node}: ${does.join(", ") || "announces nothing"} (${one.reasons.join("; ")})${sessions}`)
     }
   }
   if (notes.length > 0) lines.push("")

@@ -50,5 +50,5 @@ export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<num
   })
   await ports.close()
   await cluster.value.close()
-  return exitCode.fine
+  return exitCode.ok
 }

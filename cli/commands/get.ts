@@ -7,7 +7,7 @@ import { objectSet } from "../../admin/manifests/objects.ts"
 import { reportedStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { table } from "../../admin/status/table.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { complain, print } from "../../common/output.ts"
+import { printError, print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { type Collection, nodes, pods, services, silentNodeCollection } from "../../kubernetes/client/collections.ts"
@@ -54,7 +54,7 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
     const rows = listings[type](model, (...kinds) => !kinds.some((kind) => readErrors.has(kind))).filter(
       ({ item }) => type === "service" || name === undefined || item.name === name,
     )
-    for (const error of readErrors.values()) complain(`Warning: ${error}`)
+    for (const error of readErrors.values()) printError(`Warning: ${error}`)
     if (name !== undefined && rows.length === 0)
       throw new UserError(
         type === "service" ? `Troupe does not manage the Service ${name}.` : `No ${type} is named ${name}.`,
@@ -62,7 +62,7 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
     const items = rows.map(({ item }) => item)
     if (isStructured(output)) printStructured(output, name !== undefined && items.length === 1 ? items[0] : { items })
     else if (rows.length === 0)
-      complain(
+      printError(
         type === "service" && !spansNamespaces
           ? `No LoadBalancer Services found in namespace ${scope.namespace}. Use -A for all namespaces.`
           : `No ${type}s found.`,
@@ -83,7 +83,7 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
         ]),
       )
     }
-    return exitCode.fine
+    return exitCode.ok
   })
 }
 

@@ -5,7 +5,7 @@ import { exitCode } from "../../common/exit-code.ts"
 import { fetchHistories } from "../../admin/history.ts"
 import { type Recording, readRecording, recorded } from "../history/recordings.ts"
 import { formatLocalTime } from "../history/time.ts"
-import { complain, print, reasonOf } from "../../common/output.ts"
+import { printError, print, describeSystemError } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
 import { table } from "../../admin/status/table.ts"
@@ -31,9 +31,9 @@ export async function historyReplayCommand(files: readonly string[], options: Re
     print(`${same} of ${same + differences.length} decisions were reproduced`)
     if (unknown > 0) print(`${unknown} cannot be replayed because their inputs were not recorded`)
   }
-  for (const one of silent) complain(`troupe: ${one}`)
-  if (differences.length > 0) return exitCode.wrong
-  return silent.length > 0 || same === 0 ? exitCode.unknown : exitCode.fine
+  for (const one of silent) printError(`troupe: ${one}`)
+  if (differences.length > 0) return exitCode.failed
+  return silent.length > 0 || same === 0 ? exitCode.unknown : exitCode.ok
 }
 
 async function fetchRecordings(options: ReplayOptions) {
@@ -52,7 +52,9 @@ function replayed({ name, entries }: Recording): ReplayResult {
   } catch (thrown) {
     // The recording comes from an incompatible version, or was edited.
     const { version } = entries.findLast((entry) => entry.what === "started") ?? { version: "unknown" }
-    throw new UserError(`${name}: cannot read the recorded inputs (written by version ${version}): ${reasonOf(thrown)}`)
+    throw new UserError(
+      `${name}: cannot read the recorded inputs (written by version ${version}): ${describeSystemError(thrown)}`,
+    )
   }
 }
 
@@ -62,7 +64,7 @@ const rowsOf = ({ by, was, now }: ReplayDifference & { readonly by: string }) =>
 ]
 
 function describeNow(now: ReplayDifference["now"]): string {
-  if ("what" in now && now.what === "unchanged") return `changes nothing${now.because ? `: ${now.because}` : ""}`
+  if ("what" in now && now.what === "unchanged") return `changes nothing${now.reasons ? `: ${now.reasons}` : ""}`
   if ("what" in now) return describeEntry(now)
   if (now.kind === "release") return "frees its addresses first"
   const what = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")

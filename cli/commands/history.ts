@@ -7,7 +7,7 @@ import { withAddresses, fetchHistories, type Histories, filterByService } from "
 import { printNewEntries } from "../history/follow.ts"
 import { describeMoment, formatEntries } from "../history/text.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
-import { complain, print } from "../../common/output.ts"
+import { printError, print } from "../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
 import { isStructured, printStreamItem, printStructured } from "../output.ts"
@@ -42,10 +42,10 @@ export async function historyCommand(target: Target, options: HistoryOptions): P
     else if (isStructured(options.output) && options.follow !== true) printStructured(options.output, entries)
     else if (isStructured(options.output)) for (const entry of entries) printStreamItem(options.output, entry)
     else if (entries.length > 0) print(formatEntries(entries))
-    else complain(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
-    for (const one of [...missing, ...silent]) complain(`troupe: ${one}`)
+    else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
+    for (const one of [...missing, ...silent]) printError(`troupe: ${one}`)
     if (options.follow === true) await printNewEntries(responses, about, options.output)
-    return missing.length + silent.length > 0 ? exitCode.unknown : exitCode.fine
+    return missing.length + silent.length > 0 ? exitCode.unknown : exitCode.ok
   })
 }
 
@@ -92,7 +92,7 @@ function showMoment(
   const moment = reconstructState(entries, atMs)
   const unsure = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
   for (const { history } of unsure)
-    complain(
+    printError(
       `troupe: ${history.name} has a complete history only since ${formatLocalTime(history.completeSinceMs ?? 0)}`,
     )
   if (isStructured(output)) printStructured(output, { ...moment, addresses: Object.fromEntries(moment.addresses) })

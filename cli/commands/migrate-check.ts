@@ -57,7 +57,7 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
     const check = checkMigration(objects, namespace, pkg.version, unreadable)
     if (isStructured(options.output)) printStructured(options.output, check)
     else print(describeMigration(check))
-    return check.ready ? exitCode.fine : exitCode.wrong
+    return check.ready ? exitCode.ok : exitCode.failed
   })
 }
 

@@ -2,7 +2,7 @@ import { stringify } from "yaml"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { readSources } from "../../admin/manifests/sources.ts"
-import { complain, save } from "../../common/output.ts"
+import { printError, writeOutputFile } from "../../common/output.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { migrateConfigMap } from "../migrate/configmap.ts"
 
@@ -17,12 +17,12 @@ export async function migrateConfigMapCommand(options: MigrateOptions): Promise<
   const [source] = await readSources([options.filename], false)
   const migrated = migrateConfigMap(source?.text ?? "", options.onlyData ?? false)
   if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)
-  for (const change of migrated.value.changes) complain(change)
-  for (const key of migrated.value.unknown) complain(`warning: ${key} is an unknown key and was omitted`)
+  for (const change of migrated.value.changes) printError(change)
+  for (const key of migrated.value.unknown) printError(`warning: ${key} is an unknown key and was omitted`)
   const text = resourcesYaml(migrated.value.resources)
   if (options.out === undefined) process.stdout.write(text)
-  else save(options.out, text)
-  return exitCode.fine
+  else writeOutputFile(options.out, text)
+  return exitCode.ok
 }
 
 /** As Kubernetes' tools write YAML: keys in order, lists not indented, strings quoted where YAML 1.1 would misread them. */

@@ -55,7 +55,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
   if (isStructured(output)) printStructured(output, whole)
   else print(describePlan(whole))
   const unwanted = !made.valid || (options.exitCode === true && made.services.length > 0)
-  return unwanted ? exitCode.wrong : exitCode.fine
+  return unwanted ? exitCode.failed : exitCode.ok
 }
 
 function withNamespace(manifest: Manifest, namespace: string): Manifest {
@@ -120,7 +120,7 @@ function describePlan({ valid, objects, errors, services, unchanged, notes }: Pl
 }
 
 function describeChange({ service, addresses, pool, announcements, notes }: ServiceChange): readonly string[] {
-  const { before, after, because } = addresses
+  const { before, after, reasons } = addresses
   const list = (ips: readonly string[]) => (ips.length === 0 ? "none" : ips.join(", "))
   const moved = before.join() !== after.join()
   const waits = after.length === 0
@@ -131,12 +131,12 @@ function describeChange({ service, addresses, pool, announcements, notes }: Serv
     moved
       ? `  address  ${list(before)} -> ${list(after)}${after.length > 0 ? from : ""}`
       : `  address  ${waits ? "none" : `${list(after)}, stays`}`,
-    ...(moved || waits ? because.map(indented) : []),
+    ...(moved || waits ? reasons.map(indented) : []),
     ...layer2Line(layer2, moved),
-    ...layer2.because.map(indented),
+    ...layer2.reasons.map(indented),
     ...bgp.stops.map((route) => `  bgp      - ${routeText(route)}`),
     ...bgp.starts.map((route) => `  bgp      + ${routeText(route)}`),
-    ...bgp.because.map(indented),
+    ...bgp.reasons.map(indented),
     ...notes.map((note) => `  note: ${note}`),
   ]
 }

@@ -4,7 +4,7 @@ import { UserError } from "../../common/user-error.ts"
 import { fetchBgpRoutes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
-import { complain, print } from "../../common/output.ts"
+import { printError, print } from "../../common/output.ts"
 import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type DaemonOptions, isWholeCluster, withDaemons } from "../../admin/connect/daemons.ts"
 import { isStructured, printStructured } from "../output.ts"
@@ -103,7 +103,7 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
       options.output,
       statuses.map((status) => ({ ...status, services: [] })),
     )
-    if (summary.state !== "works") complain(describeSummary(summary, scope))
+    if (summary.state !== "works") printError(describeSummary(summary, scope))
   } else {
     const details =
       statuses.length > 1 && options.output !== "wide" ? [describeSpeakers(statuses)] : statuses.map(describeSpeaker)
@@ -123,7 +123,7 @@ async function showSpeakers(
     options,
     async (answers, errors) => {
       const summary = summarize([...(await show(answers)), ...speakerChecks([], errors)])
-      for (const message of [...summary.failed, ...summary.unknown]) complain(`troupe: ${message}`)
+      for (const message of [...summary.failed, ...summary.unknown]) printError(`troupe: ${message}`)
       return summary.exitCode
     },
     query,
@@ -209,6 +209,6 @@ function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions)
       throw new UserError(`there is no BGPSessionState of a peer ${peer} in ${namespace}`)
     if (isStructured(options.output)) printStructured(options.output, states)
     else print(states.length === 0 ? "no BGP sessions" : describeSessionStates(states, Date.now()))
-    return states.every(({ bgpStatus }) => isUp(bgpStatus)) ? exitCode.fine : exitCode.wrong
+    return states.every(({ bgpStatus }) => isUp(bgpStatus)) ? exitCode.ok : exitCode.failed
   })
 }

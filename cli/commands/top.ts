@@ -9,5 +9,5 @@ export async function topCommand(options: TopOptions): Promise<number> {
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
   await runTop(options, stopped.signal)
-  return exitCode.fine
+  return exitCode.ok
 }

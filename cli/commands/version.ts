@@ -2,7 +2,7 @@ import pkg from "../../package.json" with { type: "json" }
 import { UserError } from "../../common/user-error.ts"
 import { fetchActorTree } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { complain, print } from "../../common/output.ts"
+import { printError, print } from "../../common/output.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { Output } from "../connect-options.ts"
@@ -35,9 +35,9 @@ export async function versionCommand(options: VersionOptions): Promise<number> {
         ...daemons.map(({ component, version, where }) => [component, version, where.join(", ")]),
       ]),
     )
-  for (const one of errors) complain(`troupe: ${one}`)
+  for (const one of errors) printError(`troupe: ${one}`)
   if (errors.length > 0) return exitCode.unknown
-  return daemons.every(({ version }) => version === pkg.version) ? exitCode.fine : exitCode.wrong
+  return daemons.every(({ version }) => version === pkg.version) ? exitCode.ok : exitCode.failed
 }
 
 /** Returns false if there is no cluster, lab or daemon to query. */

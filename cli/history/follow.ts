@@ -1,5 +1,5 @@
 import { mergeHistories } from "../../actors/history/merge.ts"
-import { complain, print } from "../../common/output.ts"
+import { printError, print } from "../../common/output.ts"
 import type { Output } from "../connect-options.ts"
 import { tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { formatEntries } from "./text.ts"
@@ -61,7 +61,7 @@ export async function printNewEntries(
           gathered.push(more)
         },
         onError(error) {
-          if (!silent.has(one.daemon.name)) complain(`troupe: ${error}. Retrying.`)
+          if (!silent.has(one.daemon.name)) printError(`troupe: ${error}. Retrying.`)
           silent.add(one.daemon.name)
           return true
         },

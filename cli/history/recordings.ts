@@ -3,7 +3,7 @@ import { type HistoryEntry, parseHistoryEntry } from "../../actors/history/entry
 import { type RecordedFact, isFact } from "../../actors/history/facts.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
-import { reasonOf } from "../../common/output.ts"
+import { describeSystemError } from "../../common/output.ts"
 
 /** The history of one process. */
 export interface Recording {
@@ -20,7 +20,7 @@ export function readRecording(file: string): Recording {
   try {
     text = fs.readFileSync(file, "utf8")
   } catch (thrown) {
-    throw new UserError(`${file} cannot be read: ${reasonOf(thrown)}`)
+    throw new UserError(`${file} cannot be read: ${describeSystemError(thrown)}`)
   }
   // Rotated files repeat entries, so concatenated files contain duplicates.
   const values = [...new Set(text.split("\n"))].map(parsed)

@@ -198,7 +198,7 @@ function* ofServices(
     yield finding(
       "different",
       `Service ${service}`,
-      `its address changes: ${addresses.before.join(", ") || "none"} → ${addresses.after.join(", ") || "none"}. ${addresses.because.join("; ")}`,
+      `its address changes: ${addresses.before.join(", ") || "none"} → ${addresses.after.join(", ") || "none"}. ${addresses.reasons.join("; ")}`,
     )
   const staying = unchanged + services.length - moving.length
   if (staying > 0)

@@ -1,4 +1,4 @@
-import { durationText, parseDurationMs } from "../../common/duration.ts"
+import { formatDuration, parseDurationMs } from "../../common/duration.ts"
 import { quote } from "../../config/go-text.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import type { NameSanitizer } from "./names.ts"
@@ -79,11 +79,11 @@ function holdTime(text: string): string {
   if (text === "") return "1m30s"
   const seconds = wholeSeconds("hold", text)
   if (seconds !== 0 && seconds < 3) throw new ConversionError(`invalid hold time ${quote(text)}: must be 0 or >=3s`)
-  return durationText(seconds * 1000)
+  return formatDuration(seconds * 1000)
 }
 
 const keepaliveTime = (text: string): string | undefined =>
-  text === "" ? undefined : durationText(wholeSeconds("keepalive", text) * 1000)
+  text === "" ? undefined : formatDuration(wholeSeconds("keepalive", text) * 1000)
 
 function wholeSeconds(what: string, text: string): number {
   const ms = parseDurationMs(text)

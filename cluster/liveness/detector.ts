@@ -314,7 +314,7 @@ export class Detector {
     const confirmation = cause && this.#confirmationOf(peer, suspicion, evidence)
     if (cause !== undefined && confirmation !== undefined) {
       const missed = `${evidence.missedPings} heartbeats were not answered in ${Math.round(evidence.silentMs)} ms`
-      peer.failure = { cause, because: [missed, confirmation] }
+      peer.failure = { cause, reasons: [missed, confirmation] }
       peer.downCount = (peer.downCount % 255) + 1
       // If the first link test failed, the peer may have replaced this node before it failed itself.
       if ((suspicion.linkTestMs ?? 0) > suspicion.sinceMs + 2 * pauseToleranceMs) this.#listener.onRejoin()

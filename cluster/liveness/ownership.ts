@@ -170,7 +170,7 @@ export class Ownership {
           this.#reportSplit(watched, entry, mac)
           continue
         }
-        this.#succeed(watched, from, { cause: "released", because: [] })
+        this.#succeed(watched, from, { cause: "released", reasons: [] })
       } else if (isActive(entry) && isAnswered && this.#contest(ip, entry, { from, mac }, precedence)) continue
       this.queries.get(from)?.delete(ip)
     }
@@ -272,9 +272,9 @@ export class Ownership {
     }
     this.#set(ip, { state: role === "own" ? "own" : "taken", announcedMs: host.nowMs() })
     if (from === undefined || failure === undefined) return
-    const { cause, because } = failure
+    const { cause, reasons } = failure
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
-    host.report({ what: "taken-over", ip, from, cause, because })
+    host.report({ what: "taken-over", ip, from, cause, reasons })
   }
 
   /** Make before break: this node stops announcing, and answers until the new owner does. */

@@ -21,7 +21,7 @@ export interface Suspicion {
 /** Why a peer is down on a segment. */
 export interface Failure {
   readonly cause: Cause
-  readonly because: readonly string[]
+  readonly reasons: readonly string[]
 }
 
 const roundTripSamples = 8

@@ -129,7 +129,7 @@ export type LivenessEvent =
       readonly from: string
       readonly cause: Cause
       /** The evidence, as short statements. */
-      readonly because: readonly string[]
+      readonly reasons: readonly string[]
     }
   | { readonly what: "yielded"; readonly ip: Ip; readonly to: string; readonly mac: string }
   /** Another member announces an address that this node leads. */

@@ -1,4 +1,4 @@
-import { histogram } from "../../common/work-meter.ts"
+import { createHistogram } from "../../common/work-meter.ts"
 import type { Exporter } from "./exporter.ts"
 import type { HandlerResponse, HttpHandler, RequestHead } from "../http/serve.ts"
 
@@ -18,13 +18,13 @@ export function instrumentWebhooks(
 ): MeasuredWebhooks {
   const inFlight = new Map<string, number>()
   const requests = new Map<string, Map<number, number>>()
-  const seconds = new Map<string, ReturnType<typeof histogram>>()
+  const seconds = new Map<string, ReturnType<typeof createHistogram>>()
 
   function count(path: string, status: number, tookMs: number): void {
     const byStatus = requests.get(path) ?? new Map<number, number>()
     byStatus.set(status, (byStatus.get(status) ?? 0) + 1)
     requests.set(path, byStatus)
-    const durations = seconds.get(path) ?? histogram(bounds)
+    const durations = seconds.get(path) ?? createHistogram(bounds)
     durations.observe(tookMs / 1000)
     seconds.set(path, durations)
   }

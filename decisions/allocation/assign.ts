@@ -81,9 +81,9 @@ export function* assignFallback(
   if (best === undefined) return undefined
   const granted = yield* assignAddresses(context, [...keep, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
-    if (knownUse !== undefined) context.because.push({ kind: "address-in-use", address, use: knownUse })
+    if (knownUse !== undefined) context.reasons.push({ kind: "address-in-use", address, use: knownUse })
     if (retention !== undefined && retention.service !== key)
-      context.because.push({ kind: "retention-overridden", address, service: retention.service })
+      context.reasons.push({ kind: "retention-overridden", address, service: retention.service })
   }
   return granted
 }

@@ -84,7 +84,7 @@ function* restore(
   names: readonly string[],
   options: FamilyOptions,
 ): AllocationSteps<Grant | undefined> {
-  const { service, pools, hints, because } = context
+  const { service, pools, hints, reasons } = context
   const isEligible = (pool: Pool) => (names.length > 0 ? names.includes(pool.name) : isAutoAssignable(pool, service))
   const usable = firstOfEachFamily(
     (hints.retained ?? []).filter((address) => {
@@ -94,7 +94,7 @@ function* restore(
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
       // For a current address, an earlier reason already explains the loss.
       if (!currentAddresses(service).includes(address))
-        because.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
+        reasons.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
       return false
     }),
   )
@@ -106,7 +106,7 @@ function* restore(
       ? yield* assignAddresses(context, [address])
       : yield* takeFrom(context, from, [otherFamily(address)], [address])
     if (granted.ok) return granted.value
-    because.push({ kind: "not-restored", address, cause: granted.error })
+    reasons.push({ kind: "not-restored", address, cause: granted.error })
   }
   return undefined
 }
@@ -134,9 +134,9 @@ function* chooseFromPools(
  * known use is the last resort across all pools.
  */
 function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): AllocationSteps<Choice> {
-  const { service, terms, pools, because } = context
+  const { service, terms, pools, reasons } = context
   const { pinned, open, skipped } = rankPools(service, pools)
-  because.push(...skipped)
+  reasons.push(...skipped)
   let lastResort:
     | { readonly method: AssignmentMethod; readonly offers: readonly (readonly AddressCandidate[])[] }
     | undefined
@@ -150,7 +150,7 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
         for (const { name: pool } of group) {
           const response = yield { kind: "take", pool, terms, families, keep: [] }
           if (response.ok) return ok({ addresses: response.value, pool, method })
-          because.push({ kind: "pool-passed-over", pool, because: response.error })
+          reasons.push({ kind: "pool-passed-over", pool, reasons: response.error })
           offers.push(...fallbacksOf(response.error))
         }
         const unused = offers.filter((offer) => offer.every(({ knownUse }) => knownUse === undefined))

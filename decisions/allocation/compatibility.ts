@@ -14,9 +14,9 @@ export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIden
   if (allocation === undefined) return undefined
   const { namespaces, serviceSelectors } = allocation
   if (namespaces.size > 0 && !namespaces.has(service.namespace))
-    return { kind: "pool-incompatible", pool: name, because: "namespace", allocation }
+    return { kind: "pool-incompatible", pool: name, reasons: "namespace", allocation }
   if (serviceSelectors.length > 0 && !matchesAny(serviceSelectors, service.labels))
-    return { kind: "pool-incompatible", pool: name, because: "labels", allocation }
+    return { kind: "pool-incompatible", pool: name, reasons: "labels", allocation }
   return undefined
 }
 
@@ -32,9 +32,9 @@ export interface PoolTiers {
 export function rankPools(service: ServiceIdentity, pools: Pools): PoolTiers {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
-    const because = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
-    if (because !== undefined) skipped.push({ kind: "pool-passed-over", pool: pool.name, because })
-    return because === undefined
+    const reasons = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
+    if (reasons !== undefined) skipped.push({ kind: "pool-passed-over", pool: pool.name, reasons })
+    return reasons === undefined
   })
   return {
     pinned: usable

@@ -1,6 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
-import { plainText } from "../../common/plain-text.ts"
+import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Family, parseIp } from "../../protocols/ip.ts"
 import { checkPoolAccess, isPinnedTo } from "./compatibility.ts"
@@ -167,12 +167,12 @@ function describeSkippedPools(
   const lacking = new Map<string, Set<string>>()
   for (const reason of because) {
     if (reason.kind !== "pool-passed-over") continue
-    const { pool: name, because: cause } = reason
+    const { pool: name, reasons: cause } = reason
     if (cause === "auto-assign-off") skipReasons.set(name, "autoAssign is false")
     else if (cause.kind === "pool-incompatible")
       skipReasons.set(
         name,
-        cause.because === "namespace" ? `not for namespace ${service.namespace}` : "not for its labels",
+        cause.reasons === "namespace" ? `not for namespace ${service.namespace}` : "not for its labels",
       )
     else if (cause.kind === "pool-exhausted") {
       const families = lacking.get(name) ?? new Set<string>()
@@ -193,6 +193,6 @@ function describeSkippedPools(
 
 /** Escapes and truncates a message. It can contain a tenant's text, and `kubectl describe` prints it verbatim. */
 const sanitize = (text: string): string => {
-  const plain = plainText(text)
+  const plain = escapeControlCharacters(text)
   return plain.length > messageLimit ? `${plain.slice(0, messageLimit - 1)}…` : plain
 }

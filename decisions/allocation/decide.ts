@@ -47,7 +47,7 @@ export function* converge(
   const context = createDecisionContext(service, pools, hints)
   const unservable = checkPreconditions(service, pools)
   if (unservable !== undefined) {
-    context.because.push(unservable)
+    context.reasons.push(unservable)
     if (unservable.kind === "dual-stack-needs-two-cluster-ips") {
       const text = `Service requires dual stack but not enough clusterips [${unservable.clusterIPs.join(" ")}]`
       addWarningEvent(context, "not enough clusterips", text)
@@ -80,16 +80,16 @@ function checkPreconditions(service: ServiceFacts, pools: ReadonlyMap<string, Po
 }
 
 function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> {
-  const { service, because } = context
+  const { service, reasons } = context
   const chosen = yield* withNewAddressChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
-    because.push({ kind: "not-assigned", refusal: chosen.error })
+    reasons.push({ kind: "not-assigned", refusal: chosen.error })
     const text = `Failed to allocate IP for ${quote(service.key)}: ${describeRefusal(chosen.error)}`
     if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
     return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
   }
   const { addresses, pool } = chosen.value
-  because.push({ kind: "assigned", ...chosen.value })
+  reasons.push({ kind: "assigned", ...chosen.value })
   if (chosen.value.method === "requested-addresses") addKnownUses(context, addresses)
   addSkippedProbes(context, addresses)
   addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteList(addresses)}`)
@@ -100,27 +100,27 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
 
 /** Adds an address of the other family, from the same pool or a requested one. */
 function* addFamily(context: DecisionContext, { addresses, pool }: Grant): AllocationSteps<AllocationResult> {
-  const { service, pools, because } = context
+  const { service, pools, reasons } = context
   const names = [...new Set([pool, ...requestedPools(service)])].filter((name) => pools.has(name))
   const grown = yield* withNewAddressChecks(context, takeFrom(context, names, addresses.map(otherFamily), addresses))
   if (!grown.ok) {
-    because.push({ kind: "family-not-added", refusal: grown.error })
+    reasons.push({ kind: "family-not-added", refusal: grown.error })
     const text = `cannot assign additional IP in PreferDualStack: ${describeRefusal(grown.error)}`
     if (grown.error.kind !== "probe-pending") addNormalEvent(context, "AdditionalAssignFailed", text)
     return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: true }
   }
   const ingress = grown.value.addresses
-  because.push({ kind: "assigned", ...grown.value, method: "added-family" })
+  reasons.push({ kind: "assigned", ...grown.value, method: "added-family" })
   addSkippedProbes(context, ingress.slice(1))
   addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quote(ingress.at(-1) ?? "")}`)
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 
-function addSkippedProbes({ pools, hints: { probing }, because }: DecisionContext, addresses: readonly Ip[]): void {
+function addSkippedProbes({ pools, hints: { probing }, reasons }: DecisionContext, addresses: readonly Ip[]): void {
   if (probing === "required") return
   for (const address of addresses)
     if (findPool(pools, [address])?.probeBeforeAssign)
-      because.push({ kind: "not-probed", address, cause: probing ?? "simulated" })
+      reasons.push({ kind: "not-probed", address, cause: probing ?? "simulated" })
 }
 
 /** Returns true if a release by another Service or host could resolve the refusal. */

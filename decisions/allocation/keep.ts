@@ -21,7 +21,7 @@ export type KeepResult =
 
 /** Decides whether the Service keeps the addresses in its status. */
 export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepResult> {
-  const { service, because } = context
+  const { service, reasons } = context
   const present = statusAddresses(service)
   if (present.length === 0) return { kind: "needs" }
   const wanted = stackFamilyOf(service.clusterIPs)
@@ -37,10 +37,10 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepRe
   const wantedPool = requestedPool(service)
   const movesPool =
     pool !== undefined && wantedPool !== "" && pool.split(",").some((name) => !requestedPools(service).includes(name))
-  if (movesPool) because.push({ kind: "other-pool-requested", pool: wantedPool, current: pool })
+  if (movesPool) reasons.push({ kind: "other-pool-requested", pool: wantedPool, current: pool })
   const stays = pool !== undefined && !movesPool
   if (!requested.ok) {
-    because.push({ kind: "request-invalid", error: requested.error })
+    reasons.push({ kind: "request-invalid", error: requested.error })
     addWarningEvent(
       context,
       "LoadBalancerFailed",
@@ -52,15 +52,15 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepRe
   }
   if (!stays) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
-    because.push({ kind: "other-addresses-requested", addresses: requested.value, current })
+    reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
     if (!requestsOneOf(service, requested.value, current)) return { kind: "needs" }
     const kept = yield* assignAddresses(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
-    because.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
+    reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
     addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteList(requested.value)}`)
     return settled({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
-  because.push({ kind: "kept", addresses: current, pool })
+  reasons.push({ kind: "kept", addresses: current, pool })
   addKnownUses(context, current)
   if (canAddFamily(service, current)) return { kind: "holds", addresses: current, pool }
   return settled({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
@@ -68,10 +68,10 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepRe
 
 /** Requests the Service's current addresses again. Returns the pool's name, or undefined if it cannot keep them. */
 function* readopt(context: DecisionContext, addresses: readonly Ip[]): AllocationSteps<string | undefined> {
-  const { service, because } = context
+  const { service, reasons } = context
   const kept = yield* assignAddresses(context, addresses)
   if (kept.ok) return kept.value.pool
-  because.push({ kind: "not-kept", addresses, refusal: kept.error })
+  reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
   const text = `current IP for ${quote(service.key)} not allowed by config, will attempt for new IP assignment`
   addNormalEvent(context, "ClearAssignment", `${text}: ${describeRefusal(kept.error)}`)
   return undefined
@@ -85,22 +85,22 @@ function matchFamilies(
   present: readonly string[],
   wanted: StackFamily | undefined,
 ): readonly Ip[] | undefined {
-  const { service, because } = context
+  const { service, reasons } = context
   const family = stackFamilyOf(present)
   if (!family.ok) {
-    because.push({ kind: "current-family-unknown", error: family.error })
+    reasons.push({ kind: "current-family-unknown", error: family.error })
     const text = describeRefusal(family.error)
     addWarningEvent(context, "nolbIPsIPFamily", `Failed to retrieve LBIPs IPFamily for ${quoteList(present)}: ${text}`)
   }
   if (wanted === undefined) return undefined
   if (family.ok && (family.value === wanted || (wanted === "dual" && prefersDualStack(service))))
     return present.flatMap((text) => parseIp(text) ?? [])
-  because.push({ kind: "family-changed", current: present, wanted })
+  reasons.push({ kind: "family-changed", current: present, wanted })
   return undefined
 }
 
 function addUnknownFamily(context: DecisionContext, error: IpFamilyError): void {
-  context.because.push({ kind: "service-family-unknown", error })
+  context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
   const of = `${quoteList(clusterIPs)} ${clusterIPs[0] ?? ""}`
   addWarningEvent(

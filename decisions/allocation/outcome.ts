@@ -50,7 +50,7 @@ export interface DecisionContext {
   readonly terms: SharingTerms
   readonly pools: ReadonlyMap<string, Pool>
   readonly hints: AllocationHints
-  readonly because: AllocationReason[]
+  readonly reasons: AllocationReason[]
   readonly events: EventDraft[]
 }
 
@@ -63,7 +63,7 @@ export const createDecisionContext = (
   service,
   terms: sharingTermsOf(service),
   pools,
-  because: [],
+  reasons: [],
   events: [],
 })
 
@@ -76,10 +76,10 @@ export function addNormalEvent(context: DecisionContext, reason: string, message
 }
 
 /** Adds a reason for each of these addresses that is also in use elsewhere. */
-export function addKnownUses({ hints, because }: DecisionContext, addresses: readonly Ip[]): void {
+export function addKnownUses({ hints, reasons }: DecisionContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)
-    if (use !== undefined) because.push({ kind: "address-in-use", address, use })
+    if (use !== undefined) reasons.push({ kind: "address-in-use", address, use })
   }
 }
 
@@ -89,7 +89,7 @@ export const statusAddresses = ({ ingress }: ServiceFacts): readonly string[] =>
 
 /** Builds the verdict. Compares only the addresses in the status, because the API server adds other fields. */
 export function buildVerdict(
-  { service, pools, because, events }: DecisionContext,
+  { service, pools, reasons, events }: DecisionContext,
   conclusion: AllocationResult,
 ): AllocationVerdict {
   const { ingress, pool } = conclusion
@@ -98,7 +98,7 @@ export function buildVerdict(
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
   if (!isUntouched && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
-  const condition = buildAddressCondition(service, pools, because, conclusion)
+  const condition = buildAddressCondition(service, pools, reasons, conclusion)
   const hasChanged =
     hasMoved ||
     Object.keys(annotations).length > 0 ||
@@ -109,9 +109,9 @@ export function buildVerdict(
       annotations,
       condition,
       hasChanged,
-      events: [...events, ...because.flatMap(warningFor), ...deprecations(service, hasChanged)],
+      events: [...events, ...reasons.flatMap(warningFor), ...deprecations(service, hasChanged)],
     },
-    because,
+    reasons,
   }
 }
 

@@ -233,9 +233,9 @@ export class PoolAllocator {
     if (used === undefined) return undefined
     const others = used.sharers.filter(({ key }) => key !== terms.key)
     if (others.length === 0) return undefined // A sole holder may change its terms.
-    const because = used.sharing === "" || used.sharing !== terms.sharing ? "key" : "pods"
-    if (because === "key" || used.backend !== terms.backend)
-      return { kind: "sharing-conflict", service: terms.key, others: others.map(({ key }) => key).sort(), because }
+    const reasons = used.sharing === "" || used.sharing !== terms.sharing ? "key" : "pods"
+    if (reasons === "key" || used.backend !== terms.backend)
+      return { kind: "sharing-conflict", service: terms.key, others: others.map(({ key }) => key).sort(), reasons }
     for (const port of terms.ports) {
       const holder = others.find(({ ports }) => ports.includes(port))
       if (holder !== undefined) return { kind: "port-taken", address, port, holder: holder.key }

@@ -13,7 +13,7 @@ export type AllocationRefusal =
   | {
       readonly kind: "pool-incompatible"
       readonly pool: string
-      readonly because: "namespace" | "labels"
+      readonly reasons: "namespace" | "labels"
       readonly allocation: PoolAllocation
     }
   /** `key`: the sharing keys differ or are missing. `pods`: the traffic policies or selectors differ. */
@@ -21,7 +21,7 @@ export type AllocationRefusal =
       readonly kind: "sharing-conflict"
       readonly service: ServiceKey
       readonly others: readonly ServiceKey[]
-      readonly because: "key" | "pods"
+      readonly reasons: "key" | "pods"
     }
   | { readonly kind: "port-taken"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
   /** `free` lists the families that the pool could still serve. */
@@ -73,7 +73,7 @@ export type AllocationReason =
   | {
       readonly kind: "pool-passed-over"
       readonly pool: string
-      readonly because: "auto-assign-off" | AllocationRefusal
+      readonly reasons: "auto-assign-off" | AllocationRefusal
     }
   | {
       readonly kind: "assigned"
@@ -119,7 +119,7 @@ export function describeRefusal(refusal: AllocationRefusal): string {
     case "pool-incompatible":
       return `pool ${refusal.pool} not compatible for ip assignment: it is for ${describeAdmitted(refusal)}`
     case "sharing-conflict":
-      if (refusal.because === "pods")
+      if (refusal.reasons === "pods")
         return `${quote(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
       return `can't change sharing key for ${quote(refusal.service)}, address also in use by ${refusal.others.join(",")}`
     case "port-taken":
@@ -162,12 +162,12 @@ export function describeRefusal(refusal: AllocationRefusal): string {
 const maxListed = 5
 
 /** Describes the Services that a pool admits. Long lists are truncated. */
-function describeAdmitted({ because, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
+function describeAdmitted({ reasons, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
   const { namespaces, serviceSelectors } = allocation
-  const all = because === "namespace" ? [...namespaces].sort() : serviceSelectors.map(selectorForKubectl)
+  const all = reasons === "namespace" ? [...namespaces].sort() : serviceSelectors.map(selectorForKubectl)
   const more = all.length > maxListed ? ` and ${all.length - maxListed} more` : ""
-  const named = all.slice(0, maxListed).join(because === "namespace" ? ", " : " or ")
-  return `Services ${because === "namespace" ? "in namespace" : "with the labels"} ${named}${more}`
+  const named = all.slice(0, maxListed).join(reasons === "namespace" ? ", " : " or ")
+  return `Services ${reasons === "namespace" ? "in namespace" : "with the labels"} ${named}${more}`
 }
 
 /** Names the missing family unless the pool is completely full. */
@@ -204,9 +204,9 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "other-addresses-requested":
       return `requests ${reason.addresses.join(", ")}, but has ${reason.current.join(", ")}`
     case "pool-passed-over":
-      return reason.because === "auto-assign-off"
+      return reason.reasons === "auto-assign-off"
         ? `pool ${reason.pool} has autoAssign false`
-        : describeRefusal(reason.because)
+        : describeRefusal(reason.reasons)
     case "assigned":
       return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${methodText[reason.method]})`
     case "not-restored":

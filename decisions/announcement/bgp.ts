@@ -97,7 +97,7 @@ export function decideBgp(
   }))
   return {
     decision: { kind: "announce", routes: perAdvertisement.flatMap(({ routes }) => routes) },
-    because: perAdvertisement.map(({ advertisement, routes }) => ({
+    reasons: perAdvertisement.map(({ advertisement, routes }) => ({
       rule: "advertised",
       advertisement: advertisement.name,
       prefixes: routes.map(({ prefix }) => prefix),
@@ -129,7 +129,7 @@ function replacementFor(
 }
 
 function withhold(reason: WithdrawalReason, because: BgpReason): Verdict<BgpDecision, BgpReason> {
-  return { decision: { kind: "withhold", reason }, because: [because] }
+  return { decision: { kind: "withhold", reason }, reasons: [because] }
 }
 
 function routeOf(ip: Ip, advertisement: BGPAdvertisement): AdvertisedRoute {

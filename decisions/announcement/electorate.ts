@@ -16,7 +16,7 @@ export function selectCandidates(
   checked: readonly CheckedNode[],
   unaware: ReadonlySet<string>,
   firstOf: (nodes: readonly string[]) => string | undefined,
-): { readonly candidates: readonly string[]; readonly because: Layer2Reason[] } {
+): { readonly candidates: readonly string[]; readonly reasons: Layer2Reason[] } {
   const eligible = checked.flatMap(({ node, why }) => (why === undefined ? [node] : []))
   const dropped = (without?: string): Layer2Reason[] =>
     checked.flatMap(({ node, why }) =>
@@ -26,15 +26,15 @@ export function selectCandidates(
   const unawareNodes = eligible.filter((node) => unaware.has(node))
   const first = unawareNodes.length === 0 || drained.size === 0 ? undefined : firstOf([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
-  if (first === undefined || drainReason === undefined) return { candidates: eligible, because: dropped() }
+  if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: dropped() }
   if (unawareNodes.length === eligible.length && allowsHandOver(drainReason)) {
     return {
       candidates: [first],
-      because: [...dropped(first), { rule: "drain-waits", node: first, for: unawareNodes }],
+      reasons: [...dropped(first), { rule: "drain-waits", node: first, for: unawareNodes }],
     }
   }
   const passed = unawareNodes.map((node): Layer2Reason => ({ rule: "node-dropped", node, why: "unaware-of-drain" }))
-  return { candidates: eligible.filter((node) => !unaware.has(node)), because: [...dropped(), ...passed] }
+  return { candidates: eligible.filter((node) => !unaware.has(node)), reasons: [...dropped(), ...passed] }
 }
 
 /** Returns true for exclusions that MetalLB's speakers ignore. A shutdown is not one, because the node leaves the ring. */

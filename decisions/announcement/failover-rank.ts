@@ -54,7 +54,7 @@ export function computeFailoverRank(
 ): FailoverRank | undefined {
   const me = view.nodeName
   const [first, ...others] = ips
-  const election = layer2.because.find((reason) => reason.rule === "election")
+  const election = layer2.reasons.find((reason) => reason.rule === "election")
   const { speakers } = view
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
   if (election?.candidates.some(({ node }) => node === me) !== true) return undefined

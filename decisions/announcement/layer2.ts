@@ -75,10 +75,10 @@ export function decideLayer2(
     })
   }
   if (view.speakers === "unknown") {
-    return { decision: { kind: "undecided" }, because: [{ rule: "members-unknown" }] }
+    return { decision: { kind: "undecided" }, reasons: [{ rule: "members-unknown" }] }
   }
 
-  const { policies, because: chosen } = resolvePolicies(advertisements, view.election)
+  const { policies, reasons: chosen } = resolvePolicies(advertisements, view.election)
   const { shared } = scope
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
@@ -89,20 +89,20 @@ export function decideLayer2(
   const checked = listConsideredNodes(view, speakers, scope).map(
     (node): CheckedNode => ({ node, why: findExclusion(node, context, speakers) }),
   )
-  const { candidates, because } = selectCandidates(
+  const { candidates, reasons } = selectCandidates(
     checked,
     view.unaware ?? new Set(),
     (nodes) => inOrder(nodes)[0]?.node,
   )
-  because.unshift(...chosen)
+  reasons.unshift(...chosen)
   const services = shared?.services.filter((key) => key !== service.key)
-  if (services !== undefined) because.push({ rule: "shared-address", services })
+  if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findIneligibleReason(view, me)
   const withdrawal = own !== undefined && isTroupeOnlyReason(own) ? withdrawalFor[own] : "notOwner"
-  if (candidates.length === 0) return withhold(withdrawal, ...because, { rule: "no-candidates" })
+  if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = inOrder(candidates)
-  because.push(...policyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
+  reasons.push(...policyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
   const leader = ranked[0]?.node
   if (
     services !== undefined &&
@@ -111,15 +111,15 @@ export function decideLayer2(
     !endpointNodes(serving).has(leader)
   ) {
     const reason = leader === me ? "noLocalEndpoints" : withdrawal
-    return withhold(reason, ...because, { rule: "leader-lacks-endpoint", leader, services })
+    return withhold(reason, ...reasons, { rule: "leader-lacks-endpoint", leader, services })
   }
-  if (leader !== me) return withhold(withdrawal, ...because)
+  if (leader !== me) return withhold(withdrawal, ...reasons)
 
   const interfaces = unionOfInterfaces(filterBySubnet(covering, context))
-  because.push({ rule: "interfaces", interfaces })
+  reasons.push({ rule: "interfaces", interfaces })
   const interfacesMissing = interfaces !== "all" && areInterfacesMissing(interfaces, view.interfaces)
-  if (interfacesMissing) because.push({ rule: "interfaces-missing", interfaces })
-  return { decision: { kind: "announce", interfaces, interfacesMissing }, because }
+  if (interfacesMissing) reasons.push({ rule: "interfaces-missing", interfaces })
+  return { decision: { kind: "announce", interfaces, interfacesMissing }, reasons }
 }
 
 /**
@@ -127,20 +127,20 @@ export function decideLayer2(
  * serve in the meantime.
  */
 export function findSuccessor(
-  { because }: Verdict<Layer2Decision, Layer2Reason>,
+  { reasons }: Verdict<Layer2Decision, Layer2Reason>,
   nodeName: string,
 ): string | undefined {
-  const election = because.find((reason) => reason.rule === "election")
+  const election = reasons.find((reason) => reason.rule === "election")
   const leader = election?.candidates[0]?.node
   if (leader === undefined || leader === nodeName) return undefined
-  const own = because.find((reason) => reason.rule === "node-dropped" && reason.node === nodeName)
+  const own = reasons.find((reason) => reason.rule === "node-dropped" && reason.node === nodeName)
   if (own?.rule !== "node-dropped") return leader
   return isIneligibleReason(own.why) && allowsHandOver(own.why) ? leader : undefined
 }
 
 /** Returns true if this node would be a candidate if it were not drained. */
-export function isOnlyDrained({ because }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
-  return because.some(
+export function isOnlyDrained({ reasons }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
+  return reasons.some(
     (reason) =>
       reason.rule === "node-dropped" &&
       reason.node === nodeName &&
@@ -160,7 +160,7 @@ const isIneligibleReason = (why: ExclusionReason): why is IneligibleReason =>
 
 function withhold(
   reason: WithdrawalReason,
-  ...because: readonly Layer2Reason[]
+  ...reasons: readonly Layer2Reason[]
 ): Verdict<Layer2Decision, Layer2Reason> {
-  return { decision: { kind: "withhold", reason }, because }
+  return { decision: { kind: "withhold", reason }, reasons }
 }

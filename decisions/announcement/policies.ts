@@ -56,22 +56,22 @@ export interface ActivePolicies {
 export function resolvePolicies(
   advertisements: readonly L2Advertisement[],
   facts: ElectionFacts | undefined,
-): { readonly policies: ActivePolicies | undefined; readonly because: readonly PolicyReason[] } {
+): { readonly policies: ActivePolicies | undefined; readonly reasons: readonly PolicyReason[] } {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
-  if (named.length === 0) return { policies: undefined, because: [] }
-  if (facts === undefined) return { policies: undefined, because: [{ rule: "policies-unknown", policies: named }] }
+  if (named.length === 0) return { policies: undefined, reasons: [] }
+  if (facts === undefined) return { policies: undefined, reasons: [{ rule: "policies-unknown", policies: named }] }
   if (facts.kind === "off") {
-    return { policies: undefined, because: [{ rule: "policies-off", policies: named, why: facts.why }] }
+    return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, why: facts.why }] }
   }
-  const because: PolicyReason[] = []
+  const reasons: PolicyReason[] = []
   const shared = (policy: ElectionPolicy): boolean => {
     if (!named.includes(policy)) return false
     const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
     if (without.length === 0) return true
-    because.push({ rule: "policy-not-shared", policy, advertisements: without.map(({ name }) => name) })
+    reasons.push({ rule: "policy-not-shared", policy, advertisements: without.map(({ name }) => name) })
     return false
   }
-  return { policies: { sticky: shared("sticky"), spread: shared("spread"), facts }, because }
+  return { policies: { sticky: shared("sticky"), spread: shared("spread"), facts }, reasons }
 }
 
 /** Returns the claims and the `spread` order that apply to an address. */

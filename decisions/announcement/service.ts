@@ -48,7 +48,7 @@ export function decideService(
 ): ServiceVerdict {
   if (service === undefined) return stopped("serviceDeleted", { rule: "deleted" })
   if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {
-    return { decision: { kind: "ignored" }, because: [otherClass(service, view.loadBalancerClass)] }
+    return { decision: { kind: "ignored" }, reasons: [otherClass(service, view.loadBalancerClass)] }
   }
   if (service.type !== "LoadBalancer") {
     return stopped("notLoadBalancer", { rule: "not-load-balancer", type: service.type })
@@ -79,7 +79,7 @@ export function decideService(
         scope,
       ),
     },
-    because: [{ rule: "pool", pool: pool.name, ips }],
+    reasons: [{ rule: "pool", pool: pool.name, ips }],
   }
 }
 
@@ -100,7 +100,7 @@ export const hasLoadBalancerClass = (service: ServiceFacts, ours: string | undef
   service.loadBalancerClass === ours
 
 function stopped(reason: WithdrawalReason, because: ServiceReason): ServiceVerdict {
-  return { decision: { kind: "stopped", reason }, because: [because] }
+  return { decision: { kind: "stopped", reason }, reasons: [because] }
 }
 
 function otherClass({ loadBalancerClass: theirs }: ServiceFacts, ours: string | undefined): ServiceReason {

@@ -22,9 +22,9 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   if (addresses.length > 0 || allocation.kind === "other-class")
     return addresses.map((address) => checkOwner(input, address))
   if (allocation.kind === "no-valid-pools") return [failed({}, noValidPools(input, allocation.faults))]
-  const { decision, because } = allocation.verdict
+  const { decision, reasons } = allocation.verdict
   return [
-    failed({}, decision.state === "assigned" ? notWritten(input, decision.ingress) : explainUnassigned(input, because)),
+    failed({}, decision.state === "assigned" ? notWritten(input, decision.ingress) : explainUnassigned(input, reasons)),
   ]
 }
 
@@ -42,7 +42,7 @@ function checkOwner({ nodes, pool, announced, home }: DiagnosisInput, address: s
     {
       cause: "address-of-a-node",
       effect: `is unreliable at ${address}`,
-      because: `the address belongs to the node ${owner}`,
+      reasons: `the address belongs to the node ${owner}`,
       measured,
       fix: [{ text: "Remove the nodes' addresses from the pool", run: `kubectl -n ${home} edit ipaddresspools` }],
     },
@@ -55,7 +55,7 @@ function noValidPools({ home }: DiagnosisInput, faults: readonly string[]): Find
   return {
     cause: "pools-invalid",
     effect,
-    because: "the pool configuration is invalid",
+    reasons: "the pool configuration is invalid",
     measured: "the controller has no valid pool configuration",
     why: faults.slice(0, 5),
     fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${home}` }],
@@ -68,7 +68,7 @@ function notWritten({ home, controller }: DiagnosisInput, wanted: readonly strin
     return {
       cause: "controller-does-not-run",
       effect,
-      because: "no controller is running",
+      reasons: "no controller is running",
       measured,
       fix: [{ text: "Check the controller Pod", run: `kubectl -n ${home} get pods` }],
     }
@@ -76,7 +76,7 @@ function notWritten({ home, controller }: DiagnosisInput, wanted: readonly strin
     cause: "controller-does-not-write",
     certainty: "probable",
     effect,
-    because: "the controller has not assigned one yet",
+    reasons: "the controller has not assigned one yet",
     measured,
     why: [
       "Assignment normally takes less than a second. The controller may hang, lack permissions or not be the leader.",
@@ -96,7 +96,7 @@ function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationRe
     ...(explanation ?? {
       cause: "request-invalid",
       certainty: "probable",
-      because: "the controller cannot process the Service",
+      reasons: "the controller cannot process the Service",
       fix: [],
     }),
     effect,
@@ -116,7 +116,7 @@ function explainReason(
       return (
         misplacedResource(input, ["IPAddressPool"]) ?? {
           cause: "no-pools",
-          because: "there is no IPAddressPool",
+          reasons: "there is no IPAddressPool",
           fix: [
             { text: `Create an IPAddressPool in namespace ${home}, and an L2Advertisement or BGPAdvertisement for it` },
           ],
@@ -125,13 +125,13 @@ function explainReason(
     case "no-cluster-ips":
       return {
         cause: "no-cluster-ip",
-        because: "it is a headless Service, without a cluster IP",
+        reasons: "it is a headless Service, without a cluster IP",
         fix: [{ text: "Recreate it without clusterIP: None" }],
       }
     case "dual-stack-needs-two-cluster-ips":
       return {
         cause: "cluster-is-single-stack",
-        because: "it requires two IP families, and the cluster gave it one",
+        reasons: "it requires two IP families, and the cluster gave it one",
         fix: [
           {
             run: `kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"ipFamilyPolicy":"PreferDualStack"}}'`,
@@ -164,7 +164,7 @@ function explainReason(
 
 const invalid = ({ service }: DiagnosisInput): Explanation => ({
   cause: "request-invalid",
-  because: "its address request is invalid",
+  reasons: "its address request is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
@@ -179,7 +179,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
       return (
         misplacedResource(input, ["IPAddressPool"], refusal.pool) ?? {
           cause: "pool-unknown",
-          because: `the requested pool ${quoted(refusal.pool)} does not exist in namespace ${home}`,
+          reasons: `the requested pool ${quoted(refusal.pool)} does not exist in namespace ${home}`,
           fix: [
             {
               text: "Correct the annotation metallb.io/address-pool. To list the pools",
@@ -191,7 +191,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
     case "pool-incompatible":
       return {
         cause: "pool-for-others",
-        because: `pool ${refusal.pool} is reserved for other ${refusal.because === "namespace" ? "namespaces" : "Services"}`,
+        reasons: `pool ${refusal.pool} is reserved for other ${refusal.reasons === "namespace" ? "namespaces" : "Services"}`,
         fix: [
           {
             text: "Request another pool, or extend serviceAllocation",
@@ -202,21 +202,21 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
     case "not-in-a-pool":
       return {
         cause: "address-in-no-pool",
-        because: `the requested address ${list(refusal.addresses)} is in no pool`,
+        reasons: `the requested address ${list(refusal.addresses)} is in no pool`,
         fix: [{ text: "Request another address, or add it to a pool", run: `kubectl -n ${home} edit ipaddresspools` }],
       }
     case "sharing-conflict":
-      if (refusal.because === "pods")
+      if (refusal.reasons === "pods")
         return {
           cause: "shared-address-other-pods",
-          because: `it cannot share an address with ${list(refusal.others)}, whose traffic policy or selector differs`,
+          reasons: `it cannot share an address with ${list(refusal.others)}, whose traffic policy or selector differs`,
           fix: [
             { text: "Give both the same externalTrafficPolicy: Cluster, or Local with the same selector", run: edit },
           ],
         }
       return {
         cause: "address-taken",
-        because: `the requested address is in use by ${list(refusal.others)}`,
+        reasons: `the requested address is in use by ${list(refusal.others)}`,
         fix: [
           {
             text: "Request another address, or give both Services the same metallb.io/allow-shared-ip and different ports",
@@ -226,26 +226,26 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
     case "port-taken":
       return {
         cause: "port-taken",
-        because: `${refusal.holder} already uses port ${refusal.port} on the shared address`,
+        reasons: `${refusal.holder} already uses port ${refusal.port} on the shared address`,
         fix: [{ text: "Use another port, or another address", run: edit }],
       }
     case "address-excluded":
     case "address-conflict":
       return {
         cause: refusal.kind === "address-conflict" ? "address-taken" : "address-in-no-pool",
-        because: describeAllocationReason({ kind: "not-assigned", refusal }),
+        reasons: describeAllocationReason({ kind: "not-assigned", refusal }),
         fix: [{ text: "Request another address", run: edit }],
       }
     case "request-family":
       return {
         cause: "request-invalid",
-        because: "the requested addresses do not match its IP families",
+        reasons: "the requested addresses do not match its IP families",
         fix: [{ text: "Request addresses of the families in spec.ipFamilies", run: edit }],
       }
     case "request-pool":
       return {
         cause: "request-invalid",
-        because: `the requested address is not in the requested pool ${quoted(refusal.pool)}`,
+        reasons: `the requested address is not in the requested pool ${quoted(refusal.pool)}`,
         fix: [{ text: "Remove one of the two", run: edit }],
       }
     case "none-available":
@@ -276,11 +276,11 @@ function exhausted(
   const subject = `${verb(names, "pool", "pools")} ${list(names)} ${verb(names, "has", "have")}`
   const run = `kubectl -n ${home} edit ipaddresspool ${names[0] ?? ""}`
   if (full.length > 0)
-    return { cause: "pool-full", because: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }
+    return { cause: "pool-full", reasons: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }
   const families = unique(lacking.flatMap((one) => one.families.map((family) => familyName[family])))
   return {
     cause: "pool-lacks-family",
-    because:
+    reasons:
       families.length > 1
         ? "it requires IPv4 and IPv6 from one pool, and no available pool has both"
         : `it requires an ${families.join()} address, and ${subject} no ${families.join()} range`,
@@ -294,16 +294,16 @@ function exhausted(
 /** Explains why no pool assigned an address automatically. */
 function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): Explanation {
   const skipped = reasons.filter((reason) => reason.kind === "pool-passed-over")
-  const full = skipped.flatMap(({ because }) =>
-    because !== "auto-assign-off" && because.kind === "pool-exhausted" ? [because] : [],
+  const full = skipped.flatMap(({ reasons }) =>
+    reasons !== "auto-assign-off" && reasons.kind === "pool-exhausted" ? [reasons] : [],
   )
   if (full.length > 0) return exhausted(input, full)
   const { home, service } = input
-  const manual = skipped.flatMap(({ pool, because }) => (because === "auto-assign-off" ? [pool] : []))
+  const manual = skipped.flatMap(({ pool, reasons }) => (reasons === "auto-assign-off" ? [pool] : []))
   if (manual.length > 0)
     return {
       cause: "pool-not-automatic",
-      because: `pool ${list(manual)} must be requested by name (autoAssign: false)`,
+      reasons: `pool ${list(manual)} must be requested by name (autoAssign: false)`,
       fix: [
         {
           run: `kubectl -n ${service.namespace} annotate service ${service.name} metallb.io/address-pool=${manual[0] ?? ""}`,
@@ -312,7 +312,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
     }
   return {
     cause: "pool-for-others",
-    because: "all pools are reserved for other namespaces or Services",
+    reasons: "all pools are reserved for other namespaces or Services",
     fix: [{ text: "Add a pool for it, or extend serviceAllocation", run: `kubectl -n ${home} edit ipaddresspools` }],
   }
 }

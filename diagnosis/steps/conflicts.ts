@@ -36,7 +36,7 @@ function otherHost(input: DiagnosisInput, address: string, mac: string): Conflic
   const addresses = unique(neighbours.flatMap((one) => (one.mac === mac && one.address !== address ? one.address : [])))
   return {
     cause: "address-used-by-another-host",
-    because: `another host answers for the address (MAC ${mac})`,
+    reasons: `another host answers for the address (MAC ${mac})`,
     why: addresses.length === 0 ? [] : [`The nodes also know ${mac} as ${list(addresses)}.`],
     candidates: [
       { text: "The host has the address, statically or from a DHCP range that overlaps the pool" },
@@ -55,7 +55,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
   if (owner !== undefined)
     return {
       cause: "node-kernel-answers",
-      because: `the kernel of ${other} also answers for the address, which is assigned to ${owner.name}`,
+      reasons: `the kernel of ${other} also answers for the address, which is assigned to ${owner.name}`,
       fix: [
         owner.name === "kube-ipvs0"
           ? {
@@ -69,7 +69,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
   if (input.gossipCuts.some((pair) => pair.includes(other) && pair.includes(leader)))
     return {
       cause: "two-nodes-announce",
-      because: `${other} and ${leader} both answer for the address, and gossip between them is cut`,
+      reasons: `${other} and ${leader} both answer for the address, and gossip between them is cut`,
       candidates: [
         { text: "A firewall blocks TCP or UDP port 7946 between the nodes" },
         {
@@ -84,7 +84,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
     return {
       cause: "node-proxies-arp",
       certainty: "probable",
-      because: `${other} also answers for the address, probably because proxy_arp is on`,
+      reasons: `${other} also answers for the address, probably because proxy_arp is on`,
       fix: [
         { text: `Turn it off on ${other}, in conf.all too`, run: `sysctl -w ${settingOf(proxy.name, "proxy_arp")}=0` },
       ],
@@ -92,7 +92,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
   return {
     cause: "two-nodes-announce",
     certainty: "probable",
-    because: `${other} answers for the address, although ${leader} is elected`,
+    reasons: `${other} answers for the address, although ${leader} is elected`,
     candidates: [
       { text: "The speakers disagree about the election", run: "troupe status layer2" },
       {

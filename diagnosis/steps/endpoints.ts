@@ -62,7 +62,7 @@ function endpointFailure(input: DiagnosisInput, from: string, port: number, all:
       ...common,
       cause: "endpoint-node-unreachable",
       certainty: "probable",
-      because: `${from} reaches neither the endpoints nor the speaker on ${list(lost)}`,
+      reasons: `${from} reaches neither the endpoints nor the speaker on ${list(lost)}`,
       why: ["Kubernetes still lists these endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
@@ -75,14 +75,14 @@ function endpointFailure(input: DiagnosisInput, from: string, port: number, all:
       ...common,
       cause: "endpoints-unreachable-from-node",
       certainty: "probable",
-      because: `${from} cannot reach the endpoints on ${list(nodes)}, which accept local connections`,
+      reasons: `${from} cannot reach the endpoints on ${list(nodes)}, which accept local connections`,
       candidates: [podNetwork, policy, nodeDown],
     }
   if (bad.every(({ outcome }) => outcome === "refused"))
     return {
       ...common,
       cause: isPartial ? "some-endpoints-refuse" : "endpoints-refuse",
-      because: `${isPartial ? `${list(names)} ${verb(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
+      reasons: `${isPartial ? `${list(names)} ${verb(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
       candidates: [
         {
           text: "The application listens on another port than targetPort, or only on localhost",
@@ -96,7 +96,7 @@ function endpointFailure(input: DiagnosisInput, from: string, port: number, all:
     ...common,
     cause: isPartial ? "some-endpoints-silent" : "endpoints-silent",
     certainty: "probable",
-    because: `${list(names)} ${verb(names, "does", "do")} not answer on port ${port}`,
+    reasons: `${list(names)} ${verb(names, "does", "do")} not answer on port ${port}`,
     candidates: [
       { text: "The Pod hangs or no longer exists", run: `kubectl -n ${namespace} describe pod ${pod}` },
       policy,

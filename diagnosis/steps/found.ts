@@ -119,7 +119,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: Resolution): readonly S
       {
         cause: "bgp-pool-in-node-subnet",
         effect: `does not answer clients in ${subnet} at ${address}`,
-        because: `pool ${pool} is inside the nodes' subnet but is announced by BGP only`,
+        reasons: `pool ${pool} is inside the nodes' subnet but is announced by BGP only`,
         measured: `no host answers ${protocol} for ${address}`,
         why: [`Clients in ${subnet} resolve the address by ${protocol} and do not use the router.`],
         fix: [

@@ -36,7 +36,7 @@ export function checkSourceRanges(input: DiagnosisInput): readonly ServiceCheck[
       {
         cause: "client-not-in-source-ranges",
         effect: `does not admit ${client}`,
-        because: "the client is outside spec.loadBalancerSourceRanges",
+        reasons: "the client is outside spec.loadBalancerSourceRanges",
         measured: `the Service admits only ${list(sourceRanges)}`,
         fix: [
           { text: "Add the client's network", run: `kubectl -n ${service.namespace} edit service ${service.name}` },
@@ -131,7 +131,7 @@ function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Finding {
     return {
       ...common,
       cause: "port-has-no-endpoints",
-      because: `${name} has no ${address.includes(":") ? "IPv6" : "IPv4"} endpoints`,
+      reasons: `${name} has no ${address.includes(":") ? "IPv6" : "IPv4"} endpoints`,
       fix: [
         {
           text: "Compare the name, protocol and targetPort of the port with the ports and addresses of the Pods",
@@ -150,14 +150,14 @@ function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Finding {
   const uncertain = {
     ...common,
     certainty: "probable",
-    because: symptom,
+    reasons: symptom,
     see: [{ text: `On ${node}`, run: `tcpdump -ni any host ${address}` }],
   } as const
   if (protocol === "UDP" && unreachable?.why === icmpReasons.portClosed)
     return {
       ...uncertain,
       cause: "udp-port-closed",
-      because: `${name} is closed`,
+      reasons: `${name} is closed`,
       candidates: [{ text: "A Pod does not listen on the target port", run: slices }, proxy, firewall],
     }
   if (path.kind === "router")
@@ -197,7 +197,7 @@ function findSegmentProblem(
     const problem = isFiltered ? `the reverse path filter (rp_filter=1) drops traffic on` : "connections fail on"
     return {
       cause: "several-interfaces-answer",
-      because: `${node} answers on ${list([...working, nameOf(mac)])}, and ${problem} ${nameOf(mac)}`,
+      reasons: `${node} answers on ${list([...working, nameOf(mac)])}, and ${problem} ${nameOf(mac)}`,
       why: [`Clients that cache ${mac}, the MAC of ${nameOf(mac)}, get no answer. Other clients do.`],
       fix: [
         {
@@ -212,7 +212,7 @@ function findSegmentProblem(
   return {
     cause: "pool-outside-node-subnets",
     certainty: "probable",
-    because: `pool ${input.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
+    reasons: `pool ${input.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
     candidates: [
       {
         text: `If the segment does carry this subnet, a firewall or kube-proxy on ${node} drops the traffic`,

@@ -11,7 +11,7 @@ type InterfaceProblem = Omit<Finding, "effect" | "measured">
 /** Finds a reason in the announcing node's own interfaces why clients cannot resolve the address. */
 export function findInterfaceProblem(input: DiagnosisInput, node: string, address: string): Finding | undefined {
   const found = broadcastAddress(input, node, address) ?? unusableInterface(input, node, address)
-  return found && { ...found, effect: silentAt([address]), measured: found.because }
+  return found && { ...found, effect: silentAt([address]), measured: found.reasons }
 }
 
 function broadcastAddress(input: DiagnosisInput, node: string, address: string): InterfaceProblem | undefined {
@@ -23,7 +23,7 @@ function broadcastAddress(input: DiagnosisInput, node: string, address: string):
     return undefined
   return {
     cause: "address-is-broadcast",
-    because: `it is the broadcast address of ${subnet.text}`,
+    reasons: `it is the broadcast address of ${subnet.text}`,
     fix: [
       {
         text: "Remove the address from the pool",
@@ -48,7 +48,7 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
   if (restriction === "down")
     return {
       cause: "interface-down",
-      because: `${name} on ${node} is down or has no carrier`,
+      reasons: `${name} on ${node} is down or has no carrier`,
       fix: [
         { text: "Check the cable and the switch port" },
         { text: "Until then, move the addresses", run: `troupe drain ${node}` },
@@ -58,7 +58,7 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
   if (restriction === "has-master")
     return {
       cause: "interface-is-port",
-      because: `${name} on ${node} is a port of ${master}, and speakers do not answer on ports`,
+      reasons: `${name} on ${node} is a port of ${master}, and speakers do not answer on ports`,
       fix: [
         {
           text: `Name ${master} instead of ${name} in spec.interfaces`,
@@ -75,7 +75,7 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
   }[restriction]
   return {
     cause: "interface-unusable",
-    because: `${name} on ${node} ${problem}`,
+    reasons: `${name} on ${node} ${problem}`,
     fix: [{ text: "Change that setting, or announce the pool on another interface or by BGP" }],
     see,
   }
@@ -87,7 +87,7 @@ export const missingInterface = (
   names: readonly string[],
 ): InterfaceProblem => ({
   cause: "interface-missing",
-  because: `the elected node ${node} has no usable interface ${list(names)}`,
+  reasons: `the elected node ${node} has no usable interface ${list(names)}`,
   why: ["The interface does not exist, or the speaker's configuration excludes it."],
   fix: [{ text: "Correct spec.interfaces", run: `kubectl -n ${home} edit l2advertisements` }],
   see: [{ text: `On ${node}`, run: "ip -br link" }],

@@ -86,7 +86,7 @@ function checkClient(
     {
       cause: "no-return-route",
       effect,
-      because: `${node} has no route back to the client`,
+      reasons: `${node} has no route back to the client`,
       measured: `${node} has no route to ${address}${origin}`,
       fix: [{ text: `Add a route or a default route on ${node}`, run: `ip route add ${address} via ROUTER` }],
       see: [{ text: `On ${node}`, run: `ip route get ${address}` }],
@@ -113,7 +113,7 @@ function checkRoutedClients(
     return [
       unknown(
         { node },
-        `${finding.because} from ${route.prefix}. Name a client with --from to see whether it is affected`,
+        `${finding.reasons} from ${route.prefix}. Name a client with --from to see whether it is affected`,
       ),
     ]
   const effect = `probably does not answer some clients at ${list(addressesOf(input))}`
@@ -130,7 +130,7 @@ function reversePathFilter(
   const prefix = route.prefix.endsWith("/0") ? "CLIENT-NETWORK" : route.prefix
   return {
     cause: "reverse-path-filter",
-    because: `the reverse path filter on ${name} of ${node} drops client traffic`,
+    reasons: `the reverse path filter on ${name} of ${node} drops client traffic`,
     measured: `packets from ${source} arrive on ${name} of ${node} (rp_filter=1), but the return route uses ${route.returnInterface}`,
     fix: [
       {

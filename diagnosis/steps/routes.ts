@@ -65,7 +65,7 @@ function noRoute({ address, peer, router, unreachable }: RouterObservation): Fin
     cause: "router-has-no-route",
     certainty: isCertain ? "certain" : "probable",
     effect: silentAt([address]),
-    because: `${peer} ${isCertain ? "has no" : "probably has no working"} route to the address, although the BGP session is up`,
+    reasons: `${peer} ${isCertain ? "has no" : "probably has no working"} route to the address, although the BGP session is up`,
     measured: `${unreachable?.by} replies with an ICMP error (${unreachable?.why})`,
     candidates: [
       {

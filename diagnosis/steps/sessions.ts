@@ -1,4 +1,4 @@
-import { elapsed } from "../../common/elapsed.ts"
+import { formatElapsed } from "../../common/elapsed.ts"
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
 import type { Advice, Finding } from "../diagnosis.ts"
 import type { DiagnosisInput, NodeSession } from "../input.ts"
@@ -20,14 +20,14 @@ export function sessionsDown(input: DiagnosisInput, first: NodeSession): Finding
     ...reported,
     ...adviceFor(edit)[reported.cause],
   }
-  const since = lostMs === undefined ? "" : ` (lost ${elapsed(nowMs - lostMs)} ago)`
+  const since = lostMs === undefined ? "" : ` (lost ${formatElapsed(nowMs - lostMs)} ago)`
   return {
     fix: [],
     see: [{ run: `troupe status bgp ${peer}` }],
     ...finding,
     effect: announced.layer2 === undefined ? silentAt(addressesOf(input)) : "is announced by layer 2 only",
     measured: `0 of ${plural(sessions.length, "BGP session")} established${since}`,
-    because: withoutSession(session, finding),
+    reasons: withoutSession(session, finding),
     why: [
       ...(finding.why ?? []),
       ...passwordChange(session, nowMs),
@@ -41,7 +41,7 @@ export const explainCondition = (input: DiagnosisInput, line: string): Finding =
   cause: "bgp-session-down",
   certainty: "probable",
   effect: silentAt(addressesOf(input)),
-  because: line.slice(line.indexOf(": ") + 2),
+  reasons: line.slice(line.indexOf(": ") + 2),
   measured: "the speakers report that no BGP session is established",
   fix: [{ text: "Show the sessions", run: "troupe status bgp" }],
 })
@@ -52,7 +52,7 @@ function passwordChange({ node, peer, passwordChangedMs, lostMs }: NodeSession, 
   if (passwordChangedMs === undefined) return []
   const beforeMs = lostMs === undefined ? Number.NaN : lostMs - passwordChangedMs
   const then = beforeMs >= 0 && beforeMs < soonMs ? ", and then the session was lost" : ""
-  return [`The password for ${peer} changed on ${node} ${elapsed(nowMs - passwordChangedMs)} ago${then}.`]
+  return [`The password for ${peer} changed on ${node} ${formatElapsed(nowMs - passwordChangedMs)} ago${then}.`]
 }
 
 const adviceFor = (run: string): Record<ErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
@@ -97,10 +97,10 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
   const hasPassword = authentication !== "none"
   const probably = (
     cause: SessionFinding["cause"],
-    because: string,
+    reasons: string,
     why: string,
     ...candidates: readonly Advice[]
-  ): SessionFinding => ({ cause, certainty: "probable", because, why: [why], candidates })
+  ): SessionFinding => ({ cause, certainty: "probable", reasons, why: [why], candidates })
   const firewall = {
     text: `A firewall blocks TCP port ${port}. Then nothing arrives on the router`,
     run: `tcpdump -ni any tcp port ${port}`,
@@ -113,7 +113,7 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
   if (plain === "no-route")
     return {
       cause: "bgp-no-route-to-router",
-      because: `because ${node} has no route to the router${vrf === undefined ? "" : ` in VRF ${vrf}`}`,
+      reasons: `because ${node} has no route to the router${vrf === undefined ? "" : ` in VRF ${vrf}`}`,
       fix: [{ text: "Correct peerAddress or vrf, or add a route on the nodes", run: edit }],
       see: [{ text: `On ${node}`, run: `ip route get ${address}${vrf === undefined ? "" : ` vrf ${vrf}`}` }],
     }

@@ -29,7 +29,7 @@ export function unanswered(
     return {
       cause: "arp-broadcasts-lost",
       effect,
-      because: `${leader} answers unicast ${protocol} requests, but ${kind} requests are lost`,
+      reasons: `${leader} answers unicast ${protocol} requests, but ${kind} requests are lost`,
       measured: `${measured} to ${kind} requests`,
       candidates: [
         {
@@ -50,7 +50,7 @@ export function unanswered(
       cause: "segment-split",
       certainty: "probable",
       effect,
-      because: `${nodes} cannot reach ${leader} by ${protocol} on ${links}`,
+      reasons: `${nodes} cannot reach ${leader} by ${protocol} on ${links}`,
       measured,
       candidates: [
         {
@@ -82,14 +82,14 @@ function wrongSegment(
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
-      because: `${leader} announces on ${list(names)}, but the subnet of the address is on ${list(attached)}`,
+      reasons: `${leader} announces on ${list(names)}, but the subnet of the address is on ${list(attached)}`,
       fix: [{ text: `Add ${list(attached)} to spec.interfaces`, run }],
     }
   if (attached.length > 0 || !attempts.some(({ isInSubnet }) => isInSubnet)) return undefined
   return {
     cause: "node-in-other-subnet",
     certainty: "probable",
-    because: `the elected node ${leader} has no interface in the subnet of the address`,
+    reasons: `the elected node ${leader} has no interface in the subnet of the address`,
     fix: [{ text: "Select only the nodes of that subnet with nodeSelectors", run }],
   }
 }
@@ -148,7 +148,7 @@ function losses({ home }: DiagnosisInput, leader: string, address: string) {
       cause: "arp-unanswered",
       certainty: "probable",
       effect: silentAt([address]),
-      because: `${protocol} requests get no reply from ${leader}`,
+      reasons: `${protocol} requests get no reply from ${leader}`,
       candidates: [antiSpoofing, firewall, speaker],
     },
   } satisfies Record<string, Loss>

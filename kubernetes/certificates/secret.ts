@@ -42,8 +42,8 @@ export async function ensureCertificates(
   const present = certificatesOf(pems)
   if (verdict.decision === "keep") return ok({ certificates: present, wrote: false })
 
-  const because = verdict.because.map(certificateReasonText)
-  log.info("new webhook certificates", { op: "certRotation", secret: `${namespace}/${name}`, because })
+  const reasons = verdict.reasons.map(certificateReasonText)
+  log.info("new webhook certificates", { op: "certRotation", secret: `${namespace}/${name}`, reasons })
   const certificates =
     verdict.decision === "renew-all"
       ? await orderCertificates(dnsName, nowMs)

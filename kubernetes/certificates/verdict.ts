@@ -8,7 +8,7 @@ export type Pems = Readonly<Partial<Record<SecretFile, string>>>
 export interface CertificateVerdict {
   readonly decision: "keep" | "renew-server" | "renew-all"
   /** Empty only for `keep`. Reasons about the CA come first. */
-  readonly because: readonly CertificateReason[]
+  readonly reasons: readonly CertificateReason[]
 }
 
 type CertificateFile = "ca.crt" | "tls.crt"
@@ -35,21 +35,21 @@ export function certificateVerdict(pems: Pems, dnsName: string, nowMs: number): 
   const aboutCa = [...ca.reasons]
   // RFC 5280 §4.2.1.9: an issuer must have the CA flag.
   if (ca.certificate?.ca === false) aboutCa.push({ kind: "no-ca" })
-  if (aboutCa.length > 0) return { decision: "renew-all", because: aboutCa }
+  if (aboutCa.length > 0) return { decision: "renew-all", reasons: aboutCa }
 
   const server = read(pems, "tls.crt", "tls.key", nowMs)
-  const because = [...server.reasons]
+  const reasons = [...server.reasons]
   if (server.certificate !== undefined) {
     // The name in the subject does not count any more (RFC 9525 §2).
     if (server.certificate.checkHost(dnsName, { subject: "never" }) === undefined)
-      because.push({ kind: "wrong-name", dnsName })
-    if (!server.certificate.keyUsage?.includes(serverUse)) because.push({ kind: "not-for-servers" })
+      reasons.push({ kind: "wrong-name", dnsName })
+    if (!server.certificate.keyUsage?.includes(serverUse)) reasons.push({ kind: "not-for-servers" })
     if (ca.certificate !== undefined && !signedBy(server.certificate, ca.certificate))
-      because.push({ kind: "not-signed-by-ca" })
+      reasons.push({ kind: "not-signed-by-ca" })
   }
-  if (because.length === 0) return { decision: "keep", because }
-  if (ca.key?.asymmetricKeyType === "rsa") return { decision: "renew-server", because }
-  return { decision: "renew-all", because: [{ kind: "unusable-ca-key" }, ...because] }
+  if (reasons.length === 0) return { decision: "keep", reasons }
+  if (ca.key?.asymmetricKeyType === "rsa") return { decision: "renew-server", reasons }
+  return { decision: "renew-all", reasons: [{ kind: "unusable-ca-key" }, ...reasons] }
 }
 
 function read(pems: Pems, certFile: CertificateFile, keyFile: "ca.key" | "tls.key", nowMs: number) {

@@ -2,7 +2,7 @@ import { type Duplex, pipeline, type Readable } from "node:stream"
 import { createGunzip } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type RequestCounter, requestCounters } from "./counters.ts"
-import { exactJsonText, parseExactJson } from "../../common/exact-json.ts"
+import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
 import { type ApiFailure, responseFailure, transportFailure, unreachable } from "./failure.ts"
 import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
@@ -130,7 +130,7 @@ function httpRequest(server: string, request: ApiRequest, signal: AbortSignal): 
     url: `${server}${request.path}${query.size > 0 ? `?${query.toString()}` : ""}`,
     method: methods[request.verb],
     headers: request.body === undefined ? headers : { ...headers, ...type },
-    body: request.body === undefined ? undefined : exactJsonText(request.body),
+    body: request.body === undefined ? undefined : stringifyExactJson(request.body),
     signal,
   }
 }

@@ -1,4 +1,4 @@
-import { type Histogram, histogram } from "../../common/work-meter.ts"
+import { type Histogram, createHistogram } from "../../common/work-meter.ts"
 import type { Verb } from "./verbs.ts"
 
 /** Kubernetes' own bounds for `rest_client_request_duration_seconds`. */
@@ -20,12 +20,12 @@ export function requestCounters(): {
   count(verb: Verb, resource: string, code: string, seconds: number): void
   read(): readonly RequestCounter[]
 } {
-  type Counter = Omit<RequestCounter, "count" | "seconds"> & { readonly seconds: ReturnType<typeof histogram> }
+  type Counter = Omit<RequestCounter, "count" | "seconds"> & { readonly seconds: ReturnType<typeof createHistogram> }
   const counters = new Map<string, Counter>()
   return {
     count(verb, resource, code, seconds) {
       const key = `${verb} ${resource} ${code}`
-      const counter = counters.get(key) ?? { verb, resource, code, seconds: histogram(latencyBounds) }
+      const counter = counters.get(key) ?? { verb, resource, code, seconds: createHistogram(latencyBounds) }
       counter.seconds.observe(seconds)
       counters.set(key, counter)
     },

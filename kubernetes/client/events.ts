@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto"
 import type { NodeEvent, ServiceEvent } from "../../config/cluster-api.ts"
-import { plainText } from "../../common/plain-text.ts"
+import { escapeControlCharacters } from "../../common/plain-text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Cluster } from "./cluster.ts"
 import type { JsonObject } from "./json.ts"
@@ -223,7 +223,7 @@ function eventObject(event: ObjectEvent, known: EventSeries, count: number, last
     involvedObject: omitUndefined<JsonObject>({ apiVersion: "v1", kind, namespace, name, uid }),
     type: event.type,
     reason: event.reason,
-    message: plainText(event.message).slice(0, messageLimit),
+    message: escapeControlCharacters(event.message).slice(0, messageLimit),
     source: { component: event.component },
     reportingComponent: event.component,
     reportingInstance: "",

@@ -1,4 +1,4 @@
-import { type WorkCounts, workMeter, type WorkResult } from "../../common/work-meter.ts"
+import { type WorkCounts, createWorkMeter, type WorkResult } from "../../common/work-meter.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiFailure } from "./failure.ts"
 import type { Log } from "./log.ts"
@@ -81,7 +81,7 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
   const failing = new Set<string>()
   const reasons = new Set<string>()
   const counts = { rounds: 0, writes: 0, retries: 0 }
-  const meter = workMeter(() => time.monotonicMs())
+  const meter = createWorkMeter(() => time.monotonicMs())
   let stopped = false
   let current = new AbortController()
 

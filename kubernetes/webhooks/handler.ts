@@ -1,6 +1,6 @@
 import type { BgpMode } from "../../config/modes.ts"
 import type { Cluster } from "../client/cluster.ts"
-import { exactJsonText, parseExactJson } from "../../common/exact-json.ts"
+import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
 import type { Log } from "../client/log.ts"
 import {
   type AdmissionRequest,
@@ -160,7 +160,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
 const json = (status: number, value: unknown): WebhookResponse => ({
   status,
   type: "application/json",
-  body: exactJsonText(value),
+  body: stringifyExactJson(value),
 })
 const text = (status: number, message: string): WebhookResponse => ({
   status,

@@ -19,7 +19,7 @@ import { viewOf } from "./writer.ts"
 export interface AttributeError {
   readonly code: number
   readonly treatment: "discard" | "withdraw"
-  readonly because: string
+  readonly reasons: string
 }
 
 interface Decoded {
@@ -55,7 +55,7 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
   for (const raw of split(bytes, faults)) {
     if (seen.has(raw.code)) {
       if (onceOnly.has(raw.code)) return malformedList(`attribute ${raw.code} appears twice`)
-      faults.push({ code: raw.code, treatment: "discard", because: "appears more than once" })
+      faults.push({ code: raw.code, treatment: "discard", reasons: "appears more than once" })
       continue
     }
     seen.add(raw.code)
@@ -73,9 +73,9 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
     if (value.ok && (!wrongFlags || row.malformed === "reset")) found[name] = value.value
     // RFC 7606 §3 (c): wrong flags mean withdrawal, whatever the attribute.
     if (wrongFlags) {
-      faults.push({ code: raw.code, treatment: "withdraw", because: `flags 0x${raw.flags.toString(16)} do not fit` })
+      faults.push({ code: raw.code, treatment: "withdraw", reasons: `flags 0x${raw.flags.toString(16)} do not fit` })
     } else if (!value.ok && row.malformed !== "reset") {
-      faults.push({ code: raw.code, treatment: row.malformed, because: value.error })
+      faults.push({ code: raw.code, treatment: row.malformed, reasons: value.error })
     }
   }
   const attributes = { ...found, ...(unknown.length > 0 ? { unknown } : {}) } as PathAttributes
@@ -90,13 +90,13 @@ function* split(bytes: Uint8Array, faults: AttributeError[]): Generator<Raw> {
     const flags = view.getUint8(at)
     const header = (flags & EXTENDED_LENGTH) === 0 ? 3 : 4
     if (bytes.length - at < header) {
-      faults.push({ code: 0, treatment: "withdraw", because: `${bytes.length - at} octets left over` })
+      faults.push({ code: 0, treatment: "withdraw", reasons: `${bytes.length - at} octets left over` })
       return
     }
     const code = view.getUint8(at + 1)
     const length = header === 3 ? view.getUint8(at + 2) : view.getUint16(at + 2)
     if (length > bytes.length - at - header) {
-      faults.push({ code, treatment: "withdraw", because: `length ${length} runs past the end of the attributes` })
+      faults.push({ code, treatment: "withdraw", reasons: `length ${length} runs past the end of the attributes` })
       return
     }
     const end = at + header + length

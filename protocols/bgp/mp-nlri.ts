@@ -56,7 +56,7 @@ export function decodeMpReach(bytes: Uint8Array): Result<MpReach, string> {
   const hops = hopsFrom(bytes.subarray(4, 4 + hopLength), family)
   if (hops === undefined) return err(`next hop of ${hopLength} octets for ${family}`)
   const nlri = decodeNlri(bytes.subarray(start), family)
-  return nlri.ok ? ok({ family, ...hops, nlri: nlri.value }) : err(nlri.error.because)
+  return nlri.ok ? ok({ family, ...hops, nlri: nlri.value }) : err(nlri.error.reasons)
 }
 
 /** RFC 2545 §3, RFC 8950 §3: 16 octets, or 32 with the link-local address; 4 for IPv4 only. */
@@ -73,5 +73,5 @@ export function decodeMpUnreach(bytes: Uint8Array): Result<MpUnreach, string> {
   const family = mpFamily(bytes)
   if (family === undefined) return err("cut short")
   const withdrawn = decodeNlri(bytes.subarray(3), family)
-  return withdrawn.ok ? ok({ family, withdrawn: withdrawn.value }) : err(withdrawn.error.because)
+  return withdrawn.ok ? ok({ family, withdrawn: withdrawn.value }) : err(withdrawn.error.reasons)
 }

@@ -13,7 +13,7 @@ export interface ProtocolError {
   readonly code: number
   readonly subcode: number
   readonly data: Uint8Array
-  readonly because: string
+  readonly reasons: string
 }
 
 const nothing = new Uint8Array(0)
@@ -28,13 +28,13 @@ export const notification = (code: number, subcode: number, data: Uint8Array = n
 export const protocolError = (
   code: number,
   subcode: number,
-  because: string,
+  reasons: string,
   data: Uint8Array = nothing,
 ): ProtocolError => ({
   code,
   subcode,
   data,
-  because,
+  reasons,
 })
 
 /** RFC 9003 §2: up to 255 octets of UTF-8. */

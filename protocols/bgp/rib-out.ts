@@ -35,7 +35,7 @@ export interface RouteContext extends AttributeContext {
 /** The next hop for one family, or the reason why there is none. `unwanted`: the routes are omitted without a warning. */
 export type NextHop =
   | ({ readonly kind: "reachable" } & MpNextHop)
-  | { readonly kind: "unreachable"; readonly because: string }
+  | { readonly kind: "unreachable"; readonly reasons: string }
   | { readonly kind: "unwanted" }
 
 export interface RibDiff {
@@ -66,7 +66,7 @@ interface Group extends KeyedGroup {
 
 export interface RefusedRoute {
   readonly prefix: string
-  readonly because: string
+  readonly reasons: string
 }
 
 /** An encoded UPDATE and its effect on the Adj-RIB-Out. */
@@ -132,11 +132,11 @@ function differenceOfAll(groups: readonly OutGroup[], sent: SentRoutes, context:
     if (had === keyed.key) return
     const prefix = prefixFrom(text)
     const group =
-      prefix === undefined ? { because: `"${text}" is no canonical prefix` } : groupOf(byKeyed, keyed, prefix, context)
+      prefix === undefined ? { reasons: `"${text}" is no canonical prefix` } : groupOf(byKeyed, keyed, prefix, context)
     if ("prefixes" in group && prefix !== undefined) group.prefixes.push(prefix)
     else if (!("prefixes" in group)) omitted.set(text, group)
   })
-  const refused = [...omitted].flatMap(([prefix, { because }]) => (because === undefined ? [] : { prefix, because }))
+  const refused = [...omitted].flatMap(([prefix, { reasons }]) => (reasons === undefined ? [] : { prefix, reasons }))
   const count = wanted.size - omitted.size + refused.length
   const once = wanted.size === countOf(groups)
   return {
@@ -154,7 +154,7 @@ function differenceOfAll(groups: readonly OutGroup[], sent: SentRoutes, context:
 
 /** The reason for not advertising a route. It is absent if the family is not enabled for this peer. */
 interface Omission {
-  readonly because?: string
+  readonly reasons?: string
 }
 
 function groupOf(
@@ -267,14 +267,14 @@ function attributeKey({ localPref, communities, med, prepend }: OutAttributes): 
 function groupFor(route: Keyed, family: Family, context: RouteContext): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}
-  if (hop.kind === "unreachable") return { because: hop.because }
+  if (hop.kind === "unreachable") return { reasons: hop.reasons }
   const communities = parseCommunities(route.communities)
-  if (!communities.ok) return { because: communities.error }
+  if (!communities.ok) return { reasons: communities.error }
   const classic = family === "ipv4" && familyOf(hop.nextHop) === "ipv4"
   const common = attributesOf(route, communities.value, context)
   const attributes: PathAttributes = classic ? { ...common, nextHop: hop.nextHop } : common
   if (encodeAttributes(attributes, context).length > attributesLimit(context.limit)) {
-    return { because: `${route.communities.length} communities do not fit into one UPDATE` }
+    return { reasons: `${route.communities.length} communities do not fit into one UPDATE` }
   }
   const { nextHop, linkLocal } = hop
   const mp = { family, nextHop, ...(linkLocal === undefined ? {} : { linkLocal }) }

@@ -153,8 +153,8 @@ const unexpected = (session: Session, event: Event, random: number): Step =>
 const onOpenTimeout =
   (missing: string): Cell<"hold-timer"> =>
   (session, _event, random) => {
-    const because = `${missing} (TTL security on one side only looks like this)`
-    return notifyAndClose(session, notification(errorCode.holdTimer, 0), because, random)
+    const reasons = `${missing} (TTL security on one side only looks like this)`
+    return notifyAndClose(session, notification(errorCode.holdTimer, 0), reasons, random)
   }
 
 const connected = {
@@ -169,7 +169,7 @@ const connected = {
   notification: (session, event, random) =>
     closeAndRetry(session, "idle", { kind: "notification-received", notification: event.notification }, random),
   fault: (session, { fault }, random) =>
-    notifyAndClose(session, notification(fault.code, fault.subcode, fault.data), fault.because, random),
+    notifyAndClose(session, notification(fault.code, fault.subcode, fault.data), fault.reasons, random),
   stop: (session, { notification }) => {
     if (notification === undefined) return stopWith(session, undefined, [])
     const message = needsHardReset(session, notification) ? hardReset(notification) : notification
@@ -230,8 +230,8 @@ const table: Table = {
         offer: offerOf(session),
       })
       if (!verdict.ok) {
-        const { code, subcode, data, because } = verdict.error
-        return notifyAndClose(session, notification(code, subcode, data), because, random)
+        const { code, subcode, data, reasons } = verdict.error
+        return notifyAndClose(session, notification(code, subcode, data), reasons, random)
       }
       const next: Session = { ...session, state: "open-confirm", negotiated: verdict.value }
       return [next, [sendKeepalive, ...restartTimers(next, random), changed(session, next)]]
@@ -362,8 +362,8 @@ const needsHardReset = ({ negotiated }: Session, { code, subcode }: Notification
   subcode !== ceaseSubcode.otherConfigurationChange
 
 /** Sends a NOTIFICATION and closes the connection. */
-function notifyAndClose(session: Session, message: Notification, because: string, random: number): Step {
-  const why: SessionDownReason = { kind: "notification-sent", notification: message, because }
+function notifyAndClose(session: Session, message: Notification, reasons: string, random: number): Step {
+  const why: SessionDownReason = { kind: "notification-sent", notification: message, reasons }
   const [next, effects] = closeAndRetry(session, "idle", why, random)
   return [next, [{ kind: "send", message }, ...effects]]
 }

@@ -101,5 +101,5 @@ function missing({ attributes, nlri }: Update, faults: readonly AttributeError[]
   ]
   return mandatory
     .filter(({ code, present }) => !present && !faults.some((known) => known.code === code))
-    .map(({ code }) => ({ code, treatment: "withdraw", because: "mandatory attribute is missing" }))
+    .map(({ code }) => ({ code, treatment: "withdraw", reasons: "mandatory attribute is missing" }))
 }

@@ -274,7 +274,7 @@ function serviceModel(
   // The addresses of a Service move together, but are reported separately.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
-  const takeoverReason = moved[0]?.because
+  const takeoverReason = moved[0]?.reasons
   const connected = bgp.filter(({ node, peers }) => peers.some((router) => !down.has(sessionName({ node, router }))))
   const problem =
     addresses.length === 0 ? pendingReason : announcementProblem(layer2, bgp.length, connected.length, context)

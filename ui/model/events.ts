@@ -58,8 +58,8 @@ function toEvent(group: Group): TimelineEvent {
     atMs: (group.at(-1) ?? first).atMs,
     severity:
       first.what === "taken-over" ? "warn" : good.has(first.what) ? "good" : bad.has(first.what) ? "bad" : "plain",
-    text: isSingle && first.what !== "taken-over" ? describe({ ...first, because: "" }) : describeGroup(group),
-    reason: (group.every(({ because }) => because === first.because) && first.because) || undefined,
+    text: isSingle && first.what !== "taken-over" ? describe({ ...first, reasons: "" }) : describeGroup(group),
+    reason: (group.every(({ reasons }) => reasons === first.reasons) && first.reasons) || undefined,
     details: isSingle ? undefined : group.slice(0, maxDetails).map(describe),
     service: isSingle && "service" in first ? first.service : undefined,
   })
@@ -93,5 +93,5 @@ function describeGroup(group: Group): string {
     "configuration-adopted": `${sources} loaded the configuration`,
     started: `${sources} started`,
   }
-  return texts[first.what] ?? `${describe({ ...first, because: "" })} (and ${group.length - 1} similar)`
+  return texts[first.what] ?? `${describe({ ...first, reasons: "" })} (and ${group.length - 1} similar)`
 }

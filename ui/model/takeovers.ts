@@ -6,7 +6,7 @@ const betweenStatusesMs = 1_000
 export interface Layer2Announcer {
   readonly node: string
   /** The reason for the takeover, if one was recorded. */
-  readonly because?: string
+  readonly reasons?: string
 }
 
 /** Tracks fail-overs from the speakers' histories. The status objects follow about 5 s later, when gossip has converged. */
@@ -25,7 +25,7 @@ export class Takeovers {
   record(entries: readonly SourcedEntry[]): void {
     for (const entry of entries)
       if (entry.what === "taken-over")
-        this.#set(entry.ips, { node: entry.by, ...(entry.because && { because: entry.because }) })
+        this.#set(entry.ips, { node: entry.by, ...(entry.reasons && { reasons: entry.reasons }) })
       else if ((entry.what === "given-back" || entry.what === "handed-over") && entry.to !== undefined)
         this.#set(entry.ips, { node: entry.to })
   }

@@ -1,4 +1,4 @@
-import { plainText } from "../../common/plain-text.ts"
+import { escapeControlCharacters } from "../../common/plain-text.ts"
 
 export interface Column {
   readonly title: string
@@ -65,7 +65,7 @@ function abbreviate(names: readonly string[], width: number): readonly string[] 
 }
 
 /** Escapes control characters and line breaks in untrusted text. */
-const onOneLine = (text: string): string => plainText(text).replaceAll(/[\n\t]/g, " ")
+const onOneLine = (text: string): string => escapeControlCharacters(text).replaceAll(/[\n\t]/g, " ")
 
 /** Truncates text to `width` with an ellipsis, at a word boundary where possible. */
 export function truncateLine(input: string, width: number): string {

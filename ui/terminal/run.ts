@@ -3,7 +3,7 @@ import { setTimeout } from "node:timers/promises"
 import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import type { ServiceScope } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { reasonOf } from "../../common/output.ts"
+import { describeSystemError } from "../../common/output.ts"
 import { followCluster } from "../model/cluster.ts"
 import { toEvents } from "../model/events.ts"
 import { renderScreen, type ScreenContent } from "./screen.ts"
@@ -91,7 +91,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
         if (key === "interrupt" || (key === "q" && !state.isTyping)) return quit.abort()
         const action = state.isTyping ? undefined : actions[key]
         if (action === undefined) state = applyKey(state, key) ?? state
-        else lastAction = lastAction.then(action.act).catch(reasonOf).then(showMessage)
+        else lastAction = lastAction.then(action.act).catch(describeSystemError).then(showMessage)
         draw()
       },
     })

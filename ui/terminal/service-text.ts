@@ -1,4 +1,4 @@
-import { elapsed } from "../../common/elapsed.ts"
+import { formatElapsed } from "../../common/elapsed.ts"
 import type { ServiceModel } from "../model/view-model.ts"
 
 /** Returns `Unknown` if the speakers' status objects cannot be read. */
@@ -18,4 +18,4 @@ export const announcersOf = ({ layer2, bgp }: ServiceModel): string =>
 
 /** Returns the age in its largest unit, such as `41d`. */
 export const ageOf = ({ createdMs }: ServiceModel, nowMs: number): string | undefined =>
-  createdMs === undefined ? undefined : /^\d+\D/.exec(elapsed(nowMs - createdMs))?.[0]
+  createdMs === undefined ? undefined : /^\d+\D/.exec(formatElapsed(nowMs - createdMs))?.[0]

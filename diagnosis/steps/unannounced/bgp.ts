@@ -24,7 +24,7 @@ export function explainNoBgp(
   if (conflict !== undefined)
     return {
       cause: "advertisements-conflict",
-      because: "two BGPAdvertisements contradict each other",
+      reasons: "two BGPAdvertisements contradict each other",
       measured: describe(conflict),
       fix: [{ text: "Give both the same value", run: edit }],
     }
@@ -45,7 +45,7 @@ export function explainNoBgp(
   if (others !== undefined)
     return {
       cause: "advertisement-for-other-services",
-      because: `BGPAdvertisement ${list(advertisements)} does not select the Service`,
+      reasons: `BGPAdvertisement ${list(advertisements)} does not select the Service`,
       measured: describe(others),
       fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
@@ -60,13 +60,13 @@ function noPeer(input: DiagnosisInput): Omit<Finding, "effect" | "measured"> {
   if (dangling === undefined && peers.length > 0)
     return {
       cause: "no-bgp-peer",
-      because: "no BGPPeer of the advertisement is active on an announcing node",
+      reasons: "no BGPPeer of the advertisement is active on an announcing node",
       fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${home} edit bgppeers` }],
     }
   return (
     misplacedResource(input, ["BGPPeer"], dangling?.peer) ?? {
       cause: "no-bgp-peer",
-      because:
+      reasons:
         dangling === undefined
           ? "there is no BGPPeer"
           : `BGPAdvertisement ${dangling.name} names the peer ${dangling.peer}, which does not exist`,

@@ -15,7 +15,7 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
     if (configurationErrors.length > 0) return notInForce(input)
     return {
       cause: "no-speaker",
-      because: "no speaker is ready",
+      reasons: "no speaker is ready",
       measured: "no node announces the address",
       why: [...silentSpeakers.values()].slice(0, 5),
       fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${home} get pods -o wide` }],
@@ -30,7 +30,7 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
   if (pool !== undefined && configured === 0)
     return {
       cause: "pool-not-advertised",
-      because: `no advertisement selects pool ${pool.name}`,
+      reasons: `no advertisement selects pool ${pool.name}`,
       measured: `neither an L2Advertisement nor a BGPAdvertisement selects pool ${pool.name}`,
       fix: [
         {
@@ -49,15 +49,15 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
     : {
         cause: "no-speaker",
         certainty: "probable",
-        because: "no speaker announces it yet",
-        measured: unique(verdicts.flatMap(({ because }) => because.map(describeServiceReason))).join("; "),
+        reasons: "no speaker announces it yet",
+        measured: unique(verdicts.flatMap(({ reasons }) => reasons.map(describeServiceReason))).join("; "),
         fix: [{ run: `kubectl -n ${home} get pods -o wide` }],
       }
 }
 
 const notInForce = ({ configurationErrors, home }: DiagnosisInput): Omit<Finding, "effect"> => ({
   cause: "configuration-not-in-force",
-  because: "the configuration is invalid, and the last valid one does not announce the address",
+  reasons: "the configuration is invalid, and the last valid one does not announce the address",
   measured: "the speakers use the last valid configuration",
   why: configurationErrors.slice(0, 5),
   fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${home}` }],
@@ -67,8 +67,8 @@ function foreignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<Fi
   if (input.configurationErrors.length > 0) return notInForce(input)
   return {
     cause: "address-in-no-pool",
-    because: "the address is in no pool",
-    measured: stopped.because.map(describeServiceReason).join("; "),
+    reasons: "the address is in no pool",
+    measured: stopped.reasons.map(describeServiceReason).join("; "),
     fix: [{ text: "Add the address to a pool", run: `kubectl -n ${input.home} edit ipaddresspools` }],
   }
 }
@@ -79,7 +79,7 @@ function noEndpoint({ endpoints, service }: DiagnosisInput): Omit<Finding, "effe
   if (endpoints.length === 0)
     return {
       cause: "no-endpoint",
-      because: selector.length === 0 ? "it has no selector and no endpoints" : "it has no endpoints",
+      reasons: selector.length === 0 ? "it has no selector and no endpoints" : "it has no endpoints",
       measured: "a Service without endpoints is not announced",
       fix: [
         { text: "Check that spec.selector matches running Pods, and that they have the named target ports", run: pods },
@@ -87,7 +87,7 @@ function noEndpoint({ endpoints, service }: DiagnosisInput): Omit<Finding, "effe
     }
   return {
     cause: "no-endpoint-ready",
-    because: "none of its Pods is ready",
+    reasons: "none of its Pods is ready",
     measured: `0 of ${plural(endpoints.length, "endpoint")} ready`,
     fix: [{ text: "Check the Pods and their readiness probes", run: pods }],
   }

@@ -34,7 +34,7 @@ export function explainNoLayer2(
   if (shared !== undefined)
     return {
       cause: "shared-address-and-service-selectors",
-      because: "it shares its address, and its L2Advertisement has serviceSelectors",
+      reasons: "it shares its address, and its L2Advertisement has serviceSelectors",
       measured: describe(shared),
       why: [
         "One node must announce all Services that share an address. With serviceSelectors it could be several nodes.",
@@ -48,7 +48,7 @@ export function explainNoLayer2(
   if (lacking !== undefined)
     return {
       cause: "no-local-endpoint",
-      because: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
+      reasons: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
       measured: describe(lacking),
       fix: [
         { text: `Run the Pods on the same nodes as those of ${list(lacking.services)}, or use separate addresses` },
@@ -58,7 +58,7 @@ export function explainNoLayer2(
   if (others !== undefined)
     return {
       cause: "advertisement-for-other-services",
-      because: `L2Advertisement ${list(advertisements)} does not select the Service`,
+      reasons: `L2Advertisement ${list(advertisements)} does not select the Service`,
       measured: describe(others),
       fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
@@ -70,7 +70,7 @@ export function explainNoLayer2(
   if (uncovered !== undefined)
     return {
       cause: "advertisement-for-no-node",
-      because: `L2Advertisement ${list(advertisements)} selects no node that has a speaker`,
+      reasons: `L2Advertisement ${list(advertisements)} selects no node that has a speaker`,
       measured: describe(uncovered),
       fix: [
         { text: "Correct nodeSelectors", run: edit },

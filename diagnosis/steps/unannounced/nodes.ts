@@ -71,12 +71,12 @@ function wordsFor(
   cause: NodeCause,
   nodes: readonly string[],
   advertisements: string,
-): Pick<Finding, "because" | "fix"> {
+): Pick<Finding, "reasons" | "fix"> {
   const [node = ""] = nodes
   switch (cause) {
     case "no-local-endpoint":
       return {
-        because: "externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
+        reasons: "externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
         fix: [
           { text: "Schedule a Pod on a selected node, or extend nodeSelectors" },
           {
@@ -87,17 +87,17 @@ function wordsFor(
       }
     case "node-excluded":
       return {
-        because: `${list(nodes)} ${verb(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
+        reasons: `${list(nodes)} ${verb(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
         fix: [{ run: `kubectl label node ${node} node.kubernetes.io/exclude-from-external-load-balancers-` }],
       }
     case "node-network-unavailable":
       return {
-        because: `${list(nodes)} ${verb(nodes, "has", "have")} the condition NetworkUnavailable`,
+        reasons: `${list(nodes)} ${verb(nodes, "has", "have")} the condition NetworkUnavailable`,
         fix: [{ text: "Check the CNI, which sets this condition", run: `kubectl describe node ${node}` }],
       }
     case "node-out-of-service":
       return {
-        because: `${list(nodes)} ${verb(nodes, "has", "have")} the taint out-of-service`,
+        reasons: `${list(nodes)} ${verb(nodes, "has", "have")} the taint out-of-service`,
         fix: [
           {
             text: "Remove the taint when the node is back",
@@ -107,12 +107,12 @@ function wordsFor(
       }
     case "node-drained":
       return {
-        because: `${list(nodes)} ${verb(nodes, "is", "are")} drained`,
+        reasons: `${list(nodes)} ${verb(nodes, "is", "are")} drained`,
         fix: [{ run: `troupe drain ${node} --undo` }],
       }
     case "node-in-other-subnet":
       return {
-        because: "no node has an interface in the subnet of the address",
+        reasons: "no node has an interface in the subnet of the address",
         fix: [
           {
             text: "Use an address from the nodes' subnet, or remove the policy subnet-aware",
@@ -122,12 +122,12 @@ function wordsFor(
       }
     case "advertisement-for-no-node":
       return {
-        because: "its advertisement selects no node that has a speaker",
+        reasons: "its advertisement selects no node that has a speaker",
         fix: [{ text: "Correct nodeSelectors", run: `kubectl -n ${home} edit ${advertisements}` }],
       }
     case "no-speaker":
       return {
-        because: `the speaker on ${list(nodes)} is not running or not responding${service.externalTrafficPolicy === "Local" ? ", and no other eligible node has a local endpoint" : ""}`,
+        reasons: `the speaker on ${list(nodes)} is not running or not responding${service.externalTrafficPolicy === "Local" ? ", and no other eligible node has a local endpoint" : ""}`,
         fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${home} get pods -o wide` }],
       }
   }

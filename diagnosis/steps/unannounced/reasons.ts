@@ -3,9 +3,9 @@ import type { Layer2Reason } from "../../../decisions/announcement/layer2-reason
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 
 export const layer2ReasonsOf = (verdict: ServiceVerdict | undefined): readonly Layer2Reason[] =>
-  verdict?.decision.kind === "considered" ? verdict.decision.layer2.because : []
+  verdict?.decision.kind === "considered" ? verdict.decision.layer2.reasons : []
 export const bgpReasonsOf = (verdict: ServiceVerdict | undefined): readonly BgpReason[] =>
-  verdict?.decision.kind === "considered" ? verdict.decision.bgp.because : []
+  verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : []
 
 /** Returns the candidates of the layer 2 election in fail-over order. */
 export const candidatesOf = (verdict: ServiceVerdict | undefined): readonly string[] =>

@@ -140,7 +140,7 @@ export const productionHistory: readonly SourcedEntry[] = [
       what: "session-down",
       peer: "tor-b",
       address: "192.0.2.2",
-      because: "hold timer expired",
+      reasons: "hold timer expired",
     }),
   ),
   ...liveNodes.slice(2).map(

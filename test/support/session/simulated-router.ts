@@ -85,9 +85,9 @@ class Session {
       for (const frame of frames.messages) {
         const message = decode(frame, { fourOctet: true })
         if (message.ok) this.#heard(message.value)
-        else this.#complaints.push(message.error.because)
+        else this.#complaints.push(message.error.reasons)
       }
-      if (frames.fault !== undefined) this.#complaints.push(frames.fault.because)
+      if (frames.fault !== undefined) this.#complaints.push(frames.fault.reasons)
     },
     closed: () => this.drop(),
   }
@@ -106,7 +106,7 @@ class Session {
       case "open":
         return this.#greet(message)
       case "update":
-        if (message.faults.length > 0) this.#complaints.push(message.faults[0]?.because ?? "")
+        if (message.faults.length > 0) this.#complaints.push(message.faults[0]?.reasons ?? "")
         for (const { text } of routesIn(message).withdrawn) {
           if (!this.routes.delete(text)) this.#complaints.push(`withdrawn, but never said: ${text}`)
         }
@@ -122,7 +122,7 @@ class Session {
   #greet(open: Parameters<typeof acceptOpen>[0]): void {
     const { asn, peerAsn, identifier, holdSeconds } = this.#identity
     const verdict = acceptOpen(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
-    if (!verdict.ok) return void this.#complaints.push(verdict.error.because)
+    if (!verdict.ok) return void this.#complaints.push(verdict.error.reasons)
     this.#negotiated = verdict.value
     this.#send(buildOpen(asn, holdSeconds, identifier))
     this.#beat()

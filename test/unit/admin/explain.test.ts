@@ -41,7 +41,7 @@ test("every pool is listed with its result", (t) => {
     service("web", { ip: "10.5.0.0", pool: "good" }),
   )
   t.like(explained, { addresses: ["10.5.0.0"], pool: "good", allocation: { state: "assigned" } })
-  t.deepEqual(explained.allocation.because, ["keeps 10.5.0.0 (pool good)"])
+  t.deepEqual(explained.allocation.reasons, ["keeps 10.5.0.0 (pool good)"])
   t.regex(explained.allocation.rule ?? "", /good/)
   t.deepEqual(result(explained), {
     full: "no available IPs in pool full",
@@ -63,7 +63,7 @@ test("a waiting Service shows its request and the reason", (t) => {
   t.like(explained, { addresses: [], allocation: { state: "waiting" } })
   t.true(explained.request.includes("addresses 10.0.0.1"))
   t.true(explained.request.includes("pool a"))
-  t.regex(explained.allocation.because.join("\n"), /sharing key for "default\/web".*default\/holder/)
+  t.regex(explained.allocation.reasons.join("\n"), /sharing key for "default\/web".*default\/holder/)
   t.is(result(explained)["a"], "skipped: the Service requests specific addresses")
 })
 
@@ -123,10 +123,10 @@ test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
   t.regex(announcements.election.join("\n"), new RegExp(`${first} is not a candidate: it carries the label`))
   t.regex(announcements.election.join("\n"), new RegExp(`candidates for 10\\.0\\.0\\.1, the leader first: ${second} `))
   const of = new Map(announcements.nodes.map(({ node, layer2 }) => [node, layer2]))
-  t.deepEqual(of.get(second), { announces: true, because: ["on all interfaces"] })
-  t.deepEqual(of.get(first), { announces: false, because: [`${second} leads`] })
+  t.deepEqual(of.get(second), { announces: true, reasons: ["on all interfaces"] })
+  t.deepEqual(of.get(first), { announces: false, reasons: [`${second} leads`] })
   for (const { bgp } of announcements.nodes)
-    t.deepEqual(bgp, { announces: false, because: ["no BGPAdvertisement of the pool covers this node"] })
+    t.deepEqual(bgp, { announces: false, reasons: ["no BGPAdvertisement of the pool covers this node"] })
 })
 
 test("BGP: local endpoints, peers, and a node without a speaker", (t) => {
@@ -141,7 +141,7 @@ test("BGP: local endpoints, peers, and a node without a speaker", (t) => {
     service("web", { ip: "10.0.0.1", pool: "a", spec: { externalTrafficPolicy: "Local" } }),
   )
   t.deepEqual(
-    announcements.nodes.map(({ node, bgp }) => [node, bgp.because.join("; ")]),
+    announcements.nodes.map(({ node, bgp }) => [node, bgp.reasons.join("; ")]),
     [
       ["n1", "none of the advertisement's BGPPeers selects this node"],
       ["n2", "externalTrafficPolicy is Local and no endpoint that can serve runs on this node"],
@@ -153,10 +153,10 @@ test("BGP: local endpoints, peers, and a node without a speaker", (t) => {
 
 test("reasons that apply to both protocols are shown", (t) => {
   const none = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web", { spec: { type: "ClusterIP" } }))
-  t.deepEqual(none.allocation.because, ["type is ClusterIP, not LoadBalancer"])
-  t.deepEqual(none.announcements.nodes[0]?.layer2.because, ["its type is ClusterIP, not LoadBalancer"])
+  t.deepEqual(none.allocation.reasons, ["type is ClusterIP, not LoadBalancer"])
+  t.deepEqual(none.announcements.nodes[0]?.layer2.reasons, ["its type is ClusterIP, not LoadBalancer"])
   const other = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web", { spec: { loadBalancerClass: "x/y" } }))
-  t.deepEqual(other.allocation.because, ["its load-balancer class is x/y, but the controller's is none"])
+  t.deepEqual(other.allocation.reasons, ["its load-balancer class is x/y, but the controller's is none"])
   const broken = explain(...machines, pool("a", ["nonsense"]), web)
   t.regex(broken.notes.join("\n"), /the pools are invalid.*nonsense/)
   t.regex(broken.notes.join("\n"), /the last valid one stays active.*without IPAddressPool a/)
@@ -202,9 +202,9 @@ test("a route without an established session is not announced", (t) => {
     state("n2", "Active", "a wrong or missing password on either side looks like this"),
   )
   const [n1, n2] = announcements.nodes.map(({ bgp }) => bgp)
-  t.deepEqual(n1, { announces: true, because: ["10.0.0.1/32 to tor"] })
+  t.deepEqual(n1, { announces: true, reasons: ["10.0.0.1/32 to tor"] })
   t.false(n2?.announces)
-  t.regex(n2?.because.join("; ") ?? "", /BGP session to tor is down \(state Active\): a wrong or missing password/)
+  t.regex(n2?.reasons.join("; ") ?? "", /BGP session to tor is down \(state Active\): a wrong or missing password/)
 })
 
 test("a pending status change is shown", (t) => {

@@ -61,15 +61,15 @@ test("a new advertisement predicts the leader that the speakers elect", (t) => {
   t.deepEqual(found.addresses.before, found.addresses.after)
   t.like(found.announcements.layer2, { after: leader("10.0.0.1") })
   t.false("before" in found.announcements.layer2)
-  t.regex(found.announcements.layer2.because.join("\n"), /candidates for 10\.0\.0\.1, the leader first/)
+  t.regex(found.announcements.layer2.reasons.join("\n"), /candidates for 10\.0\.0\.1, the leader first/)
 })
 
 test("a pool that shrinks moves the address, and with it the leader", (t) => {
   const present = [...everything, resource("L2Advertisement", "l2")]
   const found = only(t, change(present, pool("a", ["10.0.0.8/30"])).services)
   t.deepEqual([found.addresses.before, found.addresses.after, found.pool], [["10.0.0.1"], ["10.0.0.8"], "a"])
-  t.regex(found.addresses.because[0] ?? "", /^cannot keep 10\.0\.0\.1: .* is not allowed in config$/)
-  t.regex(found.addresses.because[1] ?? "", /^gets 10\.0\.0\.8 \(pool a/)
+  t.regex(found.addresses.reasons[0] ?? "", /^cannot keep 10\.0\.0\.1: .* is not allowed in config$/)
+  t.regex(found.addresses.reasons[1] ?? "", /^gets 10\.0\.0\.8 \(pool a/)
   t.is(found.announcements.layer2.before, leader("10.0.0.1"))
   t.is(found.announcements.layer2.after, leader("10.0.0.8"))
 })
@@ -81,7 +81,7 @@ test("a label on the leader's node hands over to the next", (t) => {
   const found = only(t, change([...everything, resource("L2Advertisement", "l2")], node(first, label)).services)
   t.like(found.announcements.layer2, { before: first, after: leader("10.0.0.1", rest) })
   t.regex(
-    found.announcements.layer2.because.join("\n"),
+    found.announcements.layer2.reasons.join("\n"),
     new RegExp(`${first} is not a candidate: it carries the label`),
   )
 })
@@ -105,7 +105,7 @@ test("BGP changes list nodes, peers and reasons", (t) => {
   const narrow = advertisement({ nodeSelectors: [{ matchLabels: { rack: "2" } }] })
   const stopping = only(t, change([...present, advertisement({})], narrow).services).announcements.bgp
   t.deepEqual([stopping.starts, stopping.stops], [[], [{ prefix: "10.0.0.1/32", peers: ["tor"], nodes: ["n1"] }]])
-  t.deepEqual(stopping.because, ["no BGPAdvertisement of the pool covers this node"])
+  t.deepEqual(stopping.reasons, ["no BGPAdvertisement of the pool covers this node"])
   t.deepEqual(change([...present, advertisement({})], advertisement({ peers: ["tor", "spine"] })).services, [])
 })
 
@@ -205,7 +205,7 @@ test("a drain taint on the leader moves the address, with a reason", (t) => {
     const found = only(t, change(present, tainted).services)
     t.like(found.announcements.layer2, { before: led, after: next })
     t.true(
-      found.announcements.layer2.because.some((because) => because.startsWith(text)),
+      found.announcements.layer2.reasons.some((because) => because.startsWith(text)),
       JSON.stringify(found),
     )
   }

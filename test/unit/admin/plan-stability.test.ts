@@ -93,7 +93,7 @@ test("a reason is listed once, even if a waiting Service is reconciled repeatedl
   const present = [both, pool("b", ["10.0.1.1/32"]), web]
   const planned = plan(set(...present), [late, otherTerms, moves].map(manifest), options)
   const found = planned.services.find(({ service }) => service === "default/late")
-  t.deepEqual(found?.addresses.because, [
+  t.deepEqual(found?.addresses.reasons, [
     'can\'t change sharing key for "default/late", address also in use by default/web',
     "gets 10.0.0.1 (pool a, requested by address)",
   ])
@@ -105,5 +105,5 @@ test("a new Service without an address is listed with the reason, but one that a
   const [found, ...others] = plan(set(both, waits), [manifest(late)], options).services
   t.deepEqual(others, [])
   t.is(found?.service, "default/late")
-  t.deepEqual(found?.addresses, { before: [], after: [], because: ['["10.9.9.9"] is not allowed in config'] })
+  t.deepEqual(found?.addresses, { before: [], after: [], reasons: ['["10.9.9.9"] is not allowed in config'] })
 })

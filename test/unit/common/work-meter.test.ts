@@ -1,12 +1,12 @@
 import test from "ava"
-import { type Histogram, workMeter } from "../../../common/work-meter.ts"
+import { type Histogram, createWorkMeter } from "../../../common/work-meter.ts"
 
 function metered() {
   let nowMs = 1_000
   const pass = (ms: number) => {
     nowMs += ms
   }
-  return { meter: workMeter(() => nowMs), pass }
+  return { meter: createWorkMeter(() => nowMs), pass }
 }
 
 /** Bound → count, where there is one. */

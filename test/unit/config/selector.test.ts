@@ -1,5 +1,5 @@
 import test from "ava"
-import { durationText, parseDurationMs } from "../../../common/duration.ts"
+import { formatDuration, parseDurationMs } from "../../../common/duration.ts"
 import { quote } from "../../../config/go-text.ts"
 import { canonicalSelector, matchesSelector, validateSelector } from "../../../config/selector.ts"
 
@@ -66,7 +66,7 @@ for (const [text, ms, back] of [
 ] as const)
   test(`duration ${text}`, (t) => {
     t.is(parseDurationMs(text), ms)
-    t.is(durationText(ms), back)
+    t.is(formatDuration(ms), back)
   })
 
 test("what is no duration", (t) => {

@@ -66,8 +66,8 @@ const rows: readonly Row[] = [
 ]
 for (const [name, change, expected] of rows) {
   test(name, (t) => {
-    const { decision, because } = judgeNode({ ...evidence, ...change })
-    t.is(decision === "dead" ? "dead" : because.at(-1)?.rule, expected)
-    for (const reason of because) t.notRegex(formatNodeReason(reason), /undefined|NaN|Infinity/)
+    const { decision, reasons } = judgeNode({ ...evidence, ...change })
+    t.is(decision === "dead" ? "dead" : reasons.at(-1)?.rule, expected)
+    for (const reason of reasons) t.notRegex(formatNodeReason(reason), /undefined|NaN|Infinity/)
   })
 }

@@ -304,7 +304,7 @@ test("the user may not read BGP sessions: the condition of the Service says what
   const message = `default/web does not answer at ${address}: the BGP session to tor (192.0.2.1)`
   const condition = { type: "troupe.dev/Reachable", status: "False", reason: "NoSession", message }
   const said = { ...web, status: { ...objectAt(web, "status"), conditions: [condition] } }
-  const network = { kind: "skipped", because: "you may not forward ports" } as const
+  const network = { kind: "skipped", reasons: "you may not forward ports" } as const
   const byBgp = judge([...routed.filter((object) => object !== web), said], network)
   t.like(byBgp, { state: "broken", cause: "bgp-session-down", line: message })
   // This condition is about BGP, not about ARP.
@@ -447,7 +447,7 @@ test("healthy", (t) => {
 })
 
 test("a Service that could not be probed is unknown", (t) => {
-  const late = { error: { reason: "failed", because: "the probe timed out" } } as const
+  const late = { error: { reason: "failed", reasons: "the probe timed out" } } as const
   const whole = segment()
   if (whole.kind === "skipped") throw new Error("it was asked")
   const observations = whole.observations.map((seen) => ({
@@ -529,7 +529,7 @@ for (const [reason, cause, because] of saidBySpeakers)
     }
     const found = judge([...layer2.filter((object) => object !== web), { ...web, status }], {
       kind: "skipped",
-      because: "you may not forward ports",
+      reasons: "you may not forward ports",
     })
     t.like(found, { state: "broken", cause, certainty: "probable", line: message })
     t.true(found.fix.length + found.candidates.length > 0)

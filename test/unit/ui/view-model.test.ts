@@ -63,7 +63,7 @@ test("an address that was taken over is seen there before that is written down",
   const moves = new Takeovers(() => undefined)
   const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
   const by = { component: "speaker", by: "node-2" } as const
-  moves.record([{ ...by, atMs: 1, what: "taken-over", ips: ["192.0.2.200"], from: "node-1", because: "it died" }])
+  moves.record([{ ...by, atMs: 1, what: "taken-over", ips: ["192.0.2.200"], from: "node-1", reasons: "it died" }])
   t.like(seen(objects, moves.answering), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
   moves.record([{ ...by, atMs: 2, what: "given-back", ips: ["192.0.2.200"], to: "node-1" }])
   t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])

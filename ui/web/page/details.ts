@@ -75,7 +75,7 @@ function ExplanationPanel({ explanation }: { readonly explanation: Explained }) 
     <details open>
       <summary>${addresses.length === 0 ? "Why it has no address" : "Why it has this address"}</summary>
       <ul>
-        ${[...allocation.because, allocation.rule].map((text) => text && html`<li>${text}</li>`)}
+        ${[...allocation.reasons, allocation.rule].map((text) => text && html`<li>${text}</li>`)}
         ${sharesWith.length > 0 && html`<li>shares it with ${sharesWith.join(", ")}</li>`}
       </ul>
       ${
@@ -90,7 +90,7 @@ function ExplanationPanel({ explanation }: { readonly explanation: Explained }) 
       <ul>
         ${announcements.nodes.map(
           ({ node, layer2, bgp }) => html`
-            <li><b>${node}</b><br />layer 2: ${layer2.because.join("; ")}<br />BGP: ${bgp.because.join("; ")}</li>
+            <li><b>${node}</b><br />layer 2: ${layer2.reasons.join("; ")}<br />BGP: ${bgp.reasons.join("; ")}</li>
           `,
         )}
       </ul>

@@ -127,7 +127,7 @@ function modelAfter(model: ViewModel, { services: changes }: Plan): ViewModel {
 }
 
 function Changed({ change: { service, addresses, pool, announcements, notes } }: { readonly change: ServiceChange }) {
-  const { before, after, because } = addresses
+  const { before, after, reasons } = addresses
   const { layer2, bgp } = announcements
   const moves = before.join() !== after.join()
   return html`
@@ -140,7 +140,7 @@ function Changed({ change: { service, addresses, pool, announcements, notes } }:
       <details>
         <summary>Why</summary>
         <ul>
-          ${[...because, ...layer2.because, ...bgp.because, ...notes].map((text) => html`<li>${text}</li>`)}
+          ${[...reasons, ...layer2.reasons, ...bgp.reasons, ...notes].map((text) => html`<li>${text}</li>`)}
         </ul>
       </details>
     </article>

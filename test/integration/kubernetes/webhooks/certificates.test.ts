@@ -75,7 +75,7 @@ test("a new server certificate keeps the CA", async (t) => {
   const server = await issueServerCertificate(made.ca, "x.y.svc", nowMs)
   t.not(server.cert, made.server.cert)
   const pems = pemsOf({ ca: made.ca, server })
-  t.deepEqual(certificateVerdict(pems, "x.y.svc", nowMs), { decision: "keep", because: [] })
+  t.deepEqual(certificateVerdict(pems, "x.y.svc", nowMs), { decision: "keep", reasons: [] })
 })
 
 test("the certificate of /metrics is its own CA, for localhost", async (t) => {
@@ -128,11 +128,11 @@ test("every reason for a renewal, and what it renews", async (t) => {
     const verdict = certificateVerdict(pems, dnsName, atMs)
     t.is(verdict.decision, decision as typeof verdict.decision, what)
     t.deepEqual(
-      verdict.because.map(({ kind }) => kind),
-      kinds as (typeof verdict.because)[number]["kind"][],
+      verdict.reasons.map(({ kind }) => kind),
+      kinds as (typeof verdict.reasons)[number]["kind"][],
       what,
     )
-    for (const reason of verdict.because) t.regex(certificateReasonText(reason), /^[a-z]+[^\n]{5,120}$/, what)
+    for (const reason of verdict.reasons) t.regex(certificateReasonText(reason), /^[a-z]+[^\n]{5,120}$/, what)
   }
 })
 

@@ -138,7 +138,7 @@ async function assertFullElections(it: Speaker): Promise<void> {
     const decision = status?.verdict.decision
     assert.ok(decision?.kind === "considered")
     assert.equal(status?.layer2.announced, decision.layer2.decision.kind === "announce")
-    const candidates = decision.layer2.because
+    const candidates = decision.layer2.reasons
       .find((reason) => reason.rule === "election")
       ?.candidates.map((ranked) => ranked.node)
     if (liveness?.state !== "on" || candidates === undefined) continue

@@ -150,7 +150,7 @@ test("a liveness event becomes an Event of the Service", async (t) => {
   const address = ip("192.0.2.12")
   it.system.send(to, {
     ...where,
-    event: { what: "taken-over", ip: address, from: "bravo", cause: "process-dead", because: [] },
+    event: { what: "taken-over", ip: address, from: "bravo", cause: "process-dead", reasons: [] },
   })
   it.system.send(to, {
     ...where,

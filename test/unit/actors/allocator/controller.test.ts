@@ -247,7 +247,7 @@ test("the allocator reports metrics and explanations", async (t) => {
     ],
   )
   t.like(seen.services, { assigned: 1, waiting: 1 })
-  t.deepEqual((await explain("ns/odd"))?.verdict?.because, [
+  t.deepEqual((await explain("ns/odd"))?.verdict?.reasons, [
     { kind: "not-assigned", refusal: { kind: "not-in-a-pool", addresses: ["192.0.2.1"] } },
   ] as never)
   t.is(await explain("ns/nobody"), undefined)

@@ -27,7 +27,7 @@ const state = (...exhausted: string[]) => ({
 const refusal = (pool: string, free: readonly Family[] = []): AllocationReason => ({
   kind: "pool-passed-over",
   pool,
-  because: { kind: "pool-exhausted", pool, wanted: ["ipv4"], free },
+  reasons: { kind: "pool-exhausted", pool, wanted: ["ipv4"], free },
 })
 
 test("the cached refusal equals the pool's own", (t) => {
@@ -83,7 +83,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
     now.running = { key: "ns/web", mode: "converge", mayHaveChanged: false }
     if (meanwhile) onAddressReleased(now, "a")
     const decision = { state: "waiting", isWaitingForRelease: true, ingress: [] }
-    const verdict = { decision, because: [refusal("a"), { kind: "not-assigned", refusal: { kind: "none-available" } }] }
+    const verdict = { decision, reasons: [refusal("a"), { kind: "not-assigned", refusal: { kind: "none-available" } }] }
     const outcome = {
       kind: "done",
       assignment: undefined,
@@ -95,7 +95,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
     t.deepEqual([...now.directory.exhausted], meanwhile ? [] : ["a"])
     t.deepEqual([...now.converging], meanwhile ? ["ns/web"] : [])
     t.deepEqual(
-      now.services.get("ns/web")?.last?.verdict?.because.map(({ kind }) => kind),
+      now.services.get("ns/web")?.last?.verdict?.reasons.map(({ kind }) => kind),
       ["not-assigned"],
       "a reason for each of a thousand pools is not kept for every Service",
     )

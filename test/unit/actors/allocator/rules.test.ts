@@ -559,8 +559,8 @@ for (const [what, pools, facts, want] of [
   ],
 ] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ServiceFacts>, readonly string[]])[])
   test(`log lines: ${what}`, (t) => {
-    const { decision, because } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
-    const lines = logLinesOf(because, decision.events).map(({ level, message, fields }) =>
+    const { decision, reasons } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
+    const lines = logLinesOf(reasons, decision.events).map(({ level, message, fields }) =>
       [level, message, ...Object.entries(fields).map(([name, value]) => `${name}=${String(value)}`)].join(" "),
     )
     t.deepEqual(lines, want)

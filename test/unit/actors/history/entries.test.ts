@@ -56,7 +56,7 @@ test("repeated entries are dropped after an actor restart, but recorded after a 
   t.truthy(list.add(begun(1, "default/web", "192.0.2.1")))
   t.falsy(list.add(begun(2, "default/web", "192.0.2.1")))
   t.truthy(list.add(begun(3, "default/web", "192.0.2.7")), "another address is news")
-  const refused = (atMs: number, because: string): HistoryEntry => ({ atMs, what: "configuration-refused", because })
+  const refused = (atMs: number, reasons: string): HistoryEntry => ({ atMs, what: "configuration-refused", reasons })
   t.truthy(list.add(refused(4, "pool a overlaps")))
   t.falsy(list.add(refused(4, "pool a overlaps")))
   t.truthy(list.add(refused(4, "pool b overlaps")), "another reason, too")

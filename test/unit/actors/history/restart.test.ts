@@ -117,7 +117,7 @@ test.serial("files stay small with many Services, and the newest contains their 
       before: [],
       decision: { state: "assigned", ingress: [address], condition },
       on: { service: facts, pools, hints: {}, exchanges: [] },
-      because: [],
+      reasons: [],
     })
   }
   for (let round = 1; round <= 4; round++) for (let i = 0; i < 600; i++) decide(i, round)

@@ -39,36 +39,36 @@ const shipped = [
 function judge(change: Partial<NetworkInterface>, pattern?: string) {
   const exclude = compilePattern("excludeInterfaces", pattern)
   if (!exclude.ok) throw new Error(exclude.error.message)
-  const { decision, because } = decideInterfaceUse({ ...ethernet, ...change }, exclude.value)
-  return { ...decision, because: because.map(({ rule }) => rule).join() }
+  const { decision, reasons } = decideInterfaceUse({ ...ethernet, ...change }, exclude.value)
+  return { ...decision, reasons: reasons.map(({ rule }) => rule).join() }
 }
 
 const rules: readonly [name: string, change: Partial<NetworkInterface>, expected: ReturnType<typeof judge>][] = [
-  ["an ordinary one", {}, { present: true, arp: true, ndp: true, because: "" }],
-  ["without carrier", { up: false }, { present: true, arp: false, ndp: false, because: "down" }],
-  ["a bridge port", { hasMaster: true }, { present: true, arp: false, ndp: false, because: "has-master" }],
-  ["without ARP", { noArp: true }, { present: true, arp: false, ndp: false, because: "no-arp" }],
-  ["a VLAN without addresses", { addresses: [] }, { present: true, arp: true, ndp: false, because: "no-link-local" }],
+  ["an ordinary one", {}, { present: true, arp: true, ndp: true, reasons: "" }],
+  ["without carrier", { up: false }, { present: true, arp: false, ndp: false, reasons: "down" }],
+  ["a bridge port", { hasMaster: true }, { present: true, arp: false, ndp: false, reasons: "has-master" }],
+  ["without ARP", { noArp: true }, { present: true, arp: false, ndp: false, reasons: "no-arp" }],
+  ["a VLAN without addresses", { addresses: [] }, { present: true, arp: true, ndp: false, reasons: "no-link-local" }],
   [
     "a tentative link-local address",
     { addresses: [{ ...linkLocal, tentative: true }] },
-    { present: true, arp: true, ndp: false, because: "no-link-local" },
+    { present: true, arp: true, ndp: false, reasons: "no-link-local" },
   ],
   [
     "only a global IPv6 address",
     { addresses: [{ ...linkLocal, address: "2001:db8::1" }] },
-    { present: true, arp: true, ndp: false, because: "no-link-local" },
+    { present: true, arp: true, ndp: false, reasons: "no-link-local" },
   ],
   [
     "the far end of fe80::/10",
     { addresses: [{ ...linkLocal, address: "febf::1" }] },
-    { present: true, arp: true, ndp: true, because: "" },
+    { present: true, arp: true, ndp: true, reasons: "" },
   ],
-  ["without broadcast", { broadcast: false }, { present: true, arp: false, ndp: true, because: "no-broadcast" }],
+  ["without broadcast", { broadcast: false }, { present: true, arp: false, ndp: true, reasons: "no-broadcast" }],
   [
     "a tunnel",
     { broadcast: false, mac: new Uint8Array(0), addresses: [] },
-    { present: true, arp: false, ndp: false, because: "no-broadcast,no-link-local" },
+    { present: true, arp: false, ndp: false, reasons: "no-broadcast,no-link-local" },
   ],
 ]
 for (const [name, change, expected] of rules) {
@@ -76,7 +76,7 @@ for (const [name, change, expected] of rules) {
 }
 
 test("an excluded interface is as if it were not there, whatever else it is", (t) => {
-  const excluded = { present: false, arp: false, ndp: false, because: "excluded" }
+  const excluded = { present: false, arp: false, ndp: false, reasons: "excluded" }
   for (const name of ["docker0", "veth12ab", "lo", "cali9", "lxc1"]) t.deepEqual(judge({ name }, shipped), excluded)
   for (const name of ["eth0", "lo1", "ens5.100", "mydocker"]) t.true(judge({ name }, shipped).arp, name)
 })

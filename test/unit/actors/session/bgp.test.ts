@@ -113,7 +113,7 @@ test.serial("what was offered, received and agreed, how it is reached, ups and d
       { localPref: 0, communities: ["65000:1", "65000:2"], sent: ["10.0.0.2/32"], waiting: [] },
     ],
     refused: [
-      { prefix: "10.0.0.3/32", because: "community nonsense is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
+      { prefix: "10.0.0.3/32", reasons: "community nonsense is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
     ],
   })
   const nobody = await ask("nobody")

@@ -62,7 +62,7 @@ test("the best that can be reached; equals together, each way once; tables apart
     [1, "10.1.0.0/16", "192.0.2.1"],
     [2, "10.0.0.0/8", "192.0.2.4"],
   ])
-  t.deepEqual([plan.unreachable, plan.because], [1, "no way to 203.0.113.9"])
+  t.deepEqual([plan.unreachable, plan.reasons], [1, "no way to 203.0.113.9"])
 })
 
 test("as few rules as hold the addresses; no more than there may be", (t) => {

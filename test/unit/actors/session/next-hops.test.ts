@@ -65,7 +65,7 @@ test("RFC 8950: IPv4 routes by IPv6 where we have no IPv4 address, or the sessio
 test("loopback and link-local addresses are nobody's next hop", (t) => {
   t.like(hops({ local: "127.0.0.1", peer: "127.0.0.1", addresses: ["127.0.0.1", "::1", "fe80::9"] }).ipv6, {
     kind: "unreachable",
-    because: "no global IPv6 address on the interface for the next hop",
+    reasons: "no global IPv6 address on the interface for the next hop",
   })
 })
 
@@ -75,7 +75,7 @@ test("what was not asked for is left out without a word; what was and the peer d
   })
   t.deepEqual(hops({ local: "192.0.2.1", peer: "192.0.2.2", addresses: all, agreed: ["ipv4"] }).ipv6, {
     kind: "unreachable",
-    because: "the peer does not speak IPv6 unicast",
+    reasons: "the peer does not speak IPv6 unicast",
   })
 })
 

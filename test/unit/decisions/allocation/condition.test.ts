@@ -154,8 +154,8 @@ test("the condition names the rule that chose the pool", (t) => {
       ])
       const pools = poolsOf(Object.fromEntries(named) as PoolSpecs)
       const web = service("ns/web", { ...overrides, labels: labelled ? { a: "b" } : {} })
-      const { because, decision } = decideAllocation(web, new AllocationTable(pools))
-      const assigned = because.find((reason) => reason.kind === "assigned")
+      const { reasons, decision } = decideAllocation(web, new AllocationTable(pools))
+      const assigned = reasons.find((reason) => reason.kind === "assigned")
       if (assigned === undefined) return decision.condition?.status === "False"
       const pool = pools.get(assigned.pool)
       return pool !== undefined && findAssignmentRule(web, pool) === rules[assigned.method]

@@ -334,7 +334,7 @@ for (const [
     const table = new AllocationTable(poolsOf(pools))
     for (const other of before) decideAllocation(other, table)
     const web = service("ns/web", facts)
-    const { decision, because } = decideAllocation(web, table)
+    const { decision, reasons } = decideAllocation(web, table)
     t.deepEqual(decision.ingress, ingress)
     t.deepEqual(decision.annotations, annotations)
     t.deepEqual(
@@ -342,8 +342,8 @@ for (const [
       events,
     )
     t.is(decision.state, state ?? "assigned")
-    t.true(because.length > 0)
-    for (const reason of because) t.not(describeAllocationReason(reason), "")
+    t.true(reasons.length > 0)
+    for (const reason of reasons) t.not(describeAllocationReason(reason), "")
     // The table matches the decision, unless the Service's families are invalid.
     if (decision.pool !== undefined) t.deepEqual(table.assignmentOf("ns/web")?.addresses, decision.ingress as never)
     const present = web.ingress.map(({ ip }) => ip)
@@ -361,7 +361,7 @@ test("the reasons name every pool that was considered", (t) => {
     }),
   )
   decideAllocation(service("ns/first"), table)
-  t.deepEqual(decideAllocation(service("ns/web"), table).because.map(describeAllocationReason), [
+  t.deepEqual(decideAllocation(service("ns/web"), table).reasons.map(describeAllocationReason), [
     "pool manual has autoAssign false",
     "pool others not compatible for ip assignment: it is for Services in namespace x",
     "no available IPs in pool full",

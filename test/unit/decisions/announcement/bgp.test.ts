@@ -199,13 +199,13 @@ for (const [name, given, decision, rule] of table) {
   test(name, (t) => {
     const verdict = decide(given)
     t.deepEqual(verdict.decision as object, decision)
-    t.is(verdict.because[0]?.rule, rule)
-    for (const reason of verdict.because) t.regex(describeBgpReason(reason), /^\S.*\S$/)
+    t.is(verdict.reasons[0]?.rule, rule)
+    for (const reason of verdict.reasons) t.regex(describeBgpReason(reason), /^\S.*\S$/)
   })
 }
 
 test("a conflict names both advertisements and both values", (t) => {
-  const [reason] = decide({ advertisements: [bgp({ name: "a", localPref: 100 }), bgp({ name: "b" })] }).because
+  const [reason] = decide({ advertisements: [bgp({ name: "a", localPref: 100 }), bgp({ name: "b" })] }).reasons
   t.is(reason && describeBgpReason(reason), "advertisements 'a' and 'b' have conflicting LOCAL_PREF (100 vs 0)")
 })
 
@@ -267,9 +267,9 @@ for (const [attribute, a, b, text] of [
 ] as const) {
   const both = [bgp({ name: "a", ...a }), bgp({ name: "b", ...b })]
   test(`two values of ${attribute} for one prefix: nothing goes out, and both are named`, (t) => {
-    const { decision, because } = decide({ advertisements: both })
+    const { decision, reasons } = decide({ advertisements: both })
     t.deepEqual(decision as unknown, withheld("conflictingAdvertisements"))
-    t.deepEqual(because.map(describeBgpReason), [text])
+    t.deepEqual(reasons.map(describeBgpReason), [text])
   })
   test(`two values of ${attribute} for other peers, or other prefixes, do not meet`, (t) => {
     const [first, second] = both

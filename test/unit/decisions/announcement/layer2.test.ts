@@ -333,10 +333,10 @@ for (const [name, given, decision, rule] of table) {
     const verdict = decide(given)
     t.deepEqual(verdict.decision, decision as Layer2Decision)
     t.true(
-      verdict.because.some((reason) => reason.rule === rule),
-      JSON.stringify(verdict.because),
+      verdict.reasons.some((reason) => reason.rule === rule),
+      JSON.stringify(verdict.reasons),
     )
-    for (const reason of verdict.because) t.regex(describeLayer2Reason(reason), /^\S.*\S$/)
+    for (const reason of verdict.reasons) t.regex(describeLayer2Reason(reason), /^\S.*\S$/)
   })
 }
 
@@ -349,7 +349,7 @@ test("the reasons name every node that was looked at", (t) => {
       nodes: new Map([...nodesWith("alpha", { networkUnavailable: true }), ["delta", node("delta")]]),
     },
   })
-  t.deepEqual(verdict.because.slice(0, 3), [
+  t.deepEqual(verdict.reasons.slice(0, 3), [
     { rule: "node-dropped", node: "alpha", why: "network-unavailable" },
     { rule: "node-dropped", node: "bravo", why: "not-a-member" },
     { rule: "node-dropped", node: "delta", why: "not-a-member" },

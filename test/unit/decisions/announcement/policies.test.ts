@@ -45,12 +45,12 @@ interface Case {
 
 function leader({ advertisements = [l2()], facts, around = {}, ips = [web] }: Case) {
   const surround = view(omitUndefined({ election: facts, ...around }))
-  const { because } = decideLayer2(service(), ips, advertisements, endpoints("alpha"), surround)
-  const election = because.find((reason) => reason.rule === "election")
+  const { reasons } = decideLayer2(service(), ips, advertisements, endpoints("alpha"), surround)
+  const election = reasons.find((reason) => reason.rule === "election")
   return {
     order: election?.candidates.map(({ node }) => node) ?? [],
-    texts: because.map(describeLayer2Reason),
-    because,
+    texts: reasons.map(describeLayer2Reason),
+    reasons,
   }
 }
 
@@ -215,8 +215,8 @@ for (const [name, given, order, text] of table) {
 }
 
 test("what each policy has done is data: the reasons of one decision", (t) => {
-  const { because } = leader({ advertisements: [asking("sticky")], facts: on({ bravo: claims(4) }) })
-  const rules = because.map(({ rule }): Layer2Reason["rule"] => rule)
+  const { reasons } = leader({ advertisements: [asking("sticky")], facts: on({ bravo: claims(4) }) })
+  const rules = reasons.map(({ rule }): Layer2Reason["rule"] => rule)
   t.deepEqual(rules, ["kept", "election"])
 })
 

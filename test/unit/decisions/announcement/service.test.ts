@@ -49,10 +49,10 @@ for (const [name, facts, around, decision, rule] of table) {
     const verdict = decideService(facts && service(facts), endpoints("alpha"), view(around))
     t.deepEqual(verdict.decision as object, decision)
     t.deepEqual(
-      verdict.because.map(({ rule }) => rule),
+      verdict.reasons.map(({ rule }) => rule),
       [rule],
     )
-    for (const reason of verdict.because) t.regex(describeServiceReason(reason), /^\S.*\S$/)
+    for (const reason of verdict.reasons) t.regex(describeServiceReason(reason), /^\S.*\S$/)
   })
 }
 

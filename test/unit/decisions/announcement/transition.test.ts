@@ -31,7 +31,7 @@ function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): ServiceDecis
     ips: ips.map(ip),
     bgp: {
       decision: typeof bgp === "string" ? { kind: "withhold", reason: bgp } : { kind: "announce", ...bgp },
-      because: [],
+      reasons: [],
     },
     layer2: {
       decision:
@@ -40,7 +40,7 @@ function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): ServiceDecis
           : typeof layer2 === "string"
             ? { kind: "withhold", reason: layer2 }
             : { kind: "announce", ...layer2 },
-      because: [],
+      reasons: [],
     },
   }
 }

@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import fc from "fast-check"
 import type { Socket } from "node:net"
 import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { exactJsonText, parseExactJson } from "../../../../common/exact-json.ts"
+import { stringifyExactJson, parseExactJson } from "../../../../common/exact-json.ts"
 import { objectAt } from "../../../../kubernetes/client/json.ts"
 import { customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { connectTo, fakeApi, hurried, memoryLog, status, until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -123,10 +123,10 @@ test("JSON there and back keeps every whole number", (t) => {
       fc.string(),
       (whole, real, text) => {
         const small = whole >= -(2n ** 53n) + 1n && whole <= 2n ** 53n - 1n
-        const back = parseExactJson(exactJsonText({ whole, text, list: [whole] }))
+        const back = parseExactJson(stringifyExactJson({ whole, text, list: [whole] }))
         const expected = small ? Number(whole) : whole
         t.deepEqual(back, { whole: expected, text, list: [expected] })
-        if (Number.isFinite(real) && !Number.isInteger(real)) t.is(parseExactJson(exactJsonText(real)), real)
+        if (Number.isFinite(real) && !Number.isInteger(real)) t.is(parseExactJson(stringifyExactJson(real)), real)
       },
     ),
   )

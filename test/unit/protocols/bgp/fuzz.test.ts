@@ -15,9 +15,9 @@ import { Mutations } from "./mutations.ts"
 function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
   const decoded = decode(bytes, { fourOctet })
   if (decoded.ok) return usable(decoded.value)
-  const { code, subcode, data, because } = decoded.error
+  const { code, subcode, data, reasons } = decoded.error
   const answer = encode({ kind: "notification", code, subcode, data }, { fourOctet })
-  return because.length > 0 && answer.length <= maximumLength && decode(answer, { fourOctet }).ok
+  return reasons.length > 0 && answer.length <= maximumLength && decode(answer, { fourOctet }).ok
 }
 
 const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "192.0.2.1" as Ip } as const

@@ -26,7 +26,7 @@ function agreed(ours: CapabilityOffer, theirs: CapabilityOffer): NegotiatedParam
     identifier: ip("192.0.2.1"),
     offer: ours,
   })
-  if (!verdict.ok) throw new Error(verdict.error.because)
+  if (!verdict.ok) throw new Error(verdict.error.reasons)
   return verdict.value
 }
 
