@@ -251,7 +251,7 @@ test("the same name twice, also across a List in JSON", (t) => {
 test("annotations of ours: their faults, and those that nobody reads", (t) => {
   const annotated = (annotations: string) =>
     resource("BGPAdvertisement", "a", "{}").replace("  name: a", `  name: a\n  annotations: {${annotations}}`)
-  const around = pool("p", "10.0.0.0/24") + resource("BGPPeer", "tor", tor, "v1beta2")
+  const around = pool("p", "10.1.0.0/24") + resource("BGPPeer", "tor", tor, "v1beta2")
   t.deepEqual(check(around + annotated('troupe.dev/med: "10", example.com/med: "x"')), [])
   t.deepEqual(check(around + annotated('troupe.dev/med: "ten", troupe.dev/MED: "10"')), [
     '22 BGPAdvertisement metallb-system/a metadata.annotations: invalid troupe.dev/med "ten": must be 0 to 4294967295',

@@ -169,7 +169,7 @@ for (const [annotations, spec, text] of [
   [
     { "troupe.dev/import-prefixes": "::/0", "troupe.dev/import-table": "254" },
     {},
-    'invalid troupe.dev/import-table "254": that table is the host\'s',
+    'invalid troupe.dev/import-table "254": that table is reserved',
   ],
   [
     { "troupe.dev/import-prefixes": "::/0", "troupe.dev/import-maximum": "100001" },
