@@ -12,6 +12,7 @@ import type { DaemonContext } from "./context.ts"
 import type { Exporter } from "./metrics/exporter.ts"
 import { EntryFiles } from "./history-files.ts"
 import { type HandlerResponse, type HttpHandler, text } from "./http/serve.ts"
+import { historyMetrics } from "./metrics/components.ts"
 
 const replyTimeoutMs = 2_000
 const maxWaitSeconds = 20
@@ -90,11 +91,7 @@ export function startHistory(
       const make = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
       const counts = await system.ask<HistoryCommand, HistoryMetrics>(historyRef, make, replyTimeoutMs)
       if (!counts.ok) return
-      const { entries, characters, written, lost } = counts.value
-      to.gauge("troupe_history_entries", "Entries of the history that are in memory", [], [[[], entries]])
-      to.gauge("troupe_history_bytes", "Size of the history entries in memory", [], [[[], characters]])
-      to.counter("troupe_history_written_total", "History entries recorded", [], [[[], written]])
-      to.counter("troupe_history_lost_total", "History entries that could not be written to the file", [], [[[], lost]])
+      historyMetrics(to, counts.value)
     },
     crashed(actor, reasons) {
       const entry = { atMs: Date.now(), what: "actor-crashed", actor, reasons } as const

@@ -3,6 +3,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ProbeTargets, ProbeName } from "../diagnosis/observations.ts"
 import type { Exporter } from "./metrics/exporter.ts"
 import { type HttpHandler, json, text } from "./http/serve.ts"
+import { probeMetrics } from "./metrics/components.ts"
 
 type RunProbes = (
   service: string,
@@ -77,10 +78,8 @@ export class ProbeEndpoint {
   }
 
   metrics(to: Exporter): void {
-    to.counter(
-      "troupe_probe_requests_total",
-      "Probe requests, by outcome",
-      ["outcome"],
+    probeMetrics(
+      to,
       [...this.#counts].map(([outcome, count]) => [[outcome], count]),
     )
   }

@@ -52,6 +52,7 @@ import { probeConfigMap } from "../config/address-probes.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
 import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
+import { realtimeMetrics } from "./metrics/components.ts"
 
 /** For an API server on a node that this speaker does not probe. A silent node triggers a check at once. */
 const apiHealthCheckMs = 2_000
@@ -186,10 +187,8 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
             const make = (replyTo: ActorRef<GossipCounters>) => ({ kind: "gossip-counters", replyTo }) as const
             gossipMetrics(to, await askSpeaker<GossipCounters>(system, speaker, make))
           }
-          to.counter(
-            "troupe_realtime_stepdowns_total",
-            "Times a thread used so much of a processor that it lost its real-time priority for a while",
-            ["thread"],
+          realtimeMetrics(
+            to,
             Object.entries(stepDowns).map(([thread, counter]) => [[thread], stepDownsOf(counter)]),
           )
           const writes = api.writeCounts()

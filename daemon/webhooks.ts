@@ -12,6 +12,7 @@ import type { HttpPort } from "./http/ports.ts"
 import { type RequestHead, serve } from "./http/serve.ts"
 import { type MeasuredWebhooks, instrumentWebhooks } from "./metrics/webhook.ts"
 import { type WorkQueueMetrics, workOf } from "./metrics/work.ts"
+import { webhookOutcomeMetrics } from "./metrics/components.ts"
 
 export type WebhookMode = "enabled" | "disabled" | "onlywebhook"
 
@@ -73,10 +74,8 @@ export function startWebhooks(
   return {
     metrics(to) {
       measured.metrics(to)
-      to.counter(
-        "troupe_webhook_requests_total",
-        "Webhook requests of the API server by their outcome",
-        ["path", "outcome"],
+      webhookOutcomeMetrics(
+        to,
         handlers.counts().map(({ path, outcome, count }) => [[path, outcome], count]),
       )
     },

@@ -14,6 +14,7 @@ import pkg from "../package.json" with { type: "json" }
 import { placeholderRepository } from "./image/repository.ts"
 import { valuesPage } from "./values-page.ts"
 import { knownKeys, valuesSchema } from "./values-schema.ts"
+import { metricsPage } from "./metrics-page.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
 export function generated(): ReadonlyMap<string, string> {
@@ -31,6 +32,7 @@ export function generated(): ReadonlyMap<string, string> {
   const schema = valuesSchema(written("chart/values.yaml"))
   files.set("chart/values.schema.json", `${JSON.stringify(schema, null, 2)}\n`)
   files.set("chart/files/known-keys.json", `${JSON.stringify(knownKeys(schema), null, 2)}\n`)
+  files.set("../docs/metrics.md", metricsPage())
   files.set("../docs/values.md", valuesPage(written("chart/values.yaml")))
   files.set("chart/templates/roles.yaml", rolesTemplate(written("rbac.yaml")))
   files.set("chart/templates/fence-dead-nodes.yaml", fenceTemplate(written("fence-dead-nodes.yaml")))
