@@ -26,7 +26,7 @@ async function opened(args: readonly string[], env: Readonly<Record<string, stri
   return witness
 }
 
-test("none by default; by flag or environment; nothing is asked of it to start", async (t) => {
+test("the witness is off by default, is set by flag or environment, and is not needed at start-up", async (t) => {
   t.is(await opened([]), undefined)
   const witness = await opened(["--witness=redis://:hidden@192.0.2.1:7000/2"])
   t.deepEqual([witness?.store.where, witness?.onSplit], ["redis://192.0.2.1:7000/2", "settle"])
@@ -50,7 +50,7 @@ for (const [args, sentence] of [
   })
 }
 
-test("a password that is not there yet is asked for again with each question", async (t) => {
+test("a missing password is read again for each request", async (t) => {
   const file = path.join(directory, "later")
   const witness = await opened(["--witness=redis://127.0.0.1:1", `--witness-password-file=${file}`])
   const ask = async () => witness?.store.exchange({ node: "a", macs: [], ttlMs: 1_000 }, [])

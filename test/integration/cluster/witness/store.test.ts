@@ -134,7 +134,7 @@ for (const [kind, begin] of Object.entries(kinds)) {
     t.true((late.own?.sinceMs ?? 0) > (first.own?.sinceMs ?? 0))
   })
 
-  test.serial(`${kind}: one that has forgotten everything goes on from what the nodes remember`, async (t) => {
+  test.serial(`${kind}: a store that lost its data recovers from the nodes' state`, async (t) => {
     const { make, forget } = await begin()
     const [alpha, bravo] = [as(await make(), "alpha"), as(await make(), "bravo")]
     await alpha.one(claim(7))
@@ -163,7 +163,7 @@ test.serial("many addresses at once, of both families, and two clusters in one R
   t.deepEqual(whom(await other.one(claim(undefined, ips[0]))), [])
 })
 
-test.serial("what others have written under our keys is an error or is cleared away", async (t) => {
+test.serial("foreign data under our keys is reported or removed", async (t) => {
   const redis = await server()
   const alpha = as(await store(redis.url), "alpha")
   await redis.cli("HSET", `troupe:claims:${web}`, "bravo", "nonsense", "charlie", "1:2:3", "alpha", "")
@@ -207,7 +207,7 @@ test.serial("killed, it is refused at once; started again, it answers", async (t
   t.is(back.own?.epoch, 1)
 })
 
-test.serial("slow: nobody waits longer than a second and a half", async (t) => {
+test.serial("a request to a slow store times out within 1.5 s", async (t) => {
   const redis = await server()
   const alpha = as(await store(redis.url), "alpha")
   await alpha.one(claim())
@@ -256,7 +256,7 @@ for (const [what, answer] of [
   })
 }
 
-test("where it is, as text: what can be asked for, and what people see of it", (t) => {
+test("the witness URL is parsed and formatted for display", (t) => {
   const where = (text: string, over = {}) => parseWitness(text, { prefix: "troupe:", ...over })
   const rows: readonly (readonly [string, object])[] = [
     ["redis://redis.example", { where: "redis://redis.example:6379", host: "redis.example", port: 6379 }],

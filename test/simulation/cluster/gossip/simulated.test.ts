@@ -122,7 +122,7 @@ for (const seed of [1, 2, 3]) {
     t.deepEqual(deaths(machines), [])
   })
 
-  test(`seed ${seed}: a machine that stood still is dropped and returns, and accuses nobody on waking`, async (t) => {
+  test(`seed ${seed}: a paused node is removed, rejoins, and suspects no member when it resumes`, async (t) => {
     const { simulator, machines, at, agreed } = ring(seed, 5)
     await simulator.runUntil(agreed, { withinMs: 3000 })
     await simulator.runFor(seed * 333)
@@ -151,7 +151,7 @@ for (const seed of [1, 2, 3]) {
     t.pass()
   })
 
-  test(`seed ${seed}: a tenth of all packets lost, and nobody is thought dead`, async (t) => {
+  test(`seed ${seed}: no member is declared dead at 10 % packet loss`, async (t) => {
     const { simulator, machines, agreed } = ring(seed, 5, 0.1)
     await simulator.runUntil(agreed, { withinMs: 60_000 })
     await simulator.runFor(120_000)

@@ -148,7 +148,7 @@ for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
   })
 }
 
-test("peers that are not there yet are asked again until they are", async (t) => {
+test("joining is retried until the peers are up", async (t) => {
   const { system, lines, node, counters } = ring(t)
   const [a, early] = [await node(base), await node({ ...base, name: "early" })]
   const port = early.port()
@@ -181,7 +181,7 @@ test("garbage is counted, and logged once", async (t) => {
   t.is(lines.filter(({ message }) => message.startsWith("packet-no-key-fits")).length, 1)
 })
 
-test("a stream that says nothing, or nonsense, or too little, is closed and nothing is kept of it", async (t) => {
+test("an idle, invalid or truncated stream is closed and leaves no state", async (t) => {
   const { node, counters } = ring(t)
   const a = await node(base)
   const answers = await Promise.all(
@@ -226,7 +226,7 @@ test("a configuration that cannot be is refused by field and rule, and no secret
   t.is(refused({ bindAddress: "::", advertise: { address: "2001:db8::1", port: 1 } }), "accepted")
 })
 
-test("a bad configuration or a taken port is a crash that says so", async (t) => {
+test("an invalid configuration or a port in use crashes the actor with the reason", async (t) => {
   const { system, lines, node } = ring(t)
   const a = await node(base)
   system.spawn({ id: "bad", actor: gossipActor, config: { ...base, bindAddress: "?" }, restart: "temporary" })

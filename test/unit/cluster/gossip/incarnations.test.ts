@@ -20,7 +20,7 @@ function reply(desk: Desk, ...nodes: readonly PushPullNode[]): Desk {
 }
 
 for (const kind of ["dead", "suspect"] as const) {
-  test(`${kind} at an incarnation that nobody reaches: not believed of others, nor of oneself`, (t) => {
+  test(`${kind} with an implausible incarnation is ignored, for other nodes and for this one`, (t) => {
     const desk = new Desk().with("b", "c")
     for (const node of ["b", "self"]) {
       const before = desk.node(node)
@@ -37,7 +37,7 @@ for (const kind of ["dead", "suspect"] as const) {
   })
 }
 
-test("small steps do not lead there either: a node cannot have said so much", (t) => {
+test("small increments cannot reach an implausible incarnation", (t) => {
   const desk = new Desk().with("b")
   for (let i = 1; i < 1000; i++)
     desk.hear(aliveAt("b", i * 400)).hear({ kind: "suspect", node: "self", from: "b", incarnation: i * 400 })
@@ -47,7 +47,7 @@ test("small steps do not lead there either: a node cannot have said so much", (t
   t.is(desk.node("b").incarnation, 1500, "with time it gets there")
 })
 
-test("a node that has come far is believed when it says so itself", (t) => {
+test("a high incarnation is accepted from the node itself", (t) => {
   const desk = new Desk().with("b", "c")
   const far = 4_000_000_000
   desk.hear(aliveAt("b", far))

@@ -11,7 +11,7 @@ function probing(desk: Desk): Desk {
   return desk
 }
 
-test("a probe pings one member, says where the answer goes, and sets its two deadlines", (t) => {
+test("a probe pings one member with a reply address and sets two deadlines", (t) => {
   const desk = probing(new Desk().with("b"))
   t.deepEqual(desk.sent(), [{ to: at("b"), messages: [{ kind: "ping", node: "b", seqNo: 1, ...source }] }])
   t.like(desk.timers(), { probe: 1000, "probe-timeout": 500, "probe-deadline": 1000 })
@@ -28,7 +28,7 @@ test("gossip rides along with a ping", (t) => {
   )
 })
 
-test("a suspect is told the accusation with the ping, and nothing else, under a checksum", (t) => {
+test("a ping to a suspect carries only the suspect message and a checksum", (t) => {
   const desk = new Desk().with("b")
   desk.hear({ kind: "suspect", node: "b", incarnation: 1, from: "c" }).hear(aliveAt("c", 1))
   desk.state = { ...desk.state, ring: ["b", "self"], ringIndex: 0 }
@@ -63,7 +63,7 @@ test("an ack after the timeout still counts", (t) => {
   t.is(desk.node(target).state, "alive")
 })
 
-test("at the timeout three others are asked with the same number, and TCP is tried for what time is left", (t) => {
+test("a timeout starts three indirect pings with the same sequence number, and a TCP ping", (t) => {
   const desk = probing(new Desk().with("b", "c", "d", "e", "f"))
   const target = desk.state.probe?.target ?? ""
   desk.after(500).timer("probe-timeout")
@@ -81,7 +81,7 @@ test("at the timeout three others are asked with the same number, and TCP is tri
   t.is(`${tcp?.to.address}:${tcp?.to.port}`, at(target))
 })
 
-test("who does not know nacks or TCP pings is not asked for them", (t) => {
+test("nacks and TCP pings are used only with members that support them", (t) => {
   const desk = new Desk().with("b", "c")
   const old = { vsn: Uint8Array.of(1, 2, 2, 0, 0, 0) }
   probing(desk.change("b", old).change("c", old)).after(500).timer("probe-timeout")
@@ -89,7 +89,7 @@ test("who does not know nacks or TCP pings is not asked for them", (t) => {
   t.deepEqual(desk.of("open"), [])
 })
 
-test("suspects and the dead are not asked to help", (t) => {
+test("suspect and dead members do not relay indirect pings", (t) => {
   const desk = new Desk().with("b", "c", "d")
   desk.hear({ kind: "suspect", node: "c", incarnation: 1, from: "d" })
   desk.hear({ kind: "dead", node: "d", incarnation: 1, from: "b" }).quiet()
@@ -149,7 +149,7 @@ test("a node in doubt of itself gives more time: (score + 1) intervals", (t) => 
   t.like(probing(desk).timers(), { "probe-timeout": 500, "probe-deadline": 3000 })
 })
 
-test("TCP that worked saves the target, and is said", (t) => {
+test("a successful TCP ping keeps the target alive and is reported", (t) => {
   const desk = probing(new Desk().with("b"))
   desk.after(500).timer("probe-timeout")
   const exchange = desk.of("open")[0]?.exchange ?? ""
@@ -160,7 +160,7 @@ test("TCP that worked saves the target, and is said", (t) => {
   t.deepEqual(desk.of("late-success"), [{ kind: "late-success", node: "b" }])
 })
 
-test("TCP that failed, or answered another number, saves nobody", (t) => {
+test("a TCP ping that fails or has the wrong sequence number does not count", (t) => {
   for (const answer of [undefined, { kind: "ack", seqNo: 9, payload: undefined }] as const) {
     const desk = probing(new Desk().with("b"))
     desk.after(500).timer("probe-timeout")
@@ -187,7 +187,7 @@ test("a tick during a slow probe is not lost: the next probe follows at once, ti
   t.like(desk.sent()[0], { to: at("c") })
 })
 
-test("whoever wakes long after the deadline accuses nobody", (t) => {
+test("a node that resumes long after the deadline suspects no member", (t) => {
   const desk = probing(new Desk().with("b"))
   desk.after(10_000).timer("probe-deadline")
   t.is(desk.node("b").state, "alive")
@@ -209,7 +209,7 @@ test("a suspicion that ran out while we slept waits one interval more", (t) => {
   )
 })
 
-test("who was cut off and is back accuses nobody: those in doubt are told, and given time", (t) => {
+test("a node that was isolated notifies its suspects and gives them time to refute", (t) => {
   const desk = new Desk().with("b", "c")
   desk.hear({ kind: "suspect", node: "b", incarnation: 1, from: "c" })
   t.is(desk.state.queue.length, 1)
@@ -232,7 +232,7 @@ test("a suspicion timer of an entry that changed since does nothing", (t) => {
   t.is(desk.node("b").state, "alive")
 })
 
-test("the round: each member once, suspects too, the dead and those who left not, oneself never", (t) => {
+test("a round probes each other alive or suspect member once", (t) => {
   const desk = new Desk().with("b", "c", "d", "e")
   desk.hear({ kind: "suspect", node: "c", incarnation: 1, from: "b" })
   desk.hear({ kind: "dead", node: "d", incarnation: 1, from: "b" })
@@ -251,7 +251,7 @@ test("the round: each member once, suspects too, the dead and those who left not
   t.true(probed.length > 20 && Math.abs((b ?? 0) - (c ?? 0)) <= 1)
 })
 
-test("with two nodes, the tick that comes to the end of the ring may find oneself and probes nobody", (t) => {
+test("with two nodes, the tick at the end of a round may send no probe", (t) => {
   const desk = new Desk().with("b")
   desk.state = { ...desk.state, ring: ["b", "self"], ringIndex: 1 }
   desk.timer("probe")
@@ -270,7 +270,7 @@ test("the long dead are forgotten at the end of a round, the recently dead are n
   t.true(desk.of("members-changed").length > 0)
 })
 
-test("a ping for us or for nobody in particular is answered where it says, else where it came from", (t) => {
+test("a ping for this node or without a name is acked to its reply address, or else to its source", (t) => {
   const desk = new Desk().with("b")
   const from = { address: "10.0.0.77", port: 1234 }
   const answer = (seqNo: number) => [{ kind: "ack", seqNo, payload: undefined }] as const
@@ -283,7 +283,7 @@ test("a ping for us or for nobody in particular is answered where it says, else 
   ])
 })
 
-test("a ping for somebody else is not answered", (t) => {
+test("a ping for another node is ignored", (t) => {
   const desk = new Desk().hear({ kind: "ping", node: "other", seqNo: 5, ...noSource })
   t.deepEqual(desk.sent(), [])
   t.like(desk.of("refused")[0], { what: "not-for-me" })
@@ -292,7 +292,7 @@ test("a ping for somebody else is not answered", (t) => {
 const askedFor = (nack: boolean, port = 7946) =>
   ({ kind: "indirect-ping", seqNo: 70, target: addrOf("c"), port, node: "c", nack, ...noSource }) as const
 
-test("asked to ping: under our own number and name; the ack goes back under theirs", (t) => {
+test("an indirect ping uses the relay's sequence number and name, and the ack uses the requester's", (t) => {
   const desk = new Desk().with("b").hear(askedFor(true), { address: "10.0.0.11", port: 7946 })
   t.deepEqual(desk.sent(), [{ to: at("c"), messages: [{ kind: "ping", node: "c", seqNo: 1, ...source }] }])
   desk.after(100).hear({ kind: "ack", seqNo: 1, payload: undefined })
@@ -300,7 +300,7 @@ test("asked to ping: under our own number and name; the ack goes back under thei
   t.is(desk.state.relays.size, 0)
 })
 
-test("asked to ping, nothing heard: a nack in time for its purpose, and a late ack is still passed on", (t) => {
+test("an unanswered indirect ping causes a timely nack, and a late ack is still forwarded", (t) => {
   const desk = new Desk().with("b").hear(askedFor(true), { address: "10.0.0.11", port: 7946 })
   t.is(desk.timers()["relay/1"], 400)
   desk.after(400).timer("relay/1")
@@ -310,7 +310,7 @@ test("asked to ping, nothing heard: a nack in time for its purpose, and a late a
   t.like(desk.sent()[0]?.messages[0], { kind: "ack", seqNo: 70 })
 })
 
-test("asked to ping without wanting a nack: none is sent, and the matter is forgotten at the timeout", (t) => {
+test("an indirect ping that requests no nack expires silently", (t) => {
   const desk = new Desk().with("b").hear(askedFor(false, 0))
   t.is(desk.sent()[0]?.to, at("c"), "port 0 means our own")
   t.is(desk.timers()["relay/1"], 500)

@@ -19,7 +19,7 @@ const faults = (ring: Ring) =>
   )
 
 for (const size of [2, 3, 5, 10, 40]) {
-  test(`${size} nodes find each other within 2 s and nobody is ever thought dead`, (t) => {
+  test(`${size} nodes converge within 2 s, and none is declared dead`, (t) => {
     for (const seed of seeds.slice(0, size > 20 ? 3 : seeds.length)) {
       const ring = formed(seed, size)
       t.true(
@@ -32,7 +32,7 @@ for (const size of [2, 3, 5, 10, 40]) {
     }
   })
 
-  test(`${size} nodes: a silent death is seen by all within memberlist's bounds, and by nobody before`, (t) => {
+  test(`${size} nodes: all detect a failure within memberlist's bounds, and none earlier`, (t) => {
     const { minMs } = suspicionSpan(profiles.lan, size)
     for (const seed of seeds.slice(0, size > 20 ? 3 : seeds.length)) {
       const ring = formed(seed, size)
@@ -52,7 +52,7 @@ for (const size of [2, 3, 5, 10, 40]) {
     }
   })
 
-  test(`${size} nodes: a good-bye is heard within a second, and nothing is suspected`, (t) => {
+  test(`${size} nodes: a leave spreads within a second, without suspicion`, (t) => {
     for (const seed of seeds.slice(0, size > 20 ? 3 : seeds.length)) {
       const ring = formed(seed, size)
       ring.run(5000)
@@ -83,7 +83,7 @@ test("a restarted node is a member again, whatever it was thought to be", (t) =>
   }
 })
 
-test("a node that said good-bye and comes back is a member again", (t) => {
+test("a node that left can rejoin", (t) => {
   for (const seed of seeds) {
     const ring = formed(seed, 4)
     ring.run(5000)
@@ -99,7 +99,7 @@ test("a node that said good-bye and comes back is a member again", (t) => {
   }
 })
 
-test("a fifth of all datagrams lost: nobody is thought dead, as TCP still passes", (t) => {
+test("no member is declared dead at 20 % UDP loss while TCP works", (t) => {
   for (const seed of seeds) {
     const ring = formed(seed, 6)
     ring.loss = 0.2
@@ -113,7 +113,7 @@ test("a fifth of all datagrams lost: nobody is thought dead, as TCP still passes
   }
 })
 
-test("no datagrams between two nodes: others relay, nobody is thought dead", (t) => {
+test("indirect pings keep two nodes alive when UDP between them is blocked", (t) => {
   for (const seed of seeds) {
     const ring = formed(seed, 5)
     ring.run(5000)

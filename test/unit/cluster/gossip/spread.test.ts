@@ -20,14 +20,14 @@ test("taken first: the least sent, among those the longest, among those the newe
   t.deepEqual(orders(takeBroadcasts(queue, 1000, 4).messages), [3, 4, 2, 1])
 })
 
-test("what does not fit makes room for what does; each costs its length and two", (t) => {
+test("a broadcast that does not fit is skipped, and each has two bytes of overhead", (t) => {
   const queue = [waiting("a", 100, 0, 1), waiting("b", 30, 0, 2), waiting("c", 20, 0, 3)]
   t.deepEqual(orders(takeBroadcasts(queue, 54, 4).messages), [2, 3])
   t.deepEqual(orders(takeBroadcasts(queue, 53, 4).messages), [2])
   t.deepEqual(orders(takeBroadcasts(queue, 21, 4).messages), [])
 })
 
-test("sent as often as the limit says, then gone", (t) => {
+test("a broadcast is dropped at the retransmit limit", (t) => {
   let queue: readonly Broadcast[] = [waiting("a", 10, 0, 1)]
   for (let i = 1; i <= 4; i++) {
     const taken = takeBroadcasts(queue, 100, 4)
@@ -60,7 +60,7 @@ test("a packet is planned for 1400 bytes, encryption included", (t) => {
   for (const { payload } of desk.of("send")) t.true(payload.length > 1200 && payload.length <= 1400 - 29)
 })
 
-test("a gossip tick: three members at most, never oneself, never who left, the dead only for a while", (t) => {
+test("a gossip tick reaches at most three other members, including recently dead ones but none that left", (t) => {
   const desk = new Desk().with("b", "c", "d", "e", "f")
   desk.hear({ kind: "dead", node: "d", incarnation: 1, from: "d" })
   desk.hear({ kind: "dead", node: "e", incarnation: 1, from: "b" })
@@ -84,11 +84,11 @@ test("a gossip tick: three members at most, never oneself, never who left, the d
   t.deepEqual([...told].sort(), [at("b"), at("c"), at("f")])
 })
 
-test("nothing to say, nothing sent", (t) => {
+test("nothing is sent while the broadcast queue is empty", (t) => {
   t.deepEqual(new Desk().with("b").timer("gossip").sent(), [])
 })
 
-test("a checksum only for who understands protocol 5", (t) => {
+test("checksums are sent only to members with protocol 5", (t) => {
   const desk = new Desk().with("b").hear(aliveAt("b", 2)).timer("gossip")
   t.deepEqual(
     desk.of("send").map(({ checksum }) => checksum),
@@ -118,7 +118,7 @@ test("leaving: after a second in any case, and alone at once", (t) => {
   t.deepEqual(new Desk().put({ kind: "leave" }).of("left"), [{ kind: "left", complete: true }])
 })
 
-test("leaving: what others gossip back is not refuted", (t) => {
+test("leaving: the node does not refute its own leave", (t) => {
   const desk = new Desk().with("b").put({ kind: "leave" })
   const { incarnation } = desk.node("self")
   desk.hear({ kind: "dead", node: "self", incarnation: incarnation + 1, from: "self" })
@@ -176,7 +176,7 @@ const failAll = (desk: Desk) => {
   return desk
 }
 
-test("joining: whoever is missing is asked, four at a time; members and oneself are not", (t) => {
+test("joining: only missing peers are contacted, four at a time", (t) => {
   const names = ["b", "c", "d", "e", "f", "g"]
   const desk = new Desk()
     .with("b")
@@ -196,7 +196,7 @@ test("joining: whoever is missing is asked, four at a time; members and oneself 
   t.deepEqual(desk.of("open"), [], "g has been introduced meanwhile")
 })
 
-test("joining: new peers during a round are asked in it, and none that waits is forgotten", (t) => {
+test("joining: new peers are added to the current round, and no pending peer is lost", (t) => {
   const peers = (...names: readonly string[]) => ({ kind: "peers", peers: names.map(peer) }) as const
   const desk = new Desk().put(peers("b", "c", "d", "e", "f"))
   const asked = desk.of("open")
@@ -214,7 +214,7 @@ test("joining: new peers during a round are asked in it, and none that waits is 
   t.deepEqual(to(), [peer("g")])
 })
 
-test("joining: asked again soon, then ever more rarely, at most once a minute", (t) => {
+test("joining: retries back off to one a minute", (t) => {
   const desk = new Desk().put({ kind: "peers", peers: [peer("b")] })
   const delays: number[] = []
   for (let i = 0; i < 9; i++) {
@@ -232,7 +232,7 @@ test("joining: asked again soon, then ever more rarely, at most once a minute", 
   }
 })
 
-test("joining: an error in words and a table that does not fit are failures", (t) => {
+test("joining: an error reply and an incompatible member list are failures", (t) => {
   const foreign = { ...tableEntry("z"), vsn: Uint8Array.of(6, 9, 6, 0, 0, 0) }
   for (const message of [
     { kind: "error", error: "no" },

@@ -91,7 +91,7 @@ const frameHead = (length: number): Uint8Array => {
   return head
 }
 
-test("unfinished encrypted frames share one budget, and a member is heard all the same", (t) => {
+test("incomplete encrypted frames share one budget and do not block members", (t) => {
   const { connect, requests, faults } = server({ nodes: 5000, encrypted: true })
   const frameBytes = 8 << 20
   const early = connect(member)
@@ -118,7 +118,7 @@ test("a frame is as large as the ring may need it, no larger", (t) => {
   t.deepEqual(many.faults, {})
 })
 
-test("who says nothing keeps nobody out: the newest always has a place", (t) => {
+test("idle connections do not block new ones", (t) => {
   const { connect, requests, faults } = server({ nodes: 3, encrypted: false })
   const idle = Array.from({ length: 1000 }, (_, i) => connect(`10.1.${i >> 8}.${i & 255}`))
   t.is(idle.filter((stranger) => stranger.isOpen()).length, inboundStreamLimits.streams)
@@ -139,7 +139,7 @@ test("one address has few streams, and loses its own oldest", (t) => {
   t.is(faults["streams-of-one-address"], 100 - inboundStreamLimits.ofOneAddress)
 })
 
-test("answers that nobody fetches count, too", (t) => {
+test("unread responses count against the budget", (t) => {
   const { connect, streams, requests, faults } = server({ nodes: 5000, encrypted: false })
   const answer: StreamMessage = { kind: "user", payload: randomBytes(1 << 20) }
   const strangers = Array.from({ length: 100 }, (_, i) => {
@@ -153,7 +153,7 @@ test("answers that nobody fetches count, too", (t) => {
   t.true((faults["streams-too-large"] ?? 0) > 0)
 })
 
-test("who goes on talking after the message is cut off", (t) => {
+test("a stream with trailing data is closed", (t) => {
   const { connect } = server({ nodes: 3, encrypted: false })
   const stranger = connect("10.1.0.1")
   stranger.say(encoded(false))
@@ -161,7 +161,7 @@ test("who goes on talking after the message is cut off", (t) => {
   t.false(stranger.isOpen())
 })
 
-test("whoever asks for our table again and again gets the one that is encoded already, until it changes", (t) => {
+test("the encoded member list is cached until it changes", (t) => {
   const { connect, streams, requests } = server({ nodes: 3, encrypted: false })
   const desk = new Desk().with("b", "c")
   let encoded = 0

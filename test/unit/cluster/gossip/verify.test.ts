@@ -83,7 +83,7 @@ function ring(seed: number, names: readonly string[]) {
   return { sim, at }
 }
 
-test("what a member says of itself reaches all, and changes with it", async (t) => {
+test("node meta and its changes reach all members", async (t) => {
   const { sim, at } = ring(1, ["a", "b", "c"])
   await sim.runUntil(() => at("c").members.length === 3, { withinMs: 10_000 })
   t.deepEqual(at("c").members[0]?.mark, { version: 1, macs: [] })
@@ -94,7 +94,7 @@ test("what a member says of itself reaches all, and changes with it", async (t) 
   t.true(at("c").members.every(({ state }) => state === "alive"))
 })
 
-test("what a member has missed it is told at once by one that exchanges tables with it", async (t) => {
+test("a push/pull delivers missed updates immediately", async (t) => {
   const { sim, at } = ring(4, ["a", "b", "c"])
   const know = (name: string) => at(name).members[0]?.mark?.macs[0] === mac
   await sim.runUntil(() => ["a", "b", "c"].every((name) => at(name).members.length === 3), { withinMs: 10_000 })
@@ -111,7 +111,7 @@ test("what a member has missed it is told at once by one that exchanges tables w
   t.pass()
 })
 
-test("what was said while one was dead to the other is heard as soon as it speaks again", async (t) => {
+test("updates missed during a partition arrive as soon as it ends", async (t) => {
   const { sim, at } = ring(5, ["a", "b", "c"])
   const know = (name: string) => at(name).members[0]?.mark?.macs[0] === mac
   const isDead = () => at("a").members.some(({ name, state }) => name === "c" && state === "dead")
@@ -164,7 +164,7 @@ test("a node that was busy while the answer came reads it before it calls the ot
   }
 })
 
-test("one that the ring has forgotten is asked where it was, directly and through others", async (t) => {
+test("a removed member is pinged at its last address, directly and indirectly", async (t) => {
   const { sim, at } = ring(3, ["a", "b", "c"])
   const know = (names: string) =>
     ["a", "c"].every(

@@ -79,7 +79,7 @@ test("fence: the older claim gives way, and comes back when the newer one has go
   })
 })
 
-test("fence, and the witness goes away: what was left is answered for again", async (t) => {
+test("fence: yielded addresses are announced again when the witness is down", async (t) => {
   await bySeed("fence", async (it, memory, seed) => {
     part(it)
     await it.sim.runFor(20_000)
@@ -192,13 +192,13 @@ const rows: readonly (readonly [string, WitnessConflict, SplitBrainAction, numbe
   ["one epoch, and we are first", conflict({ epoch: 1, node: "delta" }), "fence", 0, false],
 ]
 for (const [name, given, onSplit, reachedMs, left] of rows) {
-  test(`what is left to others: ${name}`, (t) => {
+  test(`yielded addresses: ${name}`, (t) => {
     const about = { self: "charlie", onSplit, reachedMs: () => reachedMs }
     t.deepEqual([...selectAddressesToYield(new Set(), [given], about)], left ? [web] : [])
   })
 }
 
-test("what is left stays so while the other one's claim lives", (t) => {
+test("an address stays yielded while the other node's claim is valid", (t) => {
   const about = { self: "charlie", onSplit: "settle", reachedMs: () => 0 } as const
   const { ownEpoch: _, ...watched } = conflict()
   t.deepEqual([...selectAddressesToYield(new Set([web]), [watched], about)], [web])

@@ -59,7 +59,7 @@ async function witnesses(...names: readonly string[]) {
   return { sim, memory, lines, node }
 }
 
-test("what is announced is claimed, and released when it is not", async (t) => {
+test("an address is claimed while it is announced", async (t) => {
   const { sim, memory, node } = await witnesses("alpha")
   node("alpha").announce([web, "2001:db8::1"])
   await sim.runFor(50)
@@ -73,7 +73,7 @@ test("what is announced is claimed, and released when it is not", async (t) => {
   t.is(node("alpha").last()?.claims, 1)
 })
 
-test("two who announce one address: both see it, once, and when it is over", async (t) => {
+test("both nodes report the start and the end of a split brain once", async (t) => {
   const { sim, node, lines } = await witnesses("alpha", "bravo")
   node("alpha").announce([web])
   await sim.runFor(10_000)
@@ -95,7 +95,7 @@ test("two who announce one address: both see it, once, and when it is over", asy
   t.deepEqual(node("alpha").last()?.conflicts, [])
 })
 
-test("who hands over in time, or dies, is in nobody's way", async (t) => {
+test("a timely hand-over or a dead node is no conflict", async (t) => {
   const { sim, node } = await witnesses("alpha", "bravo", "charlie")
   node("alpha").announce([web])
   await sim.runFor(10_000)
@@ -114,7 +114,7 @@ test("who hands over in time, or dies, is in nobody's way", async (t) => {
   }
 })
 
-test("a node that stood still for a while, and finds another in its place, is in nobody's way", async (t) => {
+test("a paused node that was replaced causes no conflict", async (t) => {
   for (const pausedMs of [1500, 2500, 4000, 8000]) {
     const { sim, node } = await witnesses("alpha", "bravo")
     node("alpha").announce([web])
@@ -136,7 +136,7 @@ test("a node that stood still for a while, and finds another in its place, is in
 })
 
 for (const mode of ["refuses", "hangs"] as const) {
-  test(`one that ${mode} is said once, asked ever more rarely, and found again`, async (t) => {
+  test(`a witness that ${mode} is reported once and retried with back-off until it recovers`, async (t) => {
     const { sim, memory, node, lines } = await witnesses("alpha")
     memory.mode = mode
     node("alpha").announce([web])
@@ -166,7 +166,7 @@ test("a conflict that cannot be confirmed any more is forgotten", async (t) => {
   t.like(node("alpha").last(), { up: false, conflicts: [] })
 })
 
-test("one that has forgotten everything is told again", async (t) => {
+test("claims are restored after the witness loses its data", async (t) => {
   const { sim, memory, node } = await witnesses("alpha", "bravo")
   for (const name of ["alpha", "bravo"]) node(name).announce([web])
   await sim.runFor(6000)

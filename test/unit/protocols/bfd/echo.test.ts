@@ -55,7 +55,7 @@ test("no echo of ours: another's payload, another source than destination, cut s
   for (let length = 0; length < frame.length; length++) t.is(decodeBfdFrame(frame.subarray(0, length)), undefined)
 })
 
-test("a neighbour's control packet tells its MAC, one that was forwarded does not", (t) => {
+test("the peer's MAC is learned only from control packets that were not forwarded", (t) => {
   const control = encode({
     diagnostic: 0,
     state: "up",

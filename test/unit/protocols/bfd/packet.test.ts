@@ -99,11 +99,11 @@ for (const [name, bytes, error] of refusals) {
   })
 }
 
-test("what follows the packet is not looked at", (t) => {
+test("trailing bytes are ignored", (t) => {
   t.deepEqual(decode(Uint8Array.from([...encode(down), 1, 2, 3])), { ok: true, value: down })
 })
 
-test("any bytes give a value or a reason, and a value encodes to what was read", (t) => {
+test("decoding never throws, and a decoded packet encodes to the same bytes", (t) => {
   const sound = fc.uint8Array({ minLength: packetLength, maxLength: 64 }).map((bytes) => {
     bytes[0] = 0x20 | ((bytes[0] ?? 0) & 0x1f)
     bytes[1] = (bytes[1] ?? 0) & 0xfa

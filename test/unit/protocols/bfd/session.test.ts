@@ -79,7 +79,7 @@ test("§6.8.3: not Up, it sends at most once a second", (t) => {
   ])
 })
 
-test("§6.2: the three-way handshake, by the side that is heard first", (t) => {
+test("§6.2: the three-way handshake, on the side whose packet arrives first", (t) => {
   const first = play(begun(), hear("down", { yourDiscriminator: 0 }))
   t.deepEqual(first.did, [
     "down -> init",
@@ -146,7 +146,7 @@ test("§6.8.4: silence for a detection time, and the session is Down with diagno
   t.is(session.remote, undefined)
 })
 
-test("§6.8.4: the detection time goes by the slower of what the peer sends and what we take", (t) => {
+test("§6.8.4: the detection time uses the larger of the peer's TX interval and the local RX interval", (t) => {
   t.is(detectionTimeUs(up({ requiredMinRxUs: 400_000 })), 5 * 400_000)
   t.is(detectionTimeUs(up({}, { desiredMinTxUs: 700_000 })), 5 * 700_000)
 })
@@ -186,7 +186,7 @@ test("§6.8.7: a Poll is answered at once, without respect to timer or state, wi
   }
 })
 
-test("§6.1: passive, it says nothing before the peer does, and nothing again once the peer is silent", (t) => {
+test("§6.1: a passive session sends only while it receives packets", (t) => {
   const first = play(newSession({ ...settings, passive: true }, ours), enable)
   t.deepEqual(first.did, ["admin-down -> down"])
   const heard = play(first.session, hear("down", { yourDiscriminator: 0 }))
@@ -229,13 +229,13 @@ test("§6.5: a change during a Poll Sequence begins another", (t) => {
   t.deepEqual(done.did, [`send up diag 0 tx 50 rx 300 to ${theirs}`, "transmit in 50"])
 })
 
-test("the same settings again say nothing; another multiplier is said at once without a Poll", (t) => {
+test("unchanged settings send nothing, and a new multiplier is sent immediately without a Poll", (t) => {
   t.deepEqual(play(up(), { kind: "settings", settings }).did, [])
   const { did } = play(up(), { kind: "settings", settings: { ...settings, detectMultiplier: 4 } })
   t.deepEqual(did, [`send up diag 0 tx 50 rx 60 to ${theirs}`, "transmit in 50"])
 })
 
-test("§6.8.16: AdminDown is said at once with diagnostic 7, and for as long as the peer may wait for us", (t) => {
+test("§6.8.16: AdminDown is sent immediately with diagnostic 7, and for the peer's detection time", (t) => {
   t.is(adminDownLingerMs(up()), 150)
   t.is(adminDownLingerMs(begun()), 0)
   const { did, session } = play(up(), { kind: "disable" })

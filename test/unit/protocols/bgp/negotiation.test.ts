@@ -77,7 +77,7 @@ const refresh = (afi: number, safi: number, subtype: number): Event => ({
   refresh: { kind: "route-refresh", afi, safi, subtype },
 })
 
-test("RFC 2918 §4: asked again for a family that was agreed on, and for nothing else", (t) => {
+test("RFC 2918 §4: a ROUTE-REFRESH applies only to a negotiated family", (t) => {
   const effects = (event: Event) => step(established(), event, full)[1]
   t.deepEqual(effects(refresh(1, 1, 0)), [{ kind: "refresh", family: "ipv4" }])
   t.deepEqual(effects(refresh(2, 1, 0)), [])
@@ -97,13 +97,13 @@ test("RFC 8538 §3: a goodbye for good is a Hard Reset; a change of settings lea
   t.is(sent(6, 6), "Cease/Other Configuration Change")
 })
 
-test("RFC 8538 §3.1: what is inside a Hard Reset is shown, if it can be", (t) => {
+test("RFC 8538 §3.1: the NOTIFICATION inside a Hard Reset is shown if it is valid", (t) => {
   t.is(describeNotification(hardReset(notification(6, 9))), "Cease/Hard Reset")
   t.is(describeNotification(notification(6, 9)), "Cease/Hard Reset")
   t.is(describeNotification(notification(6, 9, Uint8Array.of(4, 0))), "Cease/Hard Reset (Hold Timer Expired)")
 })
 
-test("an IPv6 connection: the BGP identifier is what stands in for it, or there is no session", (t) => {
+test("a session over IPv6 requires a fallback BGP Identifier", (t) => {
   const config = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 } }
   const identifier = (event: Event, more = {}): unknown => {
     const [connecting] = step(newSession({ ...config, ...more }), { kind: "start" }, full)

@@ -24,14 +24,14 @@ for (const [code, subcode, data, words] of rows) {
   })
 }
 
-test("RFC 9003 §2: long words are cut at 255 octets, between characters", (t) => {
+test("RFC 9003 §2: a Shutdown Communication is truncated to 255 octets at a character boundary", (t) => {
   const { data } = cease(2, "ü".repeat(200))
   t.is(data[0], 254)
   t.is(data.length, 255)
   t.true(describeNotification(cease(2, "ü".repeat(200))).includes("üü"))
 })
 
-test("RFC 8203 §2: only shutdown and reset carry words", (t) => {
+test("RFC 8203 §2: only shutdown and reset carry a Shutdown Communication", (t) => {
   t.is(cease(3, "bye").data.length, 0)
   t.deepEqual(cease(4, "bye").data, hex("03627965"))
 })

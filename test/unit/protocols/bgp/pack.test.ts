@@ -12,7 +12,7 @@ const context = { fourOctet: true }
 const hosts = (count: number): Prefix[] =>
   Array.from({ length: count }, (_, i) => prefixAround(ipFromNumber(BigInt(0x0a00_0000 + i), "ipv4"), 32))
 
-test("packing says the same as encoding one UPDATE", (t) => {
+test("packing is equivalent to encoding one UPDATE", (t) => {
   const nlri = [prefix("0.0.0.0/0"), prefix("10.0.0.0/9"), prefix("198.51.100.0/24"), prefix("198.51.100.7/32")]
   const [packed] = packUpdates([{ attributes, prefixes: nlri }], context)
   t.is(toHex(packed?.bytes ?? hex("")), toHex(encode({ kind: "update", withdrawn: [], attributes, nlri }, context)))
@@ -29,7 +29,7 @@ test("10,000 host routes with one set of attributes take 13 UPDATEs, all but the
   t.true(packed.slice(0, -1).every(({ bytes }) => bytes.length > maximumLength - 5))
 })
 
-test("every prefix is said once, in messages that decode and keep to 4096 octets", (t) => {
+test("every prefix is advertised once, in valid messages of at most 4096 octets", (t) => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat({ max: 0xffff_ffff }), fc.integer({ min: 0, max: 32 })), { maxLength: 3000 }),
@@ -82,7 +82,7 @@ test("attributes at the limit leave room for one IPv6 host route with both next 
   }
 })
 
-test("IPv6: packing says the same as encoding one UPDATE; routes come first and nowhere else (RFC 7606 §5.1)", (t) => {
+test("IPv6: packing is equivalent to encoding one UPDATE, and the routes come first (RFC 7606 §5.1)", (t) => {
   const { origin, asPath } = attributes
   const nlri = [prefix("::/0"), prefix("2001:db8::/33"), prefix("2001:db8:0:1::/64"), prefix("2001:db8::7/128")]
   for (const hops of [{ nextHop: ip("2001:db8::1") }, { nextHop: ip("2001:db8::1"), linkLocal: ip("fe80::1") }]) {
@@ -105,7 +105,7 @@ test("IPv6: packing says the same as encoding one UPDATE; routes come first and 
   t.is(toHex(withdrawn?.bytes ?? hex("")), toHex(encode(update, context)))
 })
 
-test("any IPv6 prefixes: each said once and withdrawn once, in messages that decode and keep to their limit", (t) => {
+test("every IPv6 prefix is advertised and withdrawn once, in valid messages within the size limit", (t) => {
   const { origin, asPath } = attributes
   fc.assert(
     fc.property(

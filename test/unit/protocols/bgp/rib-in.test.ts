@@ -73,7 +73,7 @@ for (const [text, error] of [
     t.is(parsed.ok ? "" : parsed.error, error)
   })
 
-test("what is announced is there, what is withdrawn is not; an announcement takes the place of the one before", (t) => {
+test("UPDATEs add, replace and withdraw routes", (t) => {
   const rib = emptyRibIn()
   t.true(importUpdate(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).changed)
   t.deepEqual(rib.routes.get("10.0.0.0/8"), {
@@ -182,7 +182,7 @@ test("IPv4 by an IPv6 next hop: only where that was agreed on (RFC 8950)", (t) =
   t.is(rib.routes.get("10.0.0.0/8")?.nextHop, "fe80::2" as Ip)
 })
 
-test("the maximum: nothing beyond it is kept, what is there can change, and what leaves makes room", (t) => {
+test("at the prefix limit, new routes are dropped, existing ones can change, and withdrawals free capacity", (t) => {
   const rib = emptyRibIn()
   const policy = { ...everything, maximum: 2 }
   t.deepEqual(importUpdate(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { changed: true })
@@ -195,7 +195,7 @@ test("the maximum: nothing beyond it is kept, what is there can change, and what
   t.deepEqual([...rib.routes.keys()], ["11.0.0.0/8", "13.0.0.0/8"])
 })
 
-test("an UPDATE with a fault withdraws its routes (RFC 7606)", (t) => {
+test("a malformed UPDATE withdraws its routes (RFC 7606)", (t) => {
   const rib = emptyRibIn()
   importUpdate(rib, update(["10.0.0.0/8"]), everything, context)
   // ORIGIN 7, AS_PATH empty, NEXT_HOP, 10.0.0.0/8.
@@ -208,7 +208,7 @@ test("an UPDATE with a fault withdraws its routes (RFC 7606)", (t) => {
   t.is(rib.rejected.malformed, 1)
 })
 
-test("any UPDATE leaves no more than the maximum, and only what the filter takes", (t) => {
+test("no UPDATE bypasses the prefix limit or the filter", (t) => {
   const anyPrefix = fc
     .tuple(fc.ipV4(), fc.integer({ min: 0, max: 32 }))
     .map(([address, length]) => prefix(`${address}/${length}`))

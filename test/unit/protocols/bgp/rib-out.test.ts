@@ -90,7 +90,7 @@ test("one UPDATE for each set of attributes, then nothing while nothing changes"
   t.deepEqual(say(routes.toReversed(), sent, ebgp), [])
 })
 
-test("a changed route is said again, not withdrawn; a gone one is withdrawn after what is new", (t) => {
+test("a changed route is replaced without a withdrawal, and withdrawals follow new routes", (t) => {
   const sent = new Map<string, string>()
   say([route("10.0.0.1/32", 1), route("10.0.0.2/32", 1)], sent, ibgp)
   t.deepEqual(say([route("10.0.0.1/32", 2), route("10.0.0.0/24", 2)], sent, ibgp), [
@@ -105,7 +105,7 @@ test("one prefix of several advertisements: communities united, first preference
   ])
 })
 
-test("what cannot be said is refused with its reason; others go out; what was sent before is withdrawn", (t) => {
+test("an invalid route is rejected with a reason and withdrawn, and other routes are sent", (t) => {
   const sent = new Map([["10.0.0.9/32", "0 "]])
   const many = Array.from({ length: 1100 }, (_, i) => `65000:${i}`)
   const { refused, announce, withdraw } = diffRibOut(
@@ -137,7 +137,7 @@ test("what cannot be said is refused with its reason; others go out; what was se
   )
 })
 
-test("grouped sets in any order: from what was said in whole comes the same as from every prefix", (t) => {
+test("comparing whole groups gives the same result as comparing each prefix", (t) => {
   const someGroup = (communities: readonly string[]) =>
     fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 }).map((hosts): OutGroup => {
       const prefixes = hosts.map((host) => (host % 5 === 0 ? `2001:db8::${host}/128` : `10.0.0.${host}/32`))

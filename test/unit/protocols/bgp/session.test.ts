@@ -405,7 +405,7 @@ for (const [name, open, ours, code, because] of openChecks) {
   })
 }
 
-test("RFC 4271 §4.2: the hold time is the smaller of the two, whoever says it", (t) => {
+test("RFC 4271 §4.2: the smaller of the two hold times applies", (t) => {
   for (const [ours, theirs, want] of [
     [90, 30, 30],
     [9, 240, 9],

@@ -56,7 +56,7 @@ for (const { id, key, label, packets, streams } of vectors.captured.scenarios) {
   })
 }
 
-test("an encrypted stream is refused where there is no key, a plain one where there is, with words", (t) => {
+test("a stream is rejected with a reason if only one side uses encryption", (t) => {
   const [plainToEncrypted, encryptedToPlain, wrongKey] = vectors.captured.errors.cases
   const first = (wire: string | undefined, keys: Uint8Array[]) =>
     readStream(bytes(wire ?? ""), keys, new Uint8Array(), "request", 4096)

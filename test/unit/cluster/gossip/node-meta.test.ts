@@ -56,9 +56,9 @@ const marks: readonly (readonly [string, NodeMeta])[] = [
 ]
 
 for (const [name, mark] of marks)
-  test(`there and back: ${name}`, (t) => t.deepEqual(decodeNodeMeta(encodeNodeMeta(mark)), mark))
+  test(`round trip: ${name}`, (t) => t.deepEqual(decodeNodeMeta(encodeNodeMeta(mark)), mark))
 
-test("what does not fit is left out, and said", (t) => {
+test("data that does not fit is omitted and flagged", (t) => {
   const list = Array.from({ length: 300 }, (_, i) => subnet(`10.${i >> 8}.${i & 255}.0/24`))
   const claims = Array.from({ length: 300 }, (_, i) => ({ address: i, epoch: 1 }))
   const bytes = encodeNodeMeta({ version: 2, macs: [mac], subnets: { list, complete: true }, claims })
@@ -76,7 +76,7 @@ test("what does not fit is left out, and said", (t) => {
   t.true((usual?.claims?.length ?? 0) >= 150, String(usual?.claims?.length))
 })
 
-test("a section that is not known is skipped; one that is cut off makes the mark worthless", (t) => {
+test("an unknown section is skipped, and a truncated one invalidates the node meta", (t) => {
   const known = encodeNodeMeta({ version: 2, macs: [mac], claims: [{ address: 7, epoch: 1 }] })
   const [head, sections] = [known.subarray(0, 10), known.subarray(10)]
   const mixed = Uint8Array.from([...head, 200, 0, 2, 1, 2, ...sections, 201, 0, 0])
@@ -85,7 +85,7 @@ test("a section that is not known is skipped; one that is cut off makes the mark
   t.deepEqual(decodeNodeMeta(head), { version: 2, macs: [mac] })
 })
 
-test("any bytes give a mark or nothing", (t) => {
+test("decoding arbitrary bytes never throws", (t) => {
   const bytes = fc
     .tuple(fc.constantFrom(1, 2, 3), fc.uint8Array({ maxLength: 509 }))
     .map(([version, rest]) => Uint8Array.from([0x54, 0x72, version, ...rest]))
@@ -97,7 +97,7 @@ test("any bytes give a mark or nothing", (t) => {
   )
 })
 
-test("any mark that fits comes back as it was", (t) => {
+test("any node meta that fits survives a round trip", (t) => {
   const mark = fc.record({
     version: fc.constant(2),
     macs: fc.array(fc.constantFrom(mac, "02:00:00:00:00:0b"), { maxLength: 8 }),
