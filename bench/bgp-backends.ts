@@ -17,7 +17,7 @@ import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
 import { frrConfigurationSpec } from "../protocols/frr/object.ts"
 import { renderFrrConf } from "../protocols/frr/text.ts"
-import { besideFrr } from "../test/support/frr/beside.ts"
+import { startFrrSidecar } from "../test/support/frr/beside.ts"
 import { namespace, nodeName, startFrrK8s } from "../test/support/frr/frr-k8s/start.ts"
 import { frrAndRouter, routesAt, type Site } from "../test/support/frr/network.ts"
 import { kubeconfig, memoryLog } from "../test/support/kubernetes/client/fake-api.ts"
@@ -45,7 +45,7 @@ function native(): Backend {
 }
 
 async function besideSpeaker(site: Site): Promise<Backend> {
-  const { host, stop } = await besideFrr(site)
+  const { host, stop } = await startFrrSidecar(site)
   host.extras("")
   return {
     name: "FRR beside the speaker",

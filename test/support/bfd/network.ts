@@ -17,12 +17,12 @@ export const address = {
   far: "198.51.100.2",
 } as const
 
-/** As our thread asks for itself: what is judged is who keeps time, not what else this machine has to do. */
+/** Runs routers at real-time priority like the BFD thread, so that machine load does not affect timing. */
 const preferred = spawnSync("chrt", ["-r", "1", "true"]).status === 0 ? ["chrt", "-r", "1"] : []
 
 const ip = (...args: readonly string[]): void => void execFileSync("ip", args, { stdio: ["ignore", "ignore", "pipe"] })
 
-/** The host with the thread under test, the client beside it, and what lies behind the client. */
+/** Three namespaces: the host under test, a directly connected client, and a host behind the client. */
 export class Network {
   readonly wire: Wire
   readonly far: string
@@ -108,7 +108,7 @@ export class Network {
     return bird
   }
 
-  /** FRR's bfdd with its zebra, which tells it of interfaces; `bgp`: the configuration of its bgpd, if there is one. */
+  /** Starts FRR's zebra and bfdd, and bgpd if `bgp` gives its configuration. */
   async frr(where: "client" | "far", configuration: readonly string[], bgp?: readonly string[]): Promise<Frr> {
     const directory = mkdtempSync(path.join(this.#directory, "frr-"))
     const at = (name: string): string => path.join(directory, name)
@@ -154,7 +154,7 @@ export class Network {
   }
 
   async down(): Promise<void> {
-    // A router that is stopped does not hear that it is to end.
+    // A stopped process must continue before it can handle SIGTERM.
     for (const { pid } of this.#routers) {
       try {
         process.kill(pid, "SIGCONT")

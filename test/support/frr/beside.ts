@@ -9,17 +9,17 @@ import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { until } from "../session/system.ts"
 import type { Site } from "./network.ts"
 
-export interface Beside {
+export interface FrrSidecar {
   readonly host: FrrFilesHost
   readonly files: ReloaderFiles
-  /** All that host and reloader have said. */
+  /** Returns the log of the host and the reloader. */
   readonly said: () => string
   /** Ends both. FRR goes on. */
   readonly stop: () => Promise<void>
 }
 
 /** A speaker's side of the FRR of that site, with the reloader between them. No line of a user is read yet. */
-export async function besideFrr(site: Site): Promise<Beside> {
+export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
   const files = reloaderFiles(site.shared)
   const { command, args } = frrReloader(site.shared, site.frrDirectory)
   const reloader = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] })

@@ -1,4 +1,4 @@
-/** The kinds of frr-k8s, loosely: with the defaults that an API server adds to what is written. */
+/** Minimal CRDs of frr-k8s, with their defaults. */
 const open = { type: "object", "x-kubernetes-preserve-unknown-fields": true } as const
 const allowed = { ...open, properties: { mode: { type: "string", default: "filtered" } } }
 const neighbour = {

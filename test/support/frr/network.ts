@@ -12,7 +12,7 @@ export interface Site {
   /** Network namespaces. */
   readonly node: string
   readonly frrDirectory: string
-  /** What the speaker shares with the reloader. */
+  /** The directory that the speaker shares with the reloader. */
   readonly shared: string
   /** BIRD's control socket. */
   readonly routerControl: string
@@ -70,7 +70,7 @@ protocol bgp node { local 192.0.2.254 as 64600; neighbor 192.0.2.1 as 64512; err
   return { node, frrDirectory: frr, shared: directory, routerControl: at("bird.ctl") }
 }
 
-/** What the router knows of a prefix. */
+/** Returns BIRD's details for a prefix. */
 export const routeAt = ({ routerControl }: Site, prefix: string): string =>
   spawnSync("birdc", ["-s", routerControl, "show", "route", prefix, "all"], { encoding: "utf8" }).stdout
 

@@ -1,4 +1,4 @@
-// The BGP actor's thread as the daemon has it, with a log that says nothing.
+// The daemon's BGP thread, with logging disabled.
 import { bgpActor } from "../../../actors/session/bgp.ts"
 import { realEnvironment } from "../../../supervision/real-environment.ts"
 import { serveThread } from "../../../supervision/thread.ts"

@@ -3,16 +3,16 @@ import type { BgpCommand, DesiredPeer, RouteGroup, RoutesReport } from "../../..
 import { refTo } from "../../../supervision/system.ts"
 import { type Speaker, until as untilBy } from "./system.ts"
 
-// What `actors/session/README.md` promises for any backend.
+// Tests of the backend contract in `actors/session/README.md`.
 
-/** One who speaks BGP, and the router at the other end. */
+/** A BGP backend and its router. */
 export interface Backend {
   readonly speaker: Speaker
   /** The router as peer, with these routes. */
   readonly router: (...routes: RouteGroup[]) => DesiredPeer
   /** The router lets every session go. It takes the next one. */
   readonly lose: () => void
-  /** What the router has, in order. */
+  /** Returns the router's prefixes, sorted. */
   readonly routes: () => readonly string[]
 }
 
@@ -23,7 +23,11 @@ const group = (localPref: number, communities: string[], ...prefixes: string[]):
 })
 
 /** The tests for one backend. `start`: with a router that has no session yet. */
-export function keepsContract(name: string, start: (t: ExecutionContext) => Promise<Backend>, boundMs = 30_000): void {
+export function testBackendContract(
+  name: string,
+  start: (t: ExecutionContext) => Promise<Backend>,
+  boundMs = 30_000,
+): void {
   const until = (what: string, condition: () => boolean) => untilBy(what, condition, boundMs)
 
   test.serial(`${name}: all that should be, whole; routes do not disturb a session; a loss is told`, async (t) => {
@@ -57,7 +61,7 @@ export function keepsContract(name: string, start: (t: ExecutionContext) => Prom
     const { speaker, router, routes } = await start(t)
     t.timeout(10 * boundMs)
     const routesOf = async (peer: string) => {
-      const make = (replyTo: Parameters<typeof asking>[0]) => asking(replyTo, peer)
+      const make = (replyTo: Parameters<typeof routesRequest>[0]) => routesRequest(replyTo, peer)
       const asked = await speaker.system.ask<BgpCommand, RoutesReport>(refTo("/speaker/bgp"), make, 10_000)
       return asked.ok ? asked.value.groups : undefined
     }
@@ -77,7 +81,7 @@ export function keepsContract(name: string, start: (t: ExecutionContext) => Prom
   })
 }
 
-const asking = (replyTo: Extract<BgpCommand, { kind: "routes" }>["replyTo"], name: string): BgpCommand => ({
+const routesRequest = (replyTo: Extract<BgpCommand, { kind: "routes" }>["replyTo"], name: string): BgpCommand => ({
   kind: "routes",
   name,
   replyTo,

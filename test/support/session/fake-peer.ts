@@ -6,12 +6,12 @@ import { routesIn } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { until } from "./system.ts"
 
-/** A peer that does what a test tells it: it takes connections, answers the OPEN, and remembers what it heard. */
+/** A scripted peer that accepts connections, answers the OPEN, and records received messages. */
 export interface FakePeer {
   readonly port: number
   /** One for each connection, in order. */
   readonly connections: Heard[]
-  /** What the last connection's routes come to. */
+  /** Returns the routes received on the last connection. */
   routes(): string[]
   close(): void
 }

@@ -6,7 +6,7 @@ import type { Network } from "../../../supervision/environment.ts"
 const { prepare, prepareListener, ...abilities } = tcpWithOptions
 const connect = connectTcpOver(prepare)
 
-/** TCP as the BGP thread has it; who waits for silence waits less long. */
+/** The BGP thread's TCP implementation, with a shorter connect timeout. */
 export const network: Partial<Network> = {
   connectTcp: (to, on) => connect({ ...to, timeoutMs: Math.min(to.timeoutMs, 2_000) }, on),
   listenTcp: listenTcpOver(prepareListener),

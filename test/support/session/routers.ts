@@ -22,8 +22,8 @@ const running = new Set<ChildProcess>()
 const directories: string[] = []
 
 /**
- * 100.64.0.0/10 and fd00::/8 are for use inside a network: nobody's route is in the way. One /30 and one /64 for each
- * link; without IPv4 on our side where the test wants that.
+ * Creates a link with a /30 from 100.64.0.0/10 and a /64 from fd00::/8. With `ipv4: false`, the local end has no IPv4
+ * address.
  */
 export function addLink({ ipv4 = true }: { readonly ipv4?: boolean } = {}): Link {
   const index = links.length
@@ -88,7 +88,7 @@ export interface BirdOptions {
   /** Lines inside its channels. */
   readonly channel?: string
   readonly families?: readonly Family[]
-  /** What carries the session. */
+  /** The address family of the transport. */
   readonly over?: Family
 }
 
@@ -142,7 +142,7 @@ ${beside}
     this.#child?.kill(signal)
   }
 
-  /** BIRD's control socket, for who asks more often than a `birdc` can be started. */
+  /** Path of BIRD's control socket, for polling without starting `birdc`. */
   get control(): string {
     return path.join(this.#directory, "ctl")
   }
@@ -178,7 +178,7 @@ export class Frr {
   constructor(
     link: Link,
     options: Pick<BirdOptions, "asn" | "peerAsn" | "families" | "over" | "extra" | "connectTo"> & {
-      /** Its neighbour is whoever makes itself known on the link by Router Advertisements. */
+      /** Discovers the neighbor by Router Advertisements. */
       readonly unnumbered?: true
     },
   ) {
@@ -210,7 +210,7 @@ ${activated.join("\n")}
 
   async start(): Promise<void> {
     const at = (name: string): string => path.join(this.#directory, name)
-    // zebra tells bgpd of interfaces: without it a link-local next hop is withdrawn.
+    // bgpd needs zebra's interface list to accept a link-local next hop.
     execFileSync("chown", ["-R", "frr:frrvty", this.#directory])
     writeFileSync(at("empty.conf"), "")
     const common = ["--vty_socket", this.#directory, "-z", at("zserv"), "-A", "127.0.0.1"]
@@ -307,7 +307,7 @@ ${families.join("")}`,
     this.#child?.kill(signal)
   }
 
-  /** The namespace has a loopback of its own, so the port is nobody else's. */
+  /** The fixed port cannot collide, because the namespace has its own loopback. */
   ask(...command: string[]): string {
     return spawnSync("ip", ["netns", "exec", this.link.namespace, "gobgp", "-p", "50051", ...command], {
       encoding: "utf8",

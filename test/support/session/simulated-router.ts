@@ -10,7 +10,7 @@ import type { Cancel, TcpConnection, TcpHandlers, Environment } from "../../../s
 export interface SimulatedRouter {
   /** Routes of all living sessions. */
   routes(): string[]
-  /** What it had to complain of. Must stay empty. */
+  /** Protocol violations that the router detected. Must stay empty. */
   readonly complaints: string[]
   sessions(): number
 }
@@ -33,7 +33,7 @@ export async function startRouter(
     { address, port: 179 },
     {
       connection(connection) {
-        // RFC 4271 §6.8: one session for each neighbour; an older one is one whose end it has not heard of.
+        // One session per neighbor (RFC 4271 §6.8). An older one is half-open.
         for (const old of sessions) old.drop()
         const session = new Session(environment, connection, identity, complaints, () => sessions.delete(session))
         sessions.add(session)

@@ -12,7 +12,7 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>
 }
 
-/** The BGP actor below a parent that tells it what is wanted, as the speaker's tree does. */
+/** The BGP actor under a parent that sends the desired state, as in the speaker. */
 export interface Speaker {
   readonly system: System
   readonly lines: LogLine[]
@@ -68,7 +68,7 @@ export interface SpeakerOptions {
   readonly environment?: Environment
   /** Another backend than our own sessions. */
   readonly backend?: ThreadEntry<BgpCommand>
-  /** In a worker thread of its own, as in the daemon; its log says nothing. */
+  /** Runs in a worker thread as in the daemon, with logging disabled. */
   readonly thread?: boolean
 }
 
@@ -124,7 +124,10 @@ export function startSpeaker({
   }
 }
 
-/** Waits for a condition; what is still missing after the bound is the failure. */
+/**
+ * Polls until a condition holds.
+ * @throws {Error} after `boundMs`.
+ */
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,

@@ -5,7 +5,7 @@ import { parseManifests } from "../../../admin/manifests/parse.ts"
 
 const options = { mode: "native" as BgpMode, installNamespace: "metallb-system", complete: false }
 
-/** What `config check` prints of one text, as `severity line object field: text`. */
+/** Returns the findings of `config check` as `severity line object field: text`. */
 function check(text: string, more: Partial<typeof options> = {}): string[] {
   const { manifests, errors } = parseManifests([{ name: "f", text }])
   const { findings, valid } = checkManifests(manifests, errors, { ...options, ...more })
@@ -28,7 +28,7 @@ const pool = (name: string, addresses: string) => resource("IPAddressPool", name
 
 test("a valid file", (t) => t.deepEqual(check(pool("a", "10.0.0.0/24") + l2), []))
 
-test("each fault has file, line, object, field and rule", (t) => {
+test("each error has file, line, object, field and rule", (t) => {
   t.deepEqual(
     check(`# pools
 apiVersion: metallb.io/v1beta1
@@ -76,7 +76,7 @@ test("the configuration as a whole: MetalLB's texts at the line of the field", (
   ])
 })
 
-test("of two pools that overlap the one in a file is told first: the other is the cluster's", (t) => {
+test("an overlap with a pool in the cluster is reported on the pool in the file", (t) => {
   const parsed = parseManifests([{ name: "f", text: pool("a", "10.0.0.128/25") }]).manifests
   const [present] = parseManifests([{ name: "x", text: pool("b", "10.0.0.0/24") }]).manifests
   const { file: _, ...cluster } = present ?? parsed[0] ?? t.fail()
@@ -103,7 +103,7 @@ test("local preferences that clash are found without a Node among the files", (t
   ])
 })
 
-test("modes refuse what they cannot do", (t) => {
+test("each mode rejects unsupported settings", (t) => {
   const peers =
     resource("BGPPeer", "p", "{myASN: 1, peerASN: 2, peerAddress: 10.9.9.9}", "v1beta2") +
     resource("BGPPeer", "q", "{myASN: 1, peerASN: 2, peerAddress: 10.9.9.9, vrf: red, routerID: 1.1.1.1}", "v1beta2")
@@ -125,7 +125,7 @@ test("an alias that no file defines may be in the cluster", (t) => {
   t.deepEqual(errors(check(advertisement, { complete: true })), [`${at}: ${fault}`])
 })
 
-test("what is named and not among the files: the Secret is a warning, the BFD profile is not", (t) => {
+test("a missing Secret is a warning, and a missing BFD profile is an error", (t) => {
   const peer = resource(
     "BGPPeer",
     "p",
@@ -186,7 +186,7 @@ password: [very-secret`
   t.notRegex(found, /very-secret(?!-too)/)
 })
 
-test("what is valid and probably not meant is a warning", (t) => {
+test("valid but suspicious settings give warnings", (t) => {
   t.deepEqual(
     check(
       pool("a", "10.0.0.0/24") +
@@ -248,7 +248,7 @@ test("the same name twice, also across a List in JSON", (t) => {
   t.deepEqual(check(text), ["12 L2Advertisement metallb-system/a: defined twice, first at f:5"])
 })
 
-test("annotations of ours: their faults, and those that nobody reads", (t) => {
+test("invalid annotations are errors, and unknown ones are warnings", (t) => {
   const annotated = (annotations: string) =>
     resource("BGPAdvertisement", "a", "{}").replace("  name: a", `  name: a\n  annotations: {${annotations}}`)
   const around = pool("p", "10.1.0.0/24") + resource("BGPPeer", "tor", tor, "v1beta2")

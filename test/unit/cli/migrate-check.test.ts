@@ -12,8 +12,8 @@ import { frrConfiguration, frrDefinition, installedMetalLB } from "../../support
 import { endpoints, home, node, nodes, peer, pool, resource, service } from "../../support/cli/small-cluster.ts"
 
 const check = (...objects: readonly JsonObject[]) => checkMigration(objects, home, "1.2.3")
-/** What is said, as `fate what`, without that all is well. */
-const told = (...objects: readonly JsonObject[]) =>
+/** Returns the impact and subject of each finding other than `same`. */
+const changes = (...objects: readonly JsonObject[]) =>
   check(...objects).findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`]))
 const configMap = (name: string, namespace: string, data: JsonObject): JsonObject => ({
   apiVersion: "v1",
@@ -91,11 +91,11 @@ test("a frr-k8s of people's own stays, with its sessions", (t) => {
   )
 })
 
-test("an FRR beside the speakers goes on where the release asks for it, with lines of people's own", (t) => {
+test("the FRR sidecar and bgpextras stay if the release enables them", (t) => {
   const extras = configMap("bgpextras", home, { extras: "router bgp 1" })
   const values = { speaker: { frr: { enabled: true }, bgpDebounceTimeout: 3000 } }
-  t.deepEqual(told(...installedMetalLB({ values, bgp: "frr" }), extras), [])
-  t.deepEqual(told(...installedMetalLB({ values: {}, bgp: "frr" }), extras), [
+  t.deepEqual(changes(...installedMetalLB({ values, bgp: "frr" }), extras), [])
+  t.deepEqual(changes(...installedMetalLB({ values: {}, bgp: "frr" }), extras), [
     `lost ConfigMap ${home}/bgpextras`,
     "different speaker variable METALLB_BGP_TYPE",
     "different BGP backend",
@@ -112,7 +112,7 @@ test("FRR configuration of people's own, and the line that keeps it", (t) => {
     frrConfiguration("mine"),
     configMap("bgpextras", home, { extras: "router bgp 1" }),
   ]
-  t.deepEqual(told(...objects), [
+  t.deepEqual(changes(...objects), [
     "first definitions of frrk8s.metallb.io",
     `lost ConfigMap ${home}/bgpextras`,
     `lost FRRConfiguration ${home}/mine`,
@@ -146,7 +146,7 @@ test("MetalLB by Argo CD, which renders the chart itself: its manifests would be
   )
 })
 
-test("what else serves Services, or keeps ARP from working", (t) => {
+test("competing load balancers and obstacles to ARP are reported", (t) => {
   const daemonSet = (name: string, labels: JsonObject, container: JsonObject): JsonObject => ({
     apiVersion: "apps/v1",
     kind: "DaemonSet",
@@ -164,7 +164,7 @@ test("what else serves Services, or keeps ARP from working", (t) => {
     status: {},
   }
   t.deepEqual(
-    told(
+    changes(
       ...installedMetalLB(),
       daemonSet("svclb-web", { "svccontroller.k3s.cattle.io/svcname": "web" }, { image: "rancher/klipper-lb" }),
       daemonSet("kube-vip-ds", {}, vip),
@@ -178,14 +178,14 @@ test("what else serves Services, or keeps ARP from working", (t) => {
       "different nodes at aws",
     ],
   )
-  t.deepEqual(told(...installedMetalLB(), proxy(true)), [])
-  t.deepEqual(told(...installedMetalLB(), daemonSet("kube-vip-ds", {}, { image: vip.image, env: [] })), [])
+  t.deepEqual(changes(...installedMetalLB(), proxy(true)), [])
+  t.deepEqual(changes(...installedMetalLB(), daemonSet("kube-vip-ds", {}, { image: vip.image, env: [] })), [])
 })
 
 test("pools that we refuse, addresses that would change, a class that the manifests do not have", (t) => {
-  t.deepEqual(told(...installedMetalLB(), pool("b", ["10.0.0.0/30"])).slice(0, 1), [`first IPAddressPool ${home}/b`])
-  t.deepEqual(told(...installedMetalLB(), service("lost", { ip: "192.0.2.77" })), ["different Service default/lost"])
-  t.deepEqual(told(...installedMetalLB({ controllerArgs: ["--lb-class=mine"] })), [
+  t.deepEqual(changes(...installedMetalLB(), pool("b", ["10.0.0.0/30"])).slice(0, 1), [`first IPAddressPool ${home}/b`])
+  t.deepEqual(changes(...installedMetalLB(), service("lost", { ip: "192.0.2.77" })), ["different Service default/lost"])
+  t.deepEqual(changes(...installedMetalLB({ controllerArgs: ["--lb-class=mine"] })), [
     "first controller flag --lb-class=mine",
   ])
 })
@@ -211,9 +211,9 @@ test("a subchart: the check names what a direct upgrade deletes, and says to cha
 test("a pool in a copy of MetalLB's chart would be deleted, unless Helm is told to keep it", (t) => {
   const installed = installedMetalLB({ values: {}, templates: { "metallb/templates/pool.yaml": pool("b", []) } })
   const live = pool("b", ["10.1.0.0/24"])
-  t.deepEqual(told(...installed, live), ["first Objects of the chart metallb"])
+  t.deepEqual(changes(...installed, live), ["first Objects of the chart metallb"])
   const metadata = { name: "b", namespace: home, annotations: { "helm.sh/resource-policy": "keep" } }
-  t.deepEqual(told(...installed, { ...live, metadata }), [])
+  t.deepEqual(changes(...installed, { ...live, metadata }), [])
 })
 
 const excludedNodes = [
@@ -223,14 +223,14 @@ const excludedNodes = [
 
 test("a flag that is lost is named, with each Service that no node would announce", (t) => {
   const speaker = { args: ["--ignore-exclude-lb"] }
-  t.deepEqual(told(...installedMetalLB({ speaker }), ...excludedNodes), [
+  t.deepEqual(changes(...installedMetalLB({ speaker }), ...excludedNodes), [
     "first speaker flag --ignore-exclude-lb",
     "first Node n1, n2, n3",
     "lost Service default/web",
   ])
   t.is(check(...installedMetalLB({ speaker, values: {} })).findings[0]?.command, "--set speaker.ignoreExcludeLB=true")
   t.deepEqual(
-    told(...installedMetalLB({ speaker, values: { speaker: { ignoreExcludeLB: true } } }), ...excludedNodes),
+    changes(...installedMetalLB({ speaker, values: { speaker: { ignoreExcludeLB: true } } }), ...excludedNodes),
     [],
   )
 })
@@ -246,7 +246,7 @@ test("variables and Pod fields that are lost are named, without the value of a v
     speaker,
     pod: { nodeSelector: { edge: "true" }, tolerations: [{ operator: "Exists" }] },
   })
-  t.deepEqual(told(...objects), [
+  t.deepEqual(changes(...objects), [
     "first speaker variable HTTPS_PROXY",
     "first speaker flag --ml-bindport=7000",
     "first speaker nodeSelector",
@@ -268,19 +268,19 @@ test("a memory limit that is too low comes with the one that is needed", (t) => 
 
 test("behavior that changed since the installed version is reported where it affects the cluster", (t) => {
   const metrics = ["different controller metrics", "different speaker metrics"]
-  t.deepEqual(told(...installedMetalLB({ version: "v0.13.12" }), ...excludedNodes), [
+  t.deepEqual(changes(...installedMetalLB({ version: "v0.13.12" }), ...excludedNodes), [
     "first Node n1, n2, n3",
     "lost Service default/web",
     ...metrics,
   ])
-  t.deepEqual(told(...installedMetalLB({ version: "v0.14.5" }), ...excludedNodes), metrics)
-  t.deepEqual(told(...installedMetalLB({ version: "main" })), ["unknown MetalLB main"])
+  t.deepEqual(changes(...installedMetalLB({ version: "v0.14.5" }), ...excludedNodes), metrics)
+  t.deepEqual(changes(...installedMetalLB({ version: "main" })), ["unknown MetalLB main"])
   const overIpv6 = [
     peer("tor", { peerAddress: "2001:db8::1" }),
     resource("BGPAdvertisement", "all"),
     endpoints("web", "n1"),
   ]
-  t.true(told(...installedMetalLB({ version: "v0.14.9", bgp: "frr" }), ...overIpv6).includes("lost BGPPeer tor"))
+  t.true(changes(...installedMetalLB({ version: "v0.14.9", bgp: "frr" }), ...overIpv6).includes("lost BGPPeer tor"))
   t.true(check(...installedMetalLB({ version: "v0.15.3", bgp: "frr" }), ...overIpv6).ready)
 })
 

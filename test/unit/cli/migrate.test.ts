@@ -211,7 +211,7 @@ status: {}
   )
 })
 
-test("what was converted passes config check", (t) => {
+test("the converted resources pass config check", (t) => {
   const { yaml } = migrated(`address-pools:
 - {name: a, protocol: layer2, addresses: [10.0.0.0/24]}
 - {name: bb, protocol: bgp, addresses: [10.0.1.0/24]}
@@ -247,7 +247,7 @@ for (const [name, result] of [
     t.deepEqual(changes, name === result ? [] : [`Changing IpAddressPool name from: ${name} to: ${result}`])
   })
 
-test("what cannot be converted says why, in MetalLB's words where it has any", (t) => {
+test("conversion errors use MetalLB's messages where it has them", (t) => {
   t.is(fault("apiVersion: v1\nkind: Secret\n", false), "not a configmap")
   t.is(fault(configMap("").replace("|", "''"), false), "bad ConfigMap: no data")
   t.regex(fault("peers: ["), /^the configuration is not YAML: /)
@@ -263,7 +263,7 @@ test("what cannot be converted says why, in MetalLB's words where it has any", (
   t.is(fault("- 1"), "the configuration must be a mapping")
 })
 
-test("what Kubernetes would refuse or overwrite is no result", (t) => {
+test("invalid and duplicate names fail the conversion", (t) => {
   const pools = (...names: readonly string[]) =>
     `address-pools: [${names.map((name, i) => `{name: ${name}, protocol: layer2, addresses: [10.0.${i}.0/24]}`).join(", ")}]`
   t.is(
@@ -319,7 +319,7 @@ test("the ConfigMap is found among other documents, and in a List", (t) => {
   t.regex(fault(`${config}\n---\n${config}`, false), /^2 ConfigMaps with a configuration: give one of them$/)
 })
 
-test("misspelt keys are named, and nothing to convert is a fault", (t) => {
+test("misspelled keys are reported, and an empty configuration is an error", (t) => {
   const result = migrateConfigMap("address-pools: [{name: a, adresses: [], addresses: [10.0.0.0/24]}]\npeer: []", true)
   t.deepEqual(result.ok && result.value.unknown, ["peer", "address-pools[0].adresses"])
   t.is(

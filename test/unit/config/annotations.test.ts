@@ -200,7 +200,7 @@ for (const [annotations, spec, text] of [
     t.notRegex(JSON.stringify(result), /geheim/)
   })
 
-test("a key in a Secret that was not asked for: nobody connects for that peer", (t) => {
+test("a peer does not connect if the Secret with its key was not read", (t) => {
   const peers = [
     {
       ...peerNamed("p", peerSpec),

@@ -102,7 +102,7 @@ test("preferences count for eligible nodes only, added up; a selector without te
   t.deepEqual(scores({}), [])
 })
 
-// LOCAL_PREF: two advertisements may not say different things of one route.
+// Two advertisements must not set different LOCAL_PREFs for one route.
 
 const conflict =
   "invalid local preference 2: local preferernce 1 was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths"
@@ -142,7 +142,7 @@ test("two advertisements that are one and the same", (t) => {
   ])
 })
 
-// Chapters in order, and within a peer the rules in order: the first fault is where MetalLB stops.
+// Errors are ordered by kind and rule, so the first is the one at which MetalLB stops.
 
 test("the rules of a peer, in MetalLB's order", (t) => {
   const wrong = {

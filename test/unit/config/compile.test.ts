@@ -86,7 +86,7 @@ test("serviceAllocation resolves namespaces; an empty one is for every Service",
   t.is(pools.get("open")?.allocation, undefined)
 })
 
-test("serviceAllocation faults", (t) => {
+test("serviceAllocation errors", (t) => {
   const bad = { matchExpressions: [{ key: "", operator: "invalid" }] }
   t.deepEqual(
     faults({
@@ -148,7 +148,7 @@ test("layer 2 advertisements: pools, nodes, interfaces, scores", (t) => {
   )
 })
 
-test("layer 2 advertisement faults name the field", (t) => {
+test("L2Advertisement errors name the field", (t) => {
   const bad = { matchExpressions: [{ key: "k", operator: "In", values: [] }] }
   const result = compile({
     ...nothing,
@@ -277,7 +277,7 @@ test("a range is compared with the shortest of its blocks", (t) => {
   t.is(faults({ ...range, bgpAdvertisements: [bgpNamed("b", { aggregationLength: 24 })] }).length, 1)
 })
 
-test("two LOCAL_PREFs for one route conflict, unless something tells the routes apart", (t) => {
+test("two LOCAL_PREFs conflict only if they apply to the same route", (t) => {
   const conflict =
     "invalid local preference 2: local preferernce 1 was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths"
   const two = (a: object, b: object) =>
@@ -363,7 +363,7 @@ for (const [spec, text] of [
   test(`peer ${JSON.stringify(spec)}`, (t) =>
     t.is(faults({ peers: [peerNamed("p", { ...good, ...spec })] })[0], `parsing peer p ${text}`))
 
-test("what MetalLB's native mode refuses, a session can do", (t) => {
+test("the built-in speaker accepts settings that MetalLB's native mode rejects", (t) => {
   const bfdProfiles = [{ name: "fast", labels: {}, spec: {} }]
   for (const spec of [{ vrf: "red" }, { peerAddress: "", interface: "eth0" }])
     t.deepEqual(faults({ bfdProfiles, peers: [peerNamed("p", { ...good, ...spec, bfdProfile: "fast" })] }), [])
@@ -373,7 +373,7 @@ test("what MetalLB's native mode refuses, a session can do", (t) => {
   )
 })
 
-test("a password reaches no fault", (t) => {
+test("no error contains a password", (t) => {
   const peers = [peerNamed("p", { ...good, myASN: 0, password: "hunter2", passwordSecret: { name: "s" } })]
   t.notRegex(faults({ peers }).join("\n"), /hunter2/)
 })
@@ -402,7 +402,7 @@ test("seen from a node, peers and BGP advertisements for others do not count; la
   t.deepEqual(faults(facts, { nodeName: "b" }).length, 2)
 })
 
-test("all faults are told, the first is the one MetalLB stops at", (t) => {
+test("all errors are reported, beginning with the one at which MetalLB stops", (t) => {
   t.deepEqual(
     faults({
       pools: [poolNamed("p", { addresses: [] })],

@@ -142,7 +142,7 @@ test("BFD profiles: limits are in range, names are required and unique", (t) => 
   ])
 })
 
-test("what a peer names must be there; a Secret that was not asked for is not missed", (t) => {
+test("a peer's references must exist, unless Secrets are not watched", (t) => {
   const peers = [peer("p", { passwordSecret: { name: "s" }, bfdProfile: "b" })]
   const found = (facts: Partial<ConfigurationFacts>) => faultsOf({ peers, ...facts }, { mode: "frr" })
   t.deepEqual(found({}), [])
@@ -199,7 +199,7 @@ test("two equal advertisements; the same name with another content is none", (t)
   ])
 })
 
-test("the first fault is the one MetalLB stops at", (t) => {
+test("the first error is the one at which MetalLB stops", (t) => {
   const facts: Partial<ConfigurationFacts> = {
     pools: [poolNamed("p", { addresses: [] })],
     communities: [communityNamed("c", { communities: [{ name: "x", value: "y" }] })],

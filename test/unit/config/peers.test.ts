@@ -106,11 +106,11 @@ test("a password from a Secret: the same object for the same text, and nothing t
   t.deepEqual(again, peer)
 })
 
-test("where Secrets were not asked for, a peer that needs one says so", (t) => {
+test("a peer is marked if it needs a Secret and Secrets are not watched", (t) => {
   t.like(read({ passwordSecret: { name: "s" } }), { passwordUnread: true })
 })
 
-test("a BFD profile becomes part of the peers that name it; one that is not there is MetalLB's fault", (t) => {
+test("a BFD profile is attached to its peers, and a missing one gives MetalLB's error", (t) => {
   const fast = { name: "fast", labels: {}, spec: { receiveInterval: 50, transmitInterval: 60, detectMultiplier: 5 } }
   const peers = [
     peerNamed("a", { ...good, bfdProfile: "fast" }),
@@ -130,7 +130,7 @@ test("a BFD profile becomes part of the peers that name it; one that is not ther
   )
 })
 
-test("echo for a peer that gets IPv6 routes is MetalLB's fault; for an IPv6 peer alone it is none", (t) => {
+test("echo mode is rejected for a peer that gets IPv6 routes, but not merely for an IPv6 address", (t) => {
   const echo = { name: "echo", labels: {}, spec: { echoMode: true } }
   const peers = [peerNamed("p", { ...good, peerAddress: "2001:db8::1", bfdProfile: "echo" })]
   const of = (addresses: string[]) => {

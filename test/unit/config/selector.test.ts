@@ -22,7 +22,7 @@ for (const [name, selector, with1, with2, without] of [
       [with1, with2, without],
     ))
 
-test("faults of selectors in Kubernetes' words", (t) => {
+test("selector errors use Kubernetes' messages", (t) => {
   t.is(validateSelector(expression("In", ["a"])), undefined)
   t.is(validateSelector(expression("Is", ["a"])), '"Is" is not a valid label selector operator')
   t.is(
@@ -69,6 +69,6 @@ for (const [text, ms, back] of [
     t.is(formatDuration(ms), back)
   })
 
-test("what is no duration", (t) => {
+test("invalid durations are rejected", (t) => {
   for (const text of ["", "-", "1", "s", "1x", "1s ", "1 s", "1s1"]) t.is(parseDurationMs(text), undefined, text)
 })

@@ -106,7 +106,7 @@ const specs = fc.record({
   bfdProfiles: named(fields({ detectMultiplier: number, receiveInterval: number, echoMode: flag, minimumTtl: number })),
 })
 
-test("whatever the resources hold, compile answers, and names an object in every fault", (t) => {
+test("compile never throws, and every error names an object", (t) => {
   const property = fc.property(
     specs,
     fc.constantFrom(...bgpModes),
@@ -120,7 +120,7 @@ test("whatever the resources hold, compile answers, and names an object in every
   t.notThrows(() => fc.assert(property, { numRuns: 2_000 }))
 })
 
-test("a spec of the wrong type is a fault with its path; null is absent", (t) => {
+test("a wrong type is an error with its path, and null means absent", (t) => {
   const pool = (spec: unknown) =>
     compile({ ...nothing, pools: [{ name: "p", labels: {}, spec }] as unknown as ConfigurationFacts["pools"] })
   for (const [spec, field, text] of [

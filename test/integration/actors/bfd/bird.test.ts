@@ -106,7 +106,7 @@ live("10 ms: up and steady", async (t) => {
   t.is(after.sinceMs, before.sinceMs)
 })
 
-live("other intervals: agreed by a Poll Sequence without a flap, ours and the peer's", async (t) => {
+live("a Poll Sequence changes the local and remote intervals without a flap", async (t) => {
   const net = network("poll")
   const bird = await net.bird("client", `interface "eth0" { interval 50 ms; multiplier 10; }; ${neighbour}`)
   const patient = { ...profile, detectMultiplier: 10 }
@@ -123,7 +123,7 @@ live("other intervals: agreed by a Poll Sequence without a flap, ours and the pe
   t.is(last.sinceMs, before.sinceMs)
 })
 
-live("a session no longer wanted says AdminDown; shut down, all do; wanted again, it comes up", async (t) => {
+live("removal and shutdown send AdminDown, and a restored session comes up", async (t) => {
   const net = network("admin")
   const bird = await net.bird("client", `${interval} ${neighbour} neighbor ${address.host6} dev "eth0";`)
   const six: BfdSessionId = { peer: address.client6, multihop: false }
@@ -145,7 +145,7 @@ live("a session no longer wanted says AdminDown; shut down, all do; wanted again
   t.truthy(await shows(/2001:db8::2\s+eth0\s+Down/))
 })
 
-live("stopped and going on, it tells that the peer took the session down, and accuses nobody", async (t) => {
+live("after a local pause, the diagnostic is that the peer signaled Down", async (t) => {
   const net = network("pause")
   const bird = await net.bird("client", `${interval} ${neighbour}`)
   net.tell({ kind: "sessions", sessions: [{ ...direct, profile }] })
@@ -235,7 +235,7 @@ socket.bind(0, "${address.client}", () => {
   more()
 })`
 
-live("a flood of packets that are nobody's: dropped and counted, and the session stays up", async (t) => {
+live("a flood of unmatched packets is dropped and counted, and the session stays up", async (t) => {
   const net = network("flood")
   await net.bird("client", `interface "eth0" { interval 300 ms; multiplier 10; }; ${neighbour}`)
   const patient = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 10 }

@@ -38,7 +38,7 @@ const peer = (...more: readonly string[]): readonly string[] => [
 const shows = (frr: Frr, pattern: RegExp): Promise<true | undefined | false> =>
   until(() => pattern.test(frr.vtysh("show bfd peers")))
 
-live("one hop: up, FRR stopped and going on, FRR's own shutdown told as such", async (t) => {
+live("single-hop: the session comes up, detects a paused FRR, and reports its AdminDown", async (t) => {
   const net = network("frr")
   const frr = await net.frr("client", peer())
   net.tell({ kind: "sessions", sessions: [{ ...direct, profile }] })
@@ -107,7 +107,7 @@ live("several hops: the minimum TTL of 254 that both have by default allows one 
 
 live("echo both ways through the other's kernel; when FRR's no longer forwards, the session falls", async (t) => {
   const net = network("echo")
-  // The kernels that send the echoes back do it when they find the time; that is not what is judged here.
+  // A high multiplier tolerates kernels that return Echo packets late under load.
   const patient = { ...profile, echoMode: true, detectMultiplier: 20 }
   const echoing = ["detect-multiplier 20", "echo-mode", "echo transmit-interval 50", "echo receive-interval 50"]
   const frr = await net.frr("client", peer(...echoing))

@@ -94,7 +94,7 @@ const wordsInLines = (peer: DesiredPeer): readonly number[] =>
     .split(/[\n\r\u2028]/)
     .map((line) => line.split(/\s/).length)
 
-ava("no text of a BGPPeer adds a line to frr.conf, or another word", (t) => {
+ava("no BGPPeer field can inject a line or a token into frr.conf", (t) => {
   let told = 0
   fc.assert(
     fc.property(anyPeer, (peer) => {

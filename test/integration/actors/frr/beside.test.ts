@@ -5,7 +5,7 @@ import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { frrSidecar } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { until } from "../../../support/session/system.ts"
-import { besideFrr } from "../../../support/frr/beside.ts"
+import { startFrrSidecar } from "../../../support/frr/beside.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 import { frrAndRouter, routeAt } from "../../../support/frr/network.ts"
 
@@ -18,7 +18,7 @@ test("routes reach the router through FRR, and a file that FRR refuses leaves th
   const routerFile = `${site.shared}/bird.conf`
   writeFileSync(routerFile, readFileSync(routerFile, "utf8").replace("error wait", "ttl security on; error wait"))
   execFileSync("birdc", ["-s", site.routerControl, "configure"])
-  const { host, files, said, stop } = await besideFrr(site)
+  const { host, files, said, stop } = await startFrrSidecar(site)
   t.teardown(stop)
   const seen: FrrStatus[] = []
   host.follow((one) => seen.push(one))

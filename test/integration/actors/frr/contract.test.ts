@@ -6,15 +6,15 @@ import type { BgpCommand } from "../../../../actors/session/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { frrSidecar, unmet } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
-import { type Backend, keepsContract } from "../../../support/session/contract.ts"
+import { type Backend, testBackendContract } from "../../../support/session/contract.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
-import { besideFrr } from "../../../support/frr/beside.ts"
+import { startFrrSidecar } from "../../../support/frr/beside.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 import { frrAndRouter, routesAt } from "../../../support/frr/network.ts"
 
 async function besideSpeaker(t: ExecutionContext): Promise<Backend> {
   const site = await frrAndRouter((end) => t.teardown(end))
-  const { host, stop } = await besideFrr(site)
+  const { host, stop } = await startFrrSidecar(site)
   host.extras("")
   const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
   const speaker = startSpeaker({ backend: { kind: "inline", actor, config: { host } } })
@@ -38,5 +38,5 @@ async function besideSpeaker(t: ExecutionContext): Promise<Backend> {
   }
 }
 
-if (unmet(frrSidecar) === undefined) keepsContract("an FRR beside the speaker", besideSpeaker, 60_000)
+if (unmet(frrSidecar) === undefined) testBackendContract("an FRR beside the speaker", besideSpeaker, 60_000)
 else requires(frrSidecar)("an FRR beside the speaker", () => undefined)

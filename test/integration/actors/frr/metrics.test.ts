@@ -61,7 +61,7 @@ test("troupe frr-metrics: FRR's numbers by MetalLB's names, for those with the r
   for (const name of ["opens_sent", "opens_received", "keepalives_sent", "total_received"])
     t.true(Number(value(`metallb_bgp_${name}`, "192.0.2.254:179")) > 0, name)
   t.is(value("metallb_bgp_announced_prefixes_total", "192.0.2.254:179"), "0")
-  // One neighbour that nobody answers for, and one without an address.
+  // One unreachable neighbor and one unnumbered neighbor.
   t.deepEqual(
     ["192.0.2.99:179", "lan:179"].map((peer) => value("metallb_bgp_session_up", peer)),
     ["0", "0"],

@@ -12,7 +12,7 @@ const test = requires(linux, "bash")
 
 const script = fileURLToPath(new URL("../../../../daemon/frr/frr-reloader.sh", import.meta.url))
 
-test("when the lines cannot be numbered, FRR keeps its configuration and people are told why", async (t) => {
+test("if the lines cannot be numbered, FRR keeps its configuration and the error is reported", async (t) => {
   const directory = temporaryDirectory()
   const files = reloaderFiles(directory)
   const put = (name: string, text: string) =>

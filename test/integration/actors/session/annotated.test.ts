@@ -21,7 +21,7 @@ const withFrr = requires(birdRouter, frrRouter).serial
 
 const address = "198.51.100.7" as Ip
 
-/** What the speaker of this node would want of its BGP thread. */
+/** Returns the desired peers of this node. */
 function desired(link: Link, peerASN: number, annotations: Record<string, string>): readonly DesiredPeer[] {
   const result = compile({
     ...nothing,

@@ -1,4 +1,5 @@
-// A speaker in a network namespace of its own, driven by JSON lines: what is wanted, or "shutdown". Each report is a line.
+// Runs a speaker in its own network namespace. It reads desired peers or "shutdown" as JSON lines, and prints one
+// report per line.
 import { createInterface } from "node:readline"
 import { importProtocol } from "../../../../actors/session/kernel-plan.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"

@@ -63,7 +63,7 @@ anyTest.before(() => {
   address(two, "to-node", "100.64.2.2/30", "fd64:2::2/64")
   address(one, "lan", "203.0.113.1/25", "2001:db8:c::1/64")
   address(client, "lan1", "203.0.113.10/25", "2001:db8:c::10/64")
-  // Answers to nobody are lost.
+  // Replies that take the default route are lost.
   ip("-n", node, "route", "add", "default", "via", "100.64.3.2")
   ip("-n", node, "-6", "route", "add", "default", "via", "fd64:3::2")
   ip("-n", one, "route", "add", "198.51.100.0/24", "via", "100.64.1.1")
@@ -203,7 +203,7 @@ test("a default and a /24 from BIRD: in the table, with a rule; answers leave th
   speaker.want(peer("r1", links[0], 64513))
   await until("rules again", () => rules().includes("17900"))
 
-  // What the peer withdraws is gone, too.
+  // Withdrawn routes are removed too.
   bird.ask("disable", "static1")
   await until("withdrawn", () => !/default/.test(table()) && /default/.test(table("-6")), 30_000, seen)
   bird.ask("enable", "static1")
@@ -223,7 +223,7 @@ test("the session is lost: its routes go; killed outright: they stay, and the ne
   await bird.start()
   await until("back with it", () => /default/.test(table()), 30_000, seen)
 
-  // Crashed actors begin from what the kernel has.
+  // A restarted actor reads the kernel's state.
   first.kill("/speaker/bgp/kernel:routes")
   await until("restarted", () => first.log.some(({ message }) => message === "actor crashed"))
   await until("routes and rules", () => /default/.test(table()) && rules().includes("17900"), 30_000, seen)
@@ -265,7 +265,7 @@ test("two peers with the same prefix share it; the better one alone has it; a lo
   await speaker.shutDown()
 })
 
-test("filter, loops, the peer's own routes back: what is not taken is counted by reason", async (t) => {
+test("filtered, looped and reflected routes are rejected and counted by reason", async (t) => {
   const bird = router(
     links[0],
     64513,
@@ -351,7 +351,7 @@ test("next hop out of reach: not installed, and named; taken as soon as there is
     30_000,
     seen,
   )
-  // An interface that goes down takes its routes along, and nobody tells us.
+  // The kernel silently removes the routes of an interface that goes down.
   ip("-n", node, "link", "set", "up2", "down")
   ip("-n", node, "link", "set", "up2", "up")
   ip("-n", node, "route", "replace", "10.77.0.0/16", "via", "100.64.2.2")

@@ -35,7 +35,7 @@ const passive = (title: string, address: string, listenPort: number, settings: P
 const start = (): Speaker => startSpeaker({ parts: { network } })
 const listeners = (speaker: Speaker): readonly ListenerReport[] => speaker.reports.at(-1)?.listeners ?? []
 
-/** One that nobody has at this moment. */
+/** Returns a port that is currently free. */
 async function freePort(): Promise<number> {
   const server = net.createServer().listen(0, "127.0.0.1")
   await once(server, "listening")
@@ -107,7 +107,7 @@ withFrr("FRR connects to us, with a password", (t) =>
   ),
 )
 
-test("one socket for two peers, each with its own password; a stranger is refused and counted; closed with the last", async (t) => {
+test("two peers share a listener with separate passwords; unknown hosts are refused; it closes with the last peer", async (t) => {
   const [first, second] = [addLink(), addLink()]
   const stranger = addLink()
   const port = await freePort()
@@ -133,7 +133,7 @@ test("one socket for two peers, each with its own password; a stranger is refuse
   )
   t.notRegex(JSON.stringify(speaker.lines), /one"|two"/)
 
-  // The other password is asked for from now on, and the other peer does not notice.
+  // The new password applies from now on, without disturbing the other peer.
   const before = speaker.session("b")?.sinceMs
   speaker.want({ ...a, session: { ...a.session, password: "three" } }, b)
   await until("a is down", () => speaker.session("a")?.state === "active")
@@ -150,7 +150,7 @@ test("one socket for two peers, each with its own password; a stranger is refuse
   await Promise.all(birds.map((bird) => bird.stop()))
 })
 
-test("a port that is taken: said by the session, and listened on as soon as it is free", async (t) => {
+test("a port in use is reported, and bound as soon as it is free", async (t) => {
   const server = net.createServer().listen(0, "0.0.0.0")
   await once(server, "listening")
   const address = server.address()
@@ -185,7 +185,7 @@ for (const [title, routerId] of [
     await bird.start()
     await speaker.reached("router", "established")
     await until("route", () => bird.count() === 1)
-    // It stays: nobody ends it for the sake of the other connection.
+    // The session survives collision resolution.
     const { sinceMs, downs } = await speaker.reached("router", "established")
     const startMs = performance.now()
     await until("both have had time to try again", () => performance.now() - startMs > 2_500)
@@ -196,7 +196,7 @@ for (const [title, routerId] of [
   })
 
 const withAo = requires(namespaces, condition(network.tcpAo === true, "this kernel has no TCP-AO")).serial
-withAo("TCP-AO: two of ours, one waits; another key is silence", async (t) => {
+withAo("TCP-AO works between an active and a passive speaker, and a wrong key gets no response", async (t) => {
   const port = await freePort()
   const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
   const waiting = start()

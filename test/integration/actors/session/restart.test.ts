@@ -31,7 +31,7 @@ const peer = ({ theirs }: Link, prefixes: readonly string[], peerASN = 64513): D
   routes: [{ localPref: 100, communities: [], prefixes }],
 })
 
-/** Asks BIRD all the time for two routes, and remembers how often they were not there. */
+/** Polls BIRD for two routes, and counts how often they are missing. */
 class Watch {
   readonly #control: BirdControl
   readonly #done: Promise<void>
@@ -77,7 +77,7 @@ for (const internal of [false, true]) {
     const watch = new Watch(await BirdControl.open(bird.control))
     for (let round = 0; round < 3; round++) {
       t.true(await speaker.system.kill("/speaker/bgp"))
-      // The order reaches the next incarnation: what it does not contain went in the gap.
+      // The restarted thread gets this state, so the omitted routes were withdrawn during the restart.
       speaker.want(peer(link, kept, asn))
       await until("withdrawn after End-of-RIB", () => !leaving.some(there))
       await until("back", () => speaker.session("router")?.prefixesSent === 2)

@@ -161,7 +161,7 @@ test("we fall silent: BIRD's hold timer expires; a speaker that wakes reconnects
   await bird.stop()
 })
 
-test("wrong AS number on our side: we say so, and why", async (t) => {
+test("a wrong ASN in the local configuration is reported with the reason", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()
@@ -177,7 +177,7 @@ test("wrong AS number on our side: we say so, and why", async (t) => {
   await bird.stop()
 })
 
-test("wrong AS number on BIRD's side: its NOTIFICATION is told in words", async (t) => {
+test("a wrong ASN in BIRD's configuration is reported with its NOTIFICATION", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64999 })
   await bird.start()
   const speaker = startSpeaker()

@@ -84,7 +84,7 @@ for (const [title, extra, settings, hint] of [
 
 for (const [title, extra, settings, hint] of [
   ["we ask for, and BIRD does not", "", { ttlSecurityHops: 1 }, /sent no OPEN \(TTL security on one side only/],
-  // BIRD asks for it once it has the connection, so what we send at once may still be heard, but no more after it.
+  // BIRD enforces the TTL only after accepting the connection, so the first segment may still arrive.
   [
     "BIRD asks for, and we do not",
     "ttl security on;",
@@ -105,7 +105,7 @@ for (const [title, extra, settings, hint] of [
       () => lastError(speaker),
     )
     t.not(speaker.session("router")?.state, "established")
-    // The other way round BIRD does not hear our goodbye either, and keeps the old connection for minutes.
+    // In the reverse case BIRD also drops the NOTIFICATION, and keeps the old connection for minutes.
     if (extra === "") {
       speaker.want(peer("router", link.theirs))
       await speaker.reached("router", "established")
@@ -147,7 +147,7 @@ test("in a worker thread, as the daemon has it: password and TTL security", asyn
   await bird.stop()
 })
 
-test("the source address is the one that is asked for, and the next hop with it", async (t) => {
+test("the configured source address is used for the connection and as the next hop", async (t) => {
   const link = addLink()
   const source = `100.127.${process.pid & 255}.1`
   ip("addr", "add", `${source}/32`, "dev", deviceOf(link.ours))
@@ -164,7 +164,7 @@ test("the source address is the one that is asked for, and the next hop with it"
   await bird.stop()
 })
 
-test("bound to an interface: the right one works, another one does not, and one that is not there says so", async (t) => {
+test("a session bound to an interface works only on the right one, and a missing interface is reported", async (t) => {
   const link = addLink()
   const bird = new Bird(link, external)
   await bird.start()

@@ -13,7 +13,7 @@ const live = requires(birdRouter, frrRouter).serial
 
 const prefixes = ["198.51.100.7/32", "2001:db8:7::1/128"]
 
-live("FRR, told of an interface only: finds us by our Router Advertisements, and takes our routes", async (t) => {
+live("an unnumbered FRR discovers the speaker by Router Advertisements, and accepts its routes", async (t) => {
   const link = addLink({ ipv4: false })
   const [device = ""] =
     Object.entries(networkInterfaces()).find(([, all]) => all?.some(({ address }) => address === link.ours6)) ?? []
@@ -42,11 +42,11 @@ live("FRR, told of an interface only: finds us by our Router Advertisements, and
   await speaker.reached("router", "established", 60_000)
   await until("routes", () => prefixes.every((prefix) => frr.route(prefix) !== ""))
   for (const prefix of prefixes) t.true(frr.route(prefix).includes(linkLocal()), frr.route(prefix))
-  // A host that hears us has a neighbour there, and no way to the environment.
+  // The Router Advertisements must not create a default route.
   const routes = execFileSync("ip", ["-n", link.namespace, "-6", "route", "show", "default"], { encoding: "utf8" })
   t.is(routes.trim(), "")
 
-  // A link that was down: nobody tells the sender, and it goes on.
+  // The advertiser recovers from a link flap without a notification.
   const said = (beginning: string): number =>
     speaker.lines.filter(({ message }) => message.startsWith(beginning)).length
   const [failed, began] = [said("cannot send Router Adv"), said("sending Router Adv")]

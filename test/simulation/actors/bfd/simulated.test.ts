@@ -107,7 +107,7 @@ test("a minute without loss: no flap, and no more packets than the interval allo
   }
 })
 
-test("every state change is told, in order, and none is lost between Up and Up", async (t) => {
+test("every state change is reported in order, including a flap between two Up states", async (t) => {
   const { sim, a } = await pair(3, 0.25)
   await sim.runFor(120_000)
   let downs = 0
@@ -136,7 +136,7 @@ test("two passive sides stay silent", async (t) => {
   await sim.runUntil(() => a.session()?.state === "up" && b.session()?.state === "up", { withinMs: 10_000 })
 })
 
-test("removed on one side: the other hears AdminDown, and waits without judging the path", async (t) => {
+test("removing a session sends AdminDown, which the peer does not count as a path failure", async (t) => {
   const { sim, a, b } = await pair(5)
   a.want()
   await sim.runUntil(() => b.session()?.state === "down", { withinMs: 1_000 })
@@ -148,7 +148,7 @@ test("removed on one side: the other hears AdminDown, and waits without judging 
   t.deepEqual(a.reports.at(-1)?.sessions, [])
 })
 
-test("settings that cannot work are told with the session; repaired, it comes up", async (t) => {
+test("invalid settings are reported, and the session comes up after they are fixed", async (t) => {
   const { sim, a, b } = await pair(6)
   a.want(to("10.0.0.2", { transmitInterval: 5 }))
   await sim.runUntil(() => b.session()?.state === "down", { withinMs: 1_000 })

@@ -1,5 +1,4 @@
-// The BFD thread under a parent that tells it again what should be after a restart. Driven by JSON lines; logs and
-// reports are JSON lines.
+// Runs the BFD thread under a parent that resends its state after a restart. Commands, logs and reports are JSON lines.
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { BfdCommand, BfdReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"

@@ -10,7 +10,7 @@ export const namespace = "frr-k8s-system"
 export const nodeName = "node-a"
 
 export interface FrrK8s {
-  /** What its programs have said last. */
+  /** Returns the latest output of its programs. */
   readonly said: () => string
   readonly stop: () => Promise<void>
 }
@@ -49,7 +49,7 @@ export async function startFrrK8s(
   await until("the reloader is there", () => existsSync(`${site.shared}/lock`))
   const where = [`--node-name=${nodeName}`, `--namespace=${namespace}`, `--pod-name=${nodeName}`]
   const ports = ["--metrics-bind-address=0", "--health-probe-bind-address=0"]
-  // As shipped it waits for three seconds before a reload, and asks FRR every two minutes.
+  // By default it delays a reload by three seconds, and polls FRR every two minutes.
   start("frr-k8s-controller", ...where, ...ports, ...(speed === "quick" ? ["--bgp-debounce-timeout=100"] : []))
   start("status", ...where, ...(speed === "quick" ? ["--poll-interval=1s"] : []))
   return {

@@ -167,7 +167,7 @@ const hopRows: readonly (readonly [
 for (const [what, desired, known, multihop] of hopRows)
   test(`how many hops: ${what}`, (t) => t.is(selectHopMode({ ...one, ...desired }, known).multihop, multihop))
 
-test("a VRF is deleted and made anew: its socket too, since the old one hears nothing any more", (t) => {
+test("a recreated VRF gets a new socket", (t) => {
   const environment = simulate(1).environment("a")
   const did: string[] = []
   const open: Environment["datagrams"]["open"] = ({ interface: device = "any" }) => {

@@ -8,7 +8,7 @@ import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 
-/** An API server that keeps one object, and tells its watchers of each write. */
+/** An API server that stores one object, and notifies watchers of each write. */
 function started() {
   const { time, pass } = clock()
   const listeners: FeedListener<unknown>[] = []

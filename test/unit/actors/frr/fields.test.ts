@@ -12,14 +12,14 @@ import { put, speaker } from "../../../support/speaker/harness.ts"
 import { bgpNamed, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { speakerWithFrr } from "./speaker.ts"
 
-// Whether each field of a BGPPeer and a BGPAdvertisement changes what the one that speaks BGP is told.
+// Checks which fields of BGPPeer and BGPAdvertisement affect each backend.
 
 const noLabel = [{ matchLabels: { nobody: "has-it" } }]
 const peer: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" }
 const password = new SecretText("hunter2")
 const passwordSecrets = [{ name: "secret", type: "kubernetes.io/basic-auth", password }]
 
-/** A value of each field that says something else than its absence. */
+/** A non-default value for each field. */
 const peerFields: { readonly [Field in keyof Required<BGPPeerSpec>]: Partial<BGPPeerSpec> } = {
   bfdProfile: { bfdProfile: "quick" },
   connectTime: { connectTime: "7s" },
@@ -71,7 +71,7 @@ interface Change {
   readonly annotations?: Readonly<Record<string, string>>
 }
 
-/** What is told for a peer and an advertisement with that change. */
+/** Returns the backend's input for a peer and an advertisement with that change. */
 type Told = (change: Change) => Promise<unknown>
 
 async function toldBy(it: Awaited<ReturnType<typeof speaker>>, read: () => unknown): Promise<Told> {
@@ -91,7 +91,7 @@ async function toldBy(it: Awaited<ReturnType<typeof speaker>>, read: () => unkno
   }
 }
 
-test("docs/bgp.md says which fields have an effect with whom", async (t) => {
+test("docs/bgp.md lists the fields that each backend supports", async (t) => {
   const native = await speaker({ gossip: "off" })
   const beside = await speakerWithFrr({ mode: "frr", secrets: "read-here" })
   const frrK8s = await speakerWithFrr({ mode: "frr-k8s", secrets: "read-there" })
@@ -107,7 +107,7 @@ test("docs/bgp.md says which fields have an effect with whom", async (t) => {
   const cellOf = async (tell: Told, without: Change, change: Change): Promise<string> => {
     const [before, after] = [await tell(without), await tell(change)]
     if (isDeepStrictEqual(before, after)) return "–"
-    // What somebody asks for to be safe must not be left out in silence.
+    // A security setting must never be dropped silently.
     return change.annotations && !JSON.stringify(after).includes("10.0.0.254") ? "no session" : "yes"
   }
   const rows: string[] = []

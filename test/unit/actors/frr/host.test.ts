@@ -97,7 +97,7 @@ test("without frr-k8s in the cluster: nothing without a peer, one sentence with 
   )
 })
 
-test("sessions, routes and refusals come back from frr-k8s; who stands against ours is named", async (t) => {
+test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConfigurations are named", async (t) => {
   const { begin, server } = await frrK8s(t)
   const { host, seen } = await begin()
   host.desire(configurationOf(exampleRouter))

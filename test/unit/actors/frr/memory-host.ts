@@ -1,7 +1,7 @@
 import type { FrrHost, FrrStatus } from "../../../../config/frr-host.ts"
 import type { FrrConfiguration } from "../../../../protocols/frr/configuration.ts"
 
-/** An FRR that writes down what it is told, and says what a test lets it say. */
+/** A fake FRR that records configurations, and reports the status that a test sets. */
 export function memoryHost() {
   const desired: (FrrConfiguration | undefined)[] = []
   const listeners = new Set<(seen: FrrStatus) => void>()

@@ -21,7 +21,7 @@ async function started(t: ExecutionContext, frr: SpeakerConfig["frr"] = { mode: 
 
 const router: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" }
 
-test("FRR is told peer and routes at once; with the last peer first the neighbour goes, then the router", async (t) => {
+test("peer and routes are configured together; the last neighbor is removed before its router", async (t) => {
   const it = await started(t)
   await it.change((cluster) => cluster.configure({ peers: [peerNamed("router", router)] }))
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
@@ -54,7 +54,7 @@ test("sessions of FRR: status, objects, metrics, lost and up again", async (t) =
   t.deepEqual([it.logged("BGP session established").length, it.logged("BGP session down").length], [1, 1])
 })
 
-test("what FRR refuses is told in log, Event and condition, once, and without a password", async (t) => {
+test("a rejected configuration is reported once in log, Event and condition, without the password", async (t) => {
   const it = await started(t, { mode: "frr-k8s", secrets: "read-here" })
   await it.change((cluster) => cluster.configure({ peers: [peerNamed("router", { ...router, password: "hunter2" })] }))
   it.frrHost.say({ problem: "multiple passwords: hunter2" })
@@ -80,7 +80,7 @@ test("what FRR refuses is told in log, Event and condition, once, and without a 
   t.is(condition()?.status, "True")
 })
 
-test("what frr-k8s cannot be told is named on the ConfigurationState", async (t) => {
+test("the ConfigurationState names settings that frr-k8s does not support", async (t) => {
   const it = await started(t)
   const spec = { ...router, sourceAddress: "10.0.0.1", localASN: 64999 }
   const annotations = { "troupe.dev/ttl-security-hops": "1" }
@@ -120,7 +120,7 @@ test("passwords: as text, from a Secret, or by the name of the Secret", async (t
   )
 })
 
-test("who tells FRR crashes, or the speaker's other actors: FRR is told the same again, never less", async (t) => {
+test("after any actor crashes, FRR gets the same complete configuration again", async (t) => {
   const it = await started(t)
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
   const before = it.neighbours()

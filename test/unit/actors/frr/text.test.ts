@@ -52,7 +52,7 @@ router bgp 64512
   )
 })
 
-test("MED, prepended AS path and TTL security, where annotations ask for them", (t) => {
+test("annotations configure MED, AS path prepend and TTL security", (t) => {
   const routes = [{ localPref: 0, communities: [], med: 7, prepend: 2, prefixes: ["198.51.100.7/32"] }]
   const peer = withSession({ ...exampleRouter, routes }, { myASN: 64999, ttlSecurityHops: 1 })
   const text = textOf(peer)

@@ -31,7 +31,7 @@ function beside(t: ExecutionContext) {
   return { files, frr, log, pass, seen: () => seen }
 }
 
-test("no reloader, or its number belongs to another process: said once, nobody is signalled, tried again", async (t) => {
+test("a missing reloader or a stale PID is logged once and retried, without sending a signal", async (t) => {
   const { files, log, pass, seen } = beside(t)
   await pass(200)
   t.true(readFileSync(files.configuration, "utf8").includes("router bgp 64512"))

@@ -64,7 +64,7 @@ test("the first at once, three in six seconds, then one every 7.5 to 10 seconds 
   t.is(sent[0]?.[0], 134)
 })
 
-test("without a link it tries every second and says so once; when it is back, it begins again", async (t) => {
+test("without a link it retries every second and logs once, then restarts the initial burst", async (t) => {
   const { waits, sent, lines } = await advertise(t, [told, told, told, told, down, down, down], 11)
   t.is(sent.length, 8)
   t.deepEqual(waits.slice(0, 2), [3_000, 3_000])

@@ -65,74 +65,77 @@ test.serial(
   },
 )
 
-test.serial("what was offered, received and agreed, how it is reached, ups and downs; routes on request", async (t) => {
-  const fake = await startFakePeer({ holdSeconds: 30 })
-  const speaker = startSpeaker()
-  const ask = (name: string) =>
-    speaker.system.ask<BgpCommand, RoutesReport>(
-      refTo("/speaker/bgp"),
-      (replyTo) => ({ kind: "routes", name, replyTo }),
-      5_000,
+test.serial(
+  "reports include capabilities, negotiated parameters, transport and flap counts; routes are listed on request",
+  async (t) => {
+    const fake = await startFakePeer({ holdSeconds: 30 })
+    const speaker = startSpeaker()
+    const ask = (name: string) =>
+      speaker.system.ask<BgpCommand, RoutesReport>(
+        refTo("/speaker/bgp"),
+        (replyTo) => ({ kind: "routes", name, replyTo }),
+        5_000,
+      )
+    const groups = [
+      { localPref: 0, communities: ["65000:1"], prefixes: ["10.0.0.1/32", "10.0.0.2/32", "2001:db8::1/128"] },
+      { localPref: 0, communities: ["65000:2", "65000:1"], prefixes: ["10.0.0.2/32"] },
+      { localPref: 0, communities: ["nonsense"], prefixes: ["10.0.0.3/32"] },
+    ]
+    speaker.want({ ...peer("a", fake, []), routes: groups })
+    await until("sent", () => fake.routes().length === 2 && speaker.session("a")?.prefixesSent === 2)
+    const report = speaker.session("a")
+    t.deepEqual(
+      [report?.ups, report?.downs, report?.agreed?.holdSeconds, report?.agreed?.keepaliveSeconds],
+      [1, 0, 30, 10],
     )
-  const groups = [
-    { localPref: 0, communities: ["65000:1"], prefixes: ["10.0.0.1/32", "10.0.0.2/32", "2001:db8::1/128"] },
-    { localPref: 0, communities: ["65000:2", "65000:1"], prefixes: ["10.0.0.2/32"] },
-    { localPref: 0, communities: ["nonsense"], prefixes: ["10.0.0.3/32"] },
-  ]
-  speaker.want({ ...peer("a", fake, []), routes: groups })
-  await until("sent", () => fake.routes().length === 2 && speaker.session("a")?.prefixesSent === 2)
-  const report = speaker.session("a")
-  t.deepEqual(
-    [report?.ups, report?.downs, report?.agreed?.holdSeconds, report?.agreed?.keepaliveSeconds],
-    [1, 0, 30, 10],
-  )
-  t.deepEqual(
-    report?.offered?.map(({ text }) => text),
-    [
-      "multiprotocol: IPv4 unicast",
-      "route refresh",
-      "enhanced route refresh",
-      "extended message",
-      "4-octet AS numbers: AS 64512",
-    ],
-  )
-  t.deepEqual(
-    report?.received?.map(({ code }) => code),
-    [1, 1, 65],
-  )
-  const { local, ...transport } = report?.transport ?? { remote: undefined }
-  t.is(local?.address, "127.0.0.1")
-  t.is(local?.port, fake.connections[0]?.socket.remotePort)
-  t.deepEqual(transport, { remote: { address: "127.0.0.1", port: fake.port }, authentication: "none" })
-  const asked = await ask("a")
-  t.deepEqual(asked.ok && asked.value, {
-    kind: "routes-report",
-    nextHops: { ipv4: "127.0.0.1" },
-    groups: [
-      { localPref: 0, communities: ["65000:1"], sent: ["10.0.0.1/32"], waiting: [] },
-      { localPref: 0, communities: ["65000:1", "65000:2"], sent: ["10.0.0.2/32"], waiting: [] },
-    ],
-    refused: [
-      { prefix: "10.0.0.3/32", reasons: "community nonsense is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
-    ],
-  })
-  const nobody = await ask("nobody")
-  t.deepEqual(nobody.ok && nobody.value.groups, [])
-  fake.connections[0]?.socket.destroy()
-  await until("down and up again", () => speaker.session("a")?.ups === 2 && speaker.session("a")?.downs === 1)
-  fake.close()
-  await until("down", () => speaker.session("a")?.downs === 2)
-  t.is(speaker.session("a")?.transport.local, undefined)
-  const down = await ask("a")
-  t.deepEqual(down.ok && down.value.groups.flatMap(({ waiting }) => waiting), [
-    "10.0.0.1/32",
-    "10.0.0.2/32",
-    "10.0.0.3/32",
-  ])
-  await speaker.system.stop()
-})
+    t.deepEqual(
+      report?.offered?.map(({ text }) => text),
+      [
+        "multiprotocol: IPv4 unicast",
+        "route refresh",
+        "enhanced route refresh",
+        "extended message",
+        "4-octet AS numbers: AS 64512",
+      ],
+    )
+    t.deepEqual(
+      report?.received?.map(({ code }) => code),
+      [1, 1, 65],
+    )
+    const { local, ...transport } = report?.transport ?? { remote: undefined }
+    t.is(local?.address, "127.0.0.1")
+    t.is(local?.port, fake.connections[0]?.socket.remotePort)
+    t.deepEqual(transport, { remote: { address: "127.0.0.1", port: fake.port }, authentication: "none" })
+    const asked = await ask("a")
+    t.deepEqual(asked.ok && asked.value, {
+      kind: "routes-report",
+      nextHops: { ipv4: "127.0.0.1" },
+      groups: [
+        { localPref: 0, communities: ["65000:1"], sent: ["10.0.0.1/32"], waiting: [] },
+        { localPref: 0, communities: ["65000:1", "65000:2"], sent: ["10.0.0.2/32"], waiting: [] },
+      ],
+      refused: [
+        { prefix: "10.0.0.3/32", reasons: "community nonsense is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
+      ],
+    })
+    const nobody = await ask("nobody")
+    t.deepEqual(nobody.ok && nobody.value.groups, [])
+    fake.connections[0]?.socket.destroy()
+    await until("down and up again", () => speaker.session("a")?.ups === 2 && speaker.session("a")?.downs === 1)
+    fake.close()
+    await until("down", () => speaker.session("a")?.downs === 2)
+    t.is(speaker.session("a")?.transport.local, undefined)
+    const down = await ask("a")
+    t.deepEqual(down.ok && down.value.groups.flatMap(({ waiting }) => waiting), [
+      "10.0.0.1/32",
+      "10.0.0.2/32",
+      "10.0.0.3/32",
+    ])
+    await speaker.system.stop()
+  },
+)
 
-test.serial("shutdown: Cease with words to every peer, then the answer; nothing comes back after it", async (t) => {
+test.serial("shutdown sends Cease with a message to every peer, replies, and ignores later updates", async (t) => {
   const fakes = [await startFakePeer(), await startFakePeer()] as const
   const speaker = startSpeaker()
   const both = [peer("a", fakes[0], []), peer("b", fakes[1], [])]
@@ -264,7 +267,7 @@ test.serial("bytes that are no BGP get the NOTIFICATION they deserve", async (t)
   fake.close()
 })
 
-test.serial("RFC 4271 §6.5: a peer that says nothing for the hold time gets Hold Timer Expired", async (t) => {
+test.serial("RFC 4271 §6.5: a peer that is silent for the hold time gets Hold Timer Expired", async (t) => {
   const fake = await startFakePeer({ holdSeconds: 3 })
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, []))
@@ -277,23 +280,26 @@ test.serial("RFC 4271 §6.5: a peer that says nothing for the hold time gets Hol
   fake.close()
 })
 
-test.serial("connection refused: active, with the reason; up once somebody listens", async (t) => {
-  const gone = await startFakePeer()
-  gone.close()
-  const speaker = startSpeaker()
-  speaker.want(peer("a", gone, []))
-  await until("reason", () => speaker.session("a")?.lastError !== undefined)
-  t.regex(speaker.session("a")?.lastError ?? "", /^failed to connect to 127\.0\.0\.1 port \d+: .*ECONNREFUSED/)
-  const line = speaker.lines.find(({ message }) => message === "failed to connect to peer")
-  t.like(line?.fields, { op: "connect", peer: "127.0.0.1", localASN: 64512, peerASN: 64513 })
-  await until("waiting", () => speaker.session("a")?.state === "active")
-  const fake = await startFakePeer({ port: gone.port })
-  await speaker.reached("a", "established")
-  await speaker.system.stop()
-  fake.close()
-})
+test.serial(
+  "a refused connection gives Active with the reason, and the session comes up once the peer listens",
+  async (t) => {
+    const gone = await startFakePeer()
+    gone.close()
+    const speaker = startSpeaker()
+    speaker.want(peer("a", gone, []))
+    await until("reason", () => speaker.session("a")?.lastError !== undefined)
+    t.regex(speaker.session("a")?.lastError ?? "", /^failed to connect to 127\.0\.0\.1 port \d+: .*ECONNREFUSED/)
+    const line = speaker.lines.find(({ message }) => message === "failed to connect to peer")
+    t.like(line?.fields, { op: "connect", peer: "127.0.0.1", localASN: 64512, peerASN: 64513 })
+    await until("waiting", () => speaker.session("a")?.state === "active")
+    const fake = await startFakePeer({ port: gone.port })
+    await speaker.reached("a", "established")
+    await speaker.system.stop()
+    fake.close()
+  },
+)
 
-test.serial("a source address that is not ours is named", async (t) => {
+test.serial("a source address that is not local is reported", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, [], { sourceAddress: "192.0.2.77" }))
@@ -325,20 +331,23 @@ test.serial(
   },
 )
 
-test.serial("a password on a network that cannot sign: idle, with a reason that does not tell it", async (t) => {
-  const fake = await startFakePeer()
-  const speaker = startSpeaker()
-  speaker.want(peer("a", fake, [], { password: "hunter2" }))
-  await until("reason", () => speaker.session("a")?.lastError !== undefined)
-  t.is(speaker.session("a")?.state, "idle")
-  t.regex(speaker.session("a")?.lastError ?? "", /TCP MD5/)
-  speaker.want(peer("a", fake, [], { peerASN: 1, password: "hunter2" }))
-  speaker.want(peer("a", fake, []))
-  await speaker.reached("a", "established")
-  t.false(JSON.stringify([speaker.lines, speaker.reports]).includes("hunter2"))
-  await speaker.system.stop()
-  fake.close()
-})
+test.serial(
+  "without TCP MD5 support, a session with a password stays Idle, and the error omits the password",
+  async (t) => {
+    const fake = await startFakePeer()
+    const speaker = startSpeaker()
+    speaker.want(peer("a", fake, [], { password: "hunter2" }))
+    await until("reason", () => speaker.session("a")?.lastError !== undefined)
+    t.is(speaker.session("a")?.state, "idle")
+    t.regex(speaker.session("a")?.lastError ?? "", /TCP MD5/)
+    speaker.want(peer("a", fake, [], { peerASN: 1, password: "hunter2" }))
+    speaker.want(peer("a", fake, []))
+    await speaker.reached("a", "established")
+    t.false(JSON.stringify([speaker.lines, speaker.reports]).includes("hunter2"))
+    await speaker.system.stop()
+    fake.close()
+  },
+)
 
 test.serial("a network that can sign gets the password with the target", async (t) => {
   const fake = await startFakePeer()
@@ -372,7 +381,7 @@ test.serial("a peer address that is none is refused with a reason", async (t) =>
   fake.close()
 })
 
-test.serial("routes that cannot be said are logged once; the others go out", async (t) => {
+test.serial("routes that cannot be advertised are logged once, and the others are sent", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   const routes = [route("2001:db8::1/128"), route("10.0.0.1/32")]
@@ -402,7 +411,7 @@ test.serial("a peer that stops reading: writing stops until it reads on, and onl
   await until("first route", () => fake.routes().length === 1)
   const connection = fake.connections[0]
   connection?.socket.pause()
-  // Each set has other attributes, so each is said anew: more than any socket buffer takes.
+  // Each set has new attributes and is sent in full, which overflows any socket buffer.
   const many = hosts(100_000)
   let last = 0
   await until("the system takes no more", () => {
@@ -475,7 +484,7 @@ test.serial("shutdown: routes become the last choice first (RFC 8326), then Ceas
 })
 
 test.serial(
-  "ROUTE-REFRESH: the whole set again between its marks; what the peer cannot know is left out",
+  "ROUTE-REFRESH resends all routes between BoRR and EoRR, omitting anything the peer does not support",
   async (t) => {
     const fake = await startFakePeer({ offer: { families: ["ipv4"], routeRefresh: true } })
     const speaker = startSpeaker()

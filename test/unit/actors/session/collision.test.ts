@@ -89,23 +89,26 @@ async function bothWays(t: ExecutionContext, settings: Partial<SessionSettings>)
   return { fake, speaker, port }
 }
 
-test.serial("the peer has the higher identifier: its connection stays, ours is closed with the reason", async (t) => {
-  const { fake, speaker, port } = await bothWays(t, { routerId: "10.0.0.1" })
-  const [ours] = fake.connections
-  ours?.send(open())
-  await until("confirmed", () => speaker.session("a")?.state === "open-confirm")
-  const theirs = call(t, port)
-  await until("our OPEN there", () => has(theirs.messages, "open"))
-  t.deepEqual(told(ours?.messages ?? []), [], "not before the peer's OPEN is there")
-  theirs.send(open())
-  await until("decided", () => told(ours?.messages ?? []).length > 0)
-  t.deepEqual(told(ours?.messages ?? []), [collision])
-  theirs.send(keepalive)
-  await speaker.reached("a", "established")
-  await until("routes by the one that stayed", () => has(theirs.messages, "update"))
-  t.deepEqual(told(theirs.messages), [])
-  t.is(speaker.session("a")?.downs, 0)
-})
+test.serial(
+  "the peer has the higher identifier: the inbound connection stays, and the outbound one gets a Cease",
+  async (t) => {
+    const { fake, speaker, port } = await bothWays(t, { routerId: "10.0.0.1" })
+    const [ours] = fake.connections
+    ours?.send(open())
+    await until("confirmed", () => speaker.session("a")?.state === "open-confirm")
+    const theirs = call(t, port)
+    await until("our OPEN there", () => has(theirs.messages, "open"))
+    t.deepEqual(told(ours?.messages ?? []), [], "not before the peer's OPEN is there")
+    theirs.send(open())
+    await until("decided", () => told(ours?.messages ?? []).length > 0)
+    t.deepEqual(told(ours?.messages ?? []), [collision])
+    theirs.send(keepalive)
+    await speaker.reached("a", "established")
+    await until("routes by the one that stayed", () => has(theirs.messages, "update"))
+    t.deepEqual(told(theirs.messages), [])
+    t.is(speaker.session("a")?.downs, 0)
+  },
+)
 
 test.serial("we have the higher identifier: our connection stays", async (t) => {
   const { fake, speaker, port } = await bothWays(t, { routerId: "250.0.0.1" })
@@ -184,14 +187,14 @@ test.serial("a passive session: a connection that hangs makes room for the next 
   t.deepEqual(told(hanging.messages), [collision])
 })
 
-requires(linux).serial("strangers are closed without a word, and counted", async (t) => {
+requires(linux).serial("unknown hosts are disconnected without a NOTIFICATION, and counted", async (t) => {
   const { speaker, port } = await bothWays(t, {})
   const stranger = call(t, port, "127.0.0.9")
   await until("closed", stranger.ended)
   t.deepEqual(stranger.messages, [])
   await until("counted", () => speaker.reports.at(-1)?.listeners?.[0]?.refused === 1)
 
-  // A listener that crashes listens again, and still knows who may come in.
+  // A restarted listener gets its allowed peers again.
   t.true(await speaker.system.kill(`/speaker/bgp/listener:ipv4:${port}`))
   await until("begun anew", () => speaker.reports.at(-1)?.listeners?.[0]?.refused === 0)
   await until("knows them", () => speaker.reports.at(-1)?.listeners?.[0]?.peers === 1)

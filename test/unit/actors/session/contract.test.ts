@@ -5,11 +5,11 @@ import { isObject, type JsonObject, listOf, objectAt, textsOf } from "../../../.
 import type { Actor } from "../../../../supervision/actor.ts"
 import { frrK8sDefinitions } from "../../../support/frr/kinds.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { type Backend, keepsContract } from "../../../support/session/contract.ts"
+import { type Backend, testBackendContract } from "../../../support/session/contract.ts"
 import { startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
 
-// An FRR beside the speaker is asked in test/integration/actors/frr/contract.test.ts.
+// test/integration/actors/frr/contract.test.ts covers the FRR sidecar.
 
 const session = { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port: 179, holdSeconds: 90 }
 
@@ -28,7 +28,7 @@ async function native(t: ExecutionContext): Promise<Backend> {
   }
 }
 
-/** The objects of frr-k8s in an API server, where somebody stands in for frr-k8s: each session is up as soon as it is wanted. */
+/** A fake frr-k8s on an API server. It reports each desired session as established. */
 async function frrK8s(t: ExecutionContext): Promise<Backend> {
   const { server, client } = await embeddedCluster(t)
   for (const one of frrK8sDefinitions)
@@ -74,5 +74,5 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
   }
 }
 
-keepsContract("our own session", native)
-keepsContract("frr-k8s", frrK8s)
+testBackendContract("our own session", native)
+testBackendContract("frr-k8s", frrK8s)

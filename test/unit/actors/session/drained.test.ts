@@ -14,7 +14,7 @@ const peer = ({ port }: FakePeer, prefixes: readonly string[], drained?: true): 
     drained,
   })
 
-/** What was said of routes, in order: `+prefix` with its communities, `-prefix`. */
+/** Returns the received updates in order: `+prefix` with its communities, or `-prefix`. */
 const said = (fake: FakePeer): readonly string[] =>
   (fake.connections[0]?.messages ?? []).flatMap((message) => {
     if (message.kind !== "update") return []
@@ -25,7 +25,7 @@ const said = (fake: FakePeer): readonly string[] =>
     ]
   })
 
-test.serial("what goes is the last choice for a moment; what stays is left alone", async (t) => {
+test.serial("removed routes first get GRACEFUL_SHUTDOWN, and the others are not changed", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker({ config: { drainMs: 150 } })
   speaker.want(peer(fake, ["10.0.0.1/32", "10.0.0.2/32"]))
@@ -34,7 +34,7 @@ test.serial("what goes is the last choice for a moment; what stays is left alone
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
   await until("the last choice", () => said(fake).length > before)
   const lastChoiceMs = performance.now()
-  // Told again for another reason, it gets no more time, and nothing is said twice.
+  // Another update neither extends the delay nor repeats an UPDATE.
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
   await until("withdrawn", () => fake.routes().join() === "10.0.0.2/32")
   t.true(performance.now() - lastChoiceMs >= 100)
@@ -48,7 +48,7 @@ test.serial("what goes is the last choice for a moment; what stays is left alone
   fake.close()
 })
 
-test.serial("undone while they are the last choice: they are what they were, and are not withdrawn", async (t) => {
+test.serial("an undrain during GRACEFUL_SHUTDOWN restores the routes without withdrawing them", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker({ config: { drainMs: 150 } })
   speaker.want(peer(fake, ["10.0.0.1/32"]))
@@ -57,7 +57,7 @@ test.serial("undone while they are the last choice: they are what they were, and
   speaker.want(peer(fake, [], true))
   await until("the last choice", () => said(fake).length > before)
   speaker.want(peer(fake, ["10.0.0.1/32"]))
-  // Another route after the time is over shows that nothing else was said by then.
+  // A route sent after the delay proves that no other UPDATE came before it.
   await until("as before", () => said(fake).length === before + 2)
   const overMs = performance.now() + 300
   await until("time", () => performance.now() > overMs)

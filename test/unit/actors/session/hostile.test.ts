@@ -98,7 +98,7 @@ for (const [title, messages] of [
   })
 }
 
-test.serial("a peer that asks for its routes without end gets them once a second", async (t) => {
+test.serial("a flood of ROUTE-REFRESH requests is answered once a second", async (t) => {
   const { speaker, bad, end } = await besideAGoodOne({})
   const tableBytes = bad.bytes
   const fromMs = performance.now()

@@ -89,7 +89,7 @@ test("as few rules as hold the addresses; no more than there may be", (t) => {
   t.deepEqual([apart.rules.size, apart.rulesLeft], [1_024, 6])
 })
 
-test("from what is to what should be: new ways first, what is the same is left alone", (t) => {
+test("the diff adds routes before it removes any, and skips unchanged ones", (t) => {
   const kernelRoute = (prefix: string, ...gateways: string[]): KernelRoute => ({
     table: 1,
     prefix,
@@ -113,7 +113,7 @@ test("from what is to what should be: new ways first, what is the same is left a
   t.deepEqual(diffKernelState(now, now), [])
 })
 
-/** A kernel in memory, which refuses what it is told to. */
+/** An in-memory kernel that can reject selected changes. */
 class FakeKernel implements RoutingPort {
   readonly routes = new Map<string, KernelRoute>()
   readonly rules = new Map<string, KernelRule>()
@@ -183,7 +183,7 @@ async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
   return { kernel, fake, speaker, peer }
 }
 
-test.serial("what the kernel refuses is said, the rest is in force, and it is tried again", async (t) => {
+test.serial("a change that the kernel rejects is reported and retried, and the others are applied", async (t) => {
   const { kernel, speaker, peer } = await stage(t, 10, "10.1.0.0/16", "10.2.0.0/16")
   kernel.refuses = (change) =>
     change.kind === "set-route" && change.route.prefix === "10.1.0.0/16" ? "setting route 10.1.0.0/16: no" : undefined
@@ -199,7 +199,7 @@ test.serial("what the kernel refuses is said, the rest is in force, and it is tr
   await until("nothing is left", () => kernel.routes.size + kernel.rules.size === 0)
 })
 
-test.serial("what an earlier process left is removed; without any peer nothing is touched", async (t) => {
+test.serial("routes of a previous process are removed; without any peer nothing is changed", async (t) => {
   const kernel = new FakeKernel()
   const left = { table: 1, prefix: "10.9.0.0/16", metric: 20, nextHops: [{ gateway: "192.0.2.1", interfaceIndex: 1 }] }
   kernel.routes.set("10.9.0.0/16", left)
@@ -210,25 +210,22 @@ test.serial("what an earlier process left is removed; without any peer nothing i
   await speaker.system.stop()
 })
 
-test.serial(
-  "beyond the maximum: no more is kept; when there is room again, the peer is asked for the rest",
-  async (t) => {
-    const { kernel, fake, speaker, peer } = await stage(t, 2, "10.1.0.0/16", "10.2.0.0/16", "10.3.0.0/16")
-    speaker.want(peer)
-    await until("two of them", () => kernel.routes.size === 2)
-    await until("said", () => speaker.session("a")?.imported?.surplus === true)
-    t.like(speaker.session("a")?.imported, { accepted: 2, maximum: 2 })
-    t.is(speaker.session("a")?.imported?.rejected.maximum, 1)
-    fake.connections[0]?.send(withdraw("10.1.0.0/16"))
-    await until("asked", () => fake.connections[0]?.messages.some(({ kind }) => kind === "route-refresh") === true)
-    fake.connections[0]?.send(announce("10.2.0.0/16", "10.3.0.0/16"))
-    await until("the rest", () => [...kernel.routes.keys()].sort().join() === "10.2.0.0/16,10.3.0.0/16")
-    await until("all there is", () => speaker.session("a")?.imported?.surplus === false)
-    t.pass()
-    await speaker.system.stop()
-    fake.close()
-  },
-)
+test.serial("routes beyond the limit are dropped, and requested again when there is capacity", async (t) => {
+  const { kernel, fake, speaker, peer } = await stage(t, 2, "10.1.0.0/16", "10.2.0.0/16", "10.3.0.0/16")
+  speaker.want(peer)
+  await until("two of them", () => kernel.routes.size === 2)
+  await until("said", () => speaker.session("a")?.imported?.surplus === true)
+  t.like(speaker.session("a")?.imported, { accepted: 2, maximum: 2 })
+  t.is(speaker.session("a")?.imported?.rejected.maximum, 1)
+  fake.connections[0]?.send(withdraw("10.1.0.0/16"))
+  await until("asked", () => fake.connections[0]?.messages.some(({ kind }) => kind === "route-refresh") === true)
+  fake.connections[0]?.send(announce("10.2.0.0/16", "10.3.0.0/16"))
+  await until("the rest", () => [...kernel.routes.keys()].sort().join() === "10.2.0.0/16,10.3.0.0/16")
+  await until("all there is", () => speaker.session("a")?.imported?.surplus === false)
+  t.pass()
+  await speaker.system.stop()
+  fake.close()
+})
 
 test.serial("a malformed UPDATE takes its routes along, and the session stays (RFC 7606)", async (t) => {
   const { kernel, fake, speaker, peer } = await stage(t, 10, "10.1.0.0/16", "10.2.0.0/16")

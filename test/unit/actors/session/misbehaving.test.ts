@@ -9,7 +9,7 @@ import { parsePrefix } from "../../../../protocols/prefix.ts"
 import { type FakePeer, type Heard, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
-/** A peer that does what it should not, beside one that behaves: what is said of it, and what it does to the other. */
+/** A misbehaving peer beside a healthy one. Checks the reported error and the effect on the healthy session. */
 
 const prefixes = ["10.0.0.1/32", "10.0.0.2/32"]
 function peer(name: string, { port }: FakePeer, settings: Partial<SessionSettings> = {}): DesiredPeer {
@@ -22,10 +22,10 @@ function peer(name: string, { port }: FakePeer, settings: Partial<SessionSetting
 
 interface Trouble {
   readonly title: string
-  /** What the bad peer does with what it hears; absent: nothing unusual at all. */
+  /** The misbehaving peer's reaction to a message. If absent, it reacts normally. */
   readonly answer: (message: ReceivedMessage, heard: Heard) => void
   readonly settings?: Partial<SessionSettings>
-  /** What the status says; the log's error is the same. */
+  /** The expected error in the status and the log. */
   readonly says: RegExp
   readonly established?: true
 }
@@ -158,7 +158,7 @@ for (const { title, answer, settings, says, established } of troubles)
     speaker.want(peer("good", good), peer("bad", bad, settings))
     const up = await speaker.reached("good", "established")
     const reason = (): string => speaker.session("bad")?.lastError ?? ""
-    // What comes after the first failure may be one of another kind, but begins from the same cause.
+    // Later errors may differ, but keep the first one as their cause.
     const said = (): boolean => speaker.reports.some(({ sessions }) => sessions.some(isSaid))
     const isSaid = ({ name, lastError = "" }: SessionReport): boolean => name === "bad" && says.test(lastError)
     await until("the reason", said, 20_000, reason)

@@ -62,14 +62,14 @@ test("RFC 8950: IPv4 routes by IPv6 where we have no IPv4 address, or the sessio
   t.like(hops({ ...extended, addresses: alone, extendedNextHop: false }).ipv4, { kind: "unreachable" })
 })
 
-test("loopback and link-local addresses are nobody's next hop", (t) => {
+test("loopback and link-local addresses are not used as a global next hop", (t) => {
   t.like(hops({ local: "127.0.0.1", peer: "127.0.0.1", addresses: ["127.0.0.1", "::1", "fe80::9"] }).ipv6, {
     kind: "unreachable",
     reasons: "no global IPv6 address on the interface for the next hop",
   })
 })
 
-test("what was not asked for is left out without a word; what was and the peer does not speak has a reason", (t) => {
+test("an unconfigured family is skipped silently, and one that the peer lacks gives a reason", (t) => {
   t.deepEqual(hops({ local: "192.0.2.1", peer: "192.0.2.2", addresses: all, wanted: ["ipv4"] }).ipv6, {
     kind: "unwanted",
   })

@@ -17,7 +17,7 @@ const goodbyes = ({ connections }: FakePeer): string[] =>
   connections.flatMap(({ messages }) =>
     messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : [])),
   )
-/** Everything told before has been handled: the actors take messages in order. */
+/** Waits until all earlier messages are handled, relying on mailbox order. */
 const handled = async (speaker: Speaker): Promise<void> => {
   for (let i = 0; i < 20; i++) await new Promise(setImmediate)
   await speaker.system.snapshot()
@@ -83,7 +83,7 @@ test.serial("when BFD is up, a session that waits to connect does not wait longe
   again.close()
 })
 
-test.serial("a peer that keeps routes through a NOTIFICATION (RFC 8538) is told not to", async (t) => {
+test.serial("a peer that keeps routes after a NOTIFICATION gets a Hard Reset (RFC 8538)", async (t) => {
   const offer = { ...plainOffer, gracefulRestart: { seconds: 60, restarting: false } }
   const fake = await startFakePeer({ offer })
   const speaker = startSpeaker()

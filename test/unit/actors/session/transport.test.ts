@@ -13,7 +13,7 @@ const target = { address: "192.0.2.1", port: 179, timeoutMs: 10_000 }
 const session = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: defaultRetry }
 
 for (const [more, want] of [
-  // The system's TTL, whatever `ebgpMultiHop` says.
+  // The system's TTL applies regardless of `ebgpMultiHop`.
   [{}, {}],
   [{ sourceAddress: "192.0.2.2" }, { sourceAddress: "192.0.2.2" }],
   [{ password: "x" }, { md5Password: "x" }],

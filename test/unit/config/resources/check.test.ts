@@ -9,7 +9,7 @@ const against = (schema: Schema, value: unknown): readonly string[] => {
   return read.ok ? [] : read.error.map(({ path, rule }) => `${path} ${rule}`)
 }
 
-test("a good pool is read as it is; a bad one is told each field and its rule", (t) => {
+test("a valid pool is returned unchanged, and an invalid one gives each field and rule", (t) => {
   const { IPAddressPool: pool } = specs
   const good = { addresses: ["192.168.1.0/24"], serviceAllocation: { priority: -1 } }
   t.deepEqual(validateSchema(pool, good, "spec"), { ok: true, value: good })
@@ -66,7 +66,7 @@ for (const [schema, good, bad, rule] of [
     t.true(validateTypes<unknown>(schema, bad, "spec").ok)
   })
 
-test("anything at all gets an answer, and what passes once passes again", (t) => {
+test("validation never throws, and is idempotent", (t) => {
   const field = object("", { a: text(), b: list(labels()), ["__proto__"]: integer() }, ["a"])
   fc.assert(
     fc.property(fc.anything(), fc.constantFrom<Schema>(field, ...Object.values(specs)), (value, schema) => {
