@@ -78,7 +78,7 @@ module.exports = {
     only(
       "whole-announcer-only-where-it-is-composed",
       "^actors/announcer/state\\.ts$",
-      "^actors/announcer/(announcer|evaluate|tell|status|drain-status)\\.ts$",
+      "^actors/announcer/(announcer|evaluate|publish|status|drain-status)\\.ts$",
       "every other function is given the parts of the state that it needs",
     ),
     only(

@@ -7,8 +7,9 @@ import {
 import { compile, selectAllocationFacts } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
+import type { ProbeStatus } from "../../decisions/allocation/address-candidate.ts"
 import { findPool } from "../../decisions/allocation/pool-index.ts"
-import type { ProbeStatus, Reservations } from "../../decisions/allocation/reservations.ts"
+import type { Reservations } from "../../decisions/allocation/reservations.ts"
 import { familyOf, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import type { AllocatorContext } from "./messages.ts"
 

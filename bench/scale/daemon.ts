@@ -6,6 +6,7 @@ import net from "node:net"
 import path from "node:path"
 import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
+import type * as imageProgram from "../../deploy/image/program.ts"
 import { systemNamespace } from "../../lab/objects.ts"
 import { until } from "../../lab/wait.ts"
 import { apiAddress, type BenchCluster, ip, nodeAddress } from "./cluster.ts"
@@ -21,9 +22,7 @@ export interface Program {
 }
 
 async function writeBundle(project: string, directory: string): Promise<void> {
-  const image = (await import(
-    path.join(project, "deploy/image/program.ts")
-  )) as typeof import("../../deploy/image/program.ts")
+  const image = (await import(path.join(project, "deploy/image/program.ts"))) as typeof imageProgram
   for (const file of await image.bundle(project)) {
     if (!("content" in file)) continue
     fs.mkdirSync(path.dirname(path.join(directory, file.path)), { recursive: true })

@@ -2,6 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
+import type { PoolReservations } from "./address-candidate.ts"
 import {
   type AssignOptions,
   type Assignment,
@@ -11,7 +12,6 @@ import {
 } from "./pool-allocator.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
-import type { PoolReservations } from "./reservations.ts"
 import { StickyMap } from "./sticky-map.ts"
 
 /** A request from an allocation decision. Pool actors handle it in the controller, an `AllocationTable` elsewhere. */

@@ -2,13 +2,13 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Family, type Ip, familyOf } from "../../protocols/ip.ts"
+import { type AddressCandidate, compareCandidates } from "./address-candidate.ts"
 import type { AllocationRequest, PoolResponse } from "./allocation-table.ts"
 import { checkPoolAccess } from "./compatibility.ts"
 import type { DecisionContext } from "./outcome.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { canUseTwoPools, currentAddresses } from "./request.ts"
-import { type AddressCandidate, compareCandidates } from "./reservations.ts"
 
 /** A decision in progress. It yields each request to a pool and resumes with the response. */
 export type AllocationSteps<T> = Generator<AllocationRequest, T, PoolResponse>

@@ -2,6 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Family, familyOf, type Ip } from "../../protocols/ip.ts"
+import type { AddressCandidate } from "./address-candidate.ts"
 import {
   type AllocationSteps,
   assignAddresses,
@@ -18,7 +19,6 @@ import type { DecisionContext } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
 import type { AssignmentMethod, AllocationRefusal, StackFamily } from "./reasons.ts"
 import { requestedAddresses, requestedPool, requestedPools, currentAddresses } from "./request.ts"
-import type { AddressCandidate } from "./reservations.ts"
 
 type Choice = Result<Grant & { readonly method: AssignmentMethod }, AllocationRefusal>
 /** The combinations of families that a Service accepts, best first. */

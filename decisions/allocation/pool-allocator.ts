@@ -2,12 +2,12 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Family, familyOf, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
+import { type AddressCandidate, compareCandidates, type PoolReservations } from "./address-candidate.ts"
 import { capacityOf, isBuggy, type AddressRange, assignableRanges } from "./capacity.ts"
 import { FreeSpace } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { StickyMap } from "./sticky-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-import { type AddressCandidate, compareCandidates, type PoolReservations } from "./reservations.ts"
 
 /** The properties that determine whether Services can share an address. */
 export interface SharingTerms {

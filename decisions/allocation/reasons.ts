@@ -3,8 +3,8 @@ import { quote, quoteList } from "../../config/go-text.ts"
 import { selectorForKubectl } from "../../config/selector.ts"
 import type { PoolAllocation } from "../../config/snapshot.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
-import type { AddressCandidate } from "./reservations.ts"
 import { apiGroup } from "../../common/api-group.ts"
+import type { AddressCandidate } from "./address-candidate.ts"
 
 /** The reason why an address was not assigned. */
 export type AllocationRefusal =

@@ -3,25 +3,13 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import type { ProbeStatus, Reservation, PoolReservations } from "./address-candidate.ts"
 import type { KnownUses } from "./known-uses.ts"
 import { findPool } from "./pool-index.ts"
 import { currentAddresses, validRequestedAddresses } from "./request.ts"
-import { type Retention, RetentionTable } from "./retention-table.ts"
+import { RetentionTable } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, Pool>
-
-/** The result of probing an address on the network. */
-export type ProbeStatus = { readonly kind: "free" } | { readonly kind: "conflict"; readonly mac: string }
-
-/** The facts about an address that a pool must consider before it assigns the address. Empty if there are none. */
-export interface Reservation {
-  readonly retention?: Retention
-  /** Completes the sentence "192.0.2.1 is …". */
-  readonly knownUse?: string
-  readonly probe?: ProbeStatus
-}
-
-export type PoolReservations = ReadonlyMap<Ip, Reservation>
 
 /** The inputs of an allocation decision besides the Service and the pools. */
 export interface AllocationHints {
@@ -120,18 +108,4 @@ export class Reservations {
       if (source !== exceptSource) return this.#usesBySource.get(source)?.get(address)
     return undefined
   }
-}
-
-/** An unassigned address that a pool could assign, with the reasons to avoid it. */
-export interface AddressCandidate extends Reservation {
-  readonly address: Ip
-}
-
-/**
- * Orders candidates for the Service `key`, best first: addresses without a known use before those with one; among each,
- * its own retained address, then free ones, then those retained for other Services, oldest first.
- */
-export function compareCandidates(key: ServiceKey, a: Reservation, b: Reservation): number {
-  const rank = ({ retention }: Reservation) => (retention?.service === key ? -2 : (retention?.releasedAtMs ?? -1))
-  return Number(a.knownUse !== undefined) - Number(b.knownUse !== undefined) || rank(a) - rank(b)
 }

@@ -3,15 +3,10 @@ import { type AddressRecord, type AddressRecords, formatRecord, maxRecordBytes }
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import type { Retention } from "./address-candidate.ts"
 import { firstOfEachFamily } from "./families.ts"
 import { findPool } from "./pool-index.ts"
 import { sharingTermsOf } from "./request.ts"
-
-/** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
-export interface Retention {
-  readonly service: ServiceKey
-  readonly releasedAtMs: number
-}
 
 /**
  * How long a Service still prefers the address of a deleted pool to its replacement. When all pools are deleted one

@@ -210,3 +210,7 @@ export function describeExclusion(reason: ExclusionReason): string {
       return describeIneligibleReason(reason)
   }
 }
+
+/** Returns the advertisements that the policy `subnet-aware` allows on this node. */
+export const filterBySubnet = (covering: readonly L2Advertisement[], { ips, policies, view }: ElectionContext) =>
+  covering.filter((advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined)

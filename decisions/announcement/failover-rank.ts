@@ -8,10 +8,11 @@ import {
   buildElectionContext,
   preferenceScoreOf,
   findExclusionIfAlive,
+  filterBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { type Precedence, rankCandidates } from "./election.ts"
-import { unionOfInterfaces, filterBySubnet } from "./interfaces.ts"
+import { unionOfInterfaces } from "./interfaces.ts"
 import { precedenceFor } from "./policies.ts"
 import type { ServiceDecision } from "./service.ts"
 

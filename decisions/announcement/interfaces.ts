@@ -1,10 +1,4 @@
 import type { L2Advertisement } from "../../config/snapshot.ts"
-import type { ElectionContext } from "./candidates.ts"
-import { findSubnetMismatch } from "./policies.ts"
-
-/** Returns the advertisements that the policy `subnet-aware` allows on this node. */
-export const filterBySubnet = (covering: readonly L2Advertisement[], { ips, policies, view }: ElectionContext) =>
-  covering.filter((advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined)
 
 /** Returns the sorted union of the advertisements' interfaces, or "all" if one of them names none. */
 export function unionOfInterfaces(covering: readonly Pick<L2Advertisement, "interfaces">[]): "all" | readonly string[] {

@@ -11,12 +11,13 @@ import {
   preferenceScoreOf,
   sharingConflictIn,
   findExclusion,
+  filterBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { rankCandidates } from "./election.ts"
 import { selectCandidates, type CheckedNode } from "./electorate.ts"
 import { hasLocalTrafficPolicy, endpointNodes, servingEndpoints } from "./endpoints.ts"
-import { unionOfInterfaces, areInterfacesMissing, filterBySubnet } from "./interfaces.ts"
+import { unionOfInterfaces, areInterfacesMissing } from "./interfaces.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import {
   allowsHandOver,

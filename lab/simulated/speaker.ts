@@ -44,10 +44,11 @@ export function startSimulatedSpeaker(
     simulation: { environment: network.boot(host), inlineThreads },
   })
     .then((code) => `exit code ${code}`, String)
-    .finally(async () => {
+    .then(async (outcome) => {
       network.killProcess(host)
       await ports.close()
       fs.closeSync(descriptor)
+      return outcome
     })
   return {
     ended,
