@@ -7,7 +7,7 @@ import { probeMetrics } from "./metrics/components.ts"
 
 type RunProbes = (
   service: string,
-  questions: readonly ProbeName[],
+  probes: readonly ProbeName[],
   targets: ProbeTargets,
 ) => Promise<ProbeReply | undefined>
 

@@ -4,7 +4,7 @@ containerRuntimeEndpoint: unix:///run/containerd/containerd.sock
 cgroupDriver: cgroupfs
 failSwapOn: false
 failCgroupV1: false
-# A test cluster's logs are nobody's secret.
+# A test cluster needs no authentication for logs.
 authentication:
   anonymous: { enabled: true }
   webhook: { enabled: false }

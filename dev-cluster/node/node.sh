@@ -1,7 +1,7 @@
 #!/bin/sh
-# A node: network, mounts, processes, host name and cgroups of its own. Whoever kills this program kills the whole node.
+# A node: network, mounts, processes, host name and cgroups of its own. Killing this program kills the whole node.
 #
-# Told by the environment:
+# Environment variables:
 #   NAME        of the node: node-1
 #   ADDRESSES   of the node: IPv4,IPv6
 #   NAMESPACE   of the node's network; `ip netns` knows it

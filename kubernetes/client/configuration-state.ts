@@ -114,10 +114,10 @@ export function createConfigurationStateWriter({
     object: JsonObject,
   ): Promise<Result<JsonObject, ApiFailure>> {
     let latest = object
-    for (const [reporter, reports] of desired.reports) {
+    for (const [reporter, report] of desired.reports) {
       const { type, fieldManager } = reporters[reporter]
-      const message = reports.condition.message.slice(0, messageLimit)
-      const condition = { type, ...reports.condition, message, lastTransitionTime: reports.reported }
+      const message = report.condition.message.slice(0, messageLimit)
+      const condition = { type, ...report.condition, message, lastTransitionTime: report.reported }
       const present = conditionsOf(latest).find((entry) => entry["type"] === type)
       if (Object.entries(condition).every(([field, value]) => present?.[field] === value)) continue
       const written = await send({

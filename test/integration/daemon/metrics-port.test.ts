@@ -30,7 +30,7 @@ interface Review {
   }
 }
 
-/** An API server that knows two users, of whom one may read /metrics, and remembers what it was asked. */
+/** A fake API server that records reviews. Only the user `prometheus` may read /metrics. */
 async function reviewer(t: ExecutionContext) {
   const asked: Review[] = []
   const state = { reviewsForbidden: false, hold: undefined as Promise<void> | undefined }
@@ -105,7 +105,7 @@ async function opened(t: ExecutionContext, certDirectory = "") {
   return { ...api, server, log, curl, as }
 }
 
-test("who may, reads; who may not is told why", async (t) => {
+test("authorized users read the metrics, and others get the reason", async (t) => {
   const { curl, as, asked } = await opened(t)
   t.deepEqual(await curl("/metrics", ...as("prometheus")), {
     status: 200,
@@ -179,7 +179,7 @@ test("many tokens fill no memory and hold up no API server", async (t) => {
   t.is((await access.check(`Bearer ${"x".repeat(20_000)}`)).kind, "unauthenticated")
 })
 
-test("made-up tokens without end keep out nobody who was let in before", async (t) => {
+test("a flood of invalid tokens does not lock out an authorized client", async (t) => {
   const { access, asked, pass, state } = await reviewer(t)
   const prometheus = () => access.check("Bearer token-of-prometheus")
   t.is((await prometheus()).kind, "allowed")
@@ -200,7 +200,7 @@ test("made-up tokens without end keep out nobody who was let in before", async (
   await Promise.all(strangers)
 })
 
-test("without the right to ask it is closed, says so in the log, and asks again the next time", async (t) => {
+test("without the right to create reviews, requests fail, are logged and are not cached", async (t) => {
   const { curl, as, state, log, asked } = await opened(t)
   state.reviewsForbidden = true
   const answer = await curl("/metrics", ...as("prometheus"))

@@ -57,7 +57,7 @@ const curl = (...args: readonly string[]) =>
   run("curl", ["-sS", "--max-time", "20", ...args]).then(({ stdout }) => stdout)
 const code = ["-o", "/dev/null", "-w", "%{http_code}"]
 
-test("who keeps a connection for its next request closes it first", async (t) => {
+test("the server's keep-alive timeout is longer than the clients'", async (t) => {
   const server = await serving({})
   const answer = await curl("-i", "--http1.1", "--cacert", caFile(first), url(server))
   // A Go program, such as an API server, does so after 90 s.
@@ -101,7 +101,7 @@ test("TLS 1.3 at least, unless 1.2 is allowed; then by the suites and curves tha
   await loose.close()
 })
 
-test("HTTP/2 only where it was asked for", async (t) => {
+test("HTTP/2 is off unless enabled", async (t) => {
   const offered = async (server: HttpServer) => {
     const session = http2.connect(url(server), { rejectUnauthorized: false })
     session.on("error", () => undefined)
@@ -161,7 +161,7 @@ function files(name: string, { cert, key }: KeyPair): string {
   return at
 }
 
-test("files that change are read again; what is half written or missing changes nothing and is said once", async (t) => {
+test("changed certificate files are reloaded; incomplete ones are ignored and logged once", async (t) => {
   const at = files("followed", first)
   const log = memoryLog()
   const seen: KeyPair[] = []

@@ -29,7 +29,7 @@ ava.after.always(() => {
 const namespace = "metallb-system"
 const dnsName = `metallb-webhook-service.${namespace}.svc`
 
-/** Below the range that the kernel gives out by itself, so that nobody gets it in between. */
+/** Below the ephemeral port range, so that no other socket takes it. */
 const metricsPort = 20_000 + (process.pid % 10_000)
 
 function controller(server: string, ...args: readonly string[]) {
@@ -137,42 +137,39 @@ test.serial("a controller that only reviews: curl and openssl trust it by the CA
   t.is(await daemon.ended, 0)
 })
 
-test.serial(
-  "without rotation the files are served as soon as they are there; a port in use is in nobody's way",
-  async (t) => {
-    const api = await startEmbeddedApi({ listen: [{}], definitions })
-    t.teardown(() => api.close())
-    api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
-    const blocker = createServer().listen(0, "0.0.0.0")
-    t.teardown(() => void blocker.close())
-    await new Promise((resolve) => blocker.once("listening", resolve))
-    const { port } = blocker.address() as { port: number }
-    const certificates = path.join(directory, "certs")
-    const socket = path.join(directory, "debug.sock")
-    const daemon = controller(
-      api.url,
-      "--port=0",
-      "--disable-cert-rotation",
-      `--cert-dir=${certificates}`,
-      `--webhook-port=${port}`,
-      `--debug-socket=${socket}`,
-    )
-    await until("the missing files to be named", 30_000, async () =>
-      daemon.log().includes("the port stays closed until the files are valid") ? true : undefined,
-    )
-    const ready = () => run("curl", ["-sS", "--unix-socket", socket, "http://localhost/readyz"]).catch(() => undefined)
-    await until("readiness all the same", 30_000, async () => ((await ready())?.stdout === "ok\n" ? true : undefined))
-    fs.mkdirSync(certificates)
-    const files = ["-keyout", path.join(certificates, "tls.key"), "-out", path.join(certificates, "tls.crt")]
-    await run("openssl", [..."req -x509 -newkey rsa:2048 -nodes -subj /CN=x -days 2".split(" "), ...files])
-    await until("the port in use to be named", 30_000, async () =>
-      daemon.log().includes(`cannot listen on 0.0.0.0:${port}: the address is in use`) ? true : undefined,
-    )
-    await new Promise((resolve) => blocker.close(resolve))
-    await until("the port", 30_000, async () => (daemon.log().includes("webhooks enabled") ? true : undefined))
-    t.is(api.objects.get("v1", "Secret", "metallb-webhook-cert", namespace), undefined, "no Secret was made")
-    daemon.child.kill("SIGTERM")
-    t.is(await daemon.ended, 0)
-    await api.close()
-  },
-)
+test.serial("without rotation the files are served once they exist, and a busy port blocks nothing else", async (t) => {
+  const api = await startEmbeddedApi({ listen: [{}], definitions })
+  t.teardown(() => api.close())
+  api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
+  const blocker = createServer().listen(0, "0.0.0.0")
+  t.teardown(() => void blocker.close())
+  await new Promise((resolve) => blocker.once("listening", resolve))
+  const { port } = blocker.address() as { port: number }
+  const certificates = path.join(directory, "certs")
+  const socket = path.join(directory, "debug.sock")
+  const daemon = controller(
+    api.url,
+    "--port=0",
+    "--disable-cert-rotation",
+    `--cert-dir=${certificates}`,
+    `--webhook-port=${port}`,
+    `--debug-socket=${socket}`,
+  )
+  await until("the missing files to be named", 30_000, async () =>
+    daemon.log().includes("the port stays closed until the files are valid") ? true : undefined,
+  )
+  const ready = () => run("curl", ["-sS", "--unix-socket", socket, "http://localhost/readyz"]).catch(() => undefined)
+  await until("readiness all the same", 30_000, async () => ((await ready())?.stdout === "ok\n" ? true : undefined))
+  fs.mkdirSync(certificates)
+  const files = ["-keyout", path.join(certificates, "tls.key"), "-out", path.join(certificates, "tls.crt")]
+  await run("openssl", [..."req -x509 -newkey rsa:2048 -nodes -subj /CN=x -days 2".split(" "), ...files])
+  await until("the port in use to be named", 30_000, async () =>
+    daemon.log().includes(`cannot listen on 0.0.0.0:${port}: the address is in use`) ? true : undefined,
+  )
+  await new Promise((resolve) => blocker.close(resolve))
+  await until("the port", 30_000, async () => (daemon.log().includes("webhooks enabled") ? true : undefined))
+  t.is(api.objects.get("v1", "Secret", "metallb-webhook-cert", namespace), undefined, "no Secret was made")
+  daemon.child.kill("SIGTERM")
+  t.is(await daemon.ended, 0)
+  await api.close()
+})

@@ -105,7 +105,7 @@ export async function fleet(
     },
   })
 
-  /** What a speaker cannot report now, it reports when the API server is back. */
+  /** Reports that are delivered when the API server is reachable again. */
   const pending = new Map<string, SilentNodeReport>()
   const apiOf = (name: string): ClusterApi =>
     new Proxy(cluster, {
@@ -150,7 +150,7 @@ export async function fleet(
     config: { api: cluster, fence: true, limits: { afterMs: 0, atOnce: 1 }, leading },
   })
 
-  /** What Kubernetes itself does. */
+  /** Simulates kubelet Leases and the node lifecycle controller. */
   function kubernetes(): void {
     if (apiAway) return
     for (const [name, machine] of machines) {

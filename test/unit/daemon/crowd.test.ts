@@ -1,4 +1,4 @@
-// Strangers at a port of a daemon: what they open and do not finish costs them their own place.
+// Slow and idle clients cannot exhaust a daemon's port.
 import http from "node:http"
 import { connect, type Socket } from "node:net"
 import test, { type ExecutionContext } from "ava"
@@ -23,7 +23,7 @@ async function opened(
 }
 
 /** Connections that send this and no more. */
-async function strangers(t: ExecutionContext, port: number, count: number, sent = "", localAddress = host) {
+async function openIdleClients(t: ExecutionContext, port: number, count: number, sent = "", localAddress = host) {
   const sockets: Socket[] = []
   for (let i = 0; i < count; i++) {
     const socket = connect({ host, port, localAddress })
@@ -38,7 +38,7 @@ async function strangers(t: ExecutionContext, port: number, count: number, sent 
   return sockets
 }
 
-function ask(port: number, options: http.RequestOptions = {}, body = ""): Promise<number | string> {
+function sendRequest(port: number, options: http.RequestOptions = {}, body = ""): Promise<number | string> {
   return new Promise((resolve) => {
     const request = http.request({ host, port, agent: false, ...options }, (response) => {
       response.resume()
@@ -49,40 +49,37 @@ function ask(port: number, options: http.RequestOptions = {}, body = ""): Promis
   })
 }
 
-requires(linux).serial(
-  "idle connections take no place from those who ask; one address has a hundred of them",
-  async (t) => {
-    const server = await opened(t)
-    for (let last = 1; last <= 7; last++) {
-      await strangers(t, server.port, 110, last % 2 === 0 ? "GET / HTTP/1.1\r\n" : "", `127.0.0.${last}`)
-      t.is(await ask(server.port), 200, `after ${last} addresses`)
-      t.is(await ask(server.port, { localAddress: "127.0.0.9" }), 200)
-    }
-    const refused = server.refused()
-    const [ofSource = 0, ofAll = 0] = [refused.get("connections-of-source"), refused.get("connections")]
-    t.true(ofSource >= 40 && ofSource + ofAll >= 7 * 110 - 500, `${ofSource} and ${ofAll}`)
-  },
-)
+requires(linux).serial("idle connections do not block active clients, and one address is limited to 100", async (t) => {
+  const server = await opened(t)
+  for (let last = 1; last <= 7; last++) {
+    await openIdleClients(t, server.port, 110, last % 2 === 0 ? "GET / HTTP/1.1\r\n" : "", `127.0.0.${last}`)
+    t.is(await sendRequest(server.port), 200, `after ${last} addresses`)
+    t.is(await sendRequest(server.port, { localAddress: "127.0.0.9" }), 200)
+  }
+  const refused = server.refused()
+  const [ofSource = 0, ofAll = 0] = [refused.get("connections-of-source"), refused.get("connections")]
+  t.true(ofSource >= 40 && ofSource + ofAll >= 7 * 110 - 500, `${ofSource} and ${ofAll}`)
+})
 
 test("a connection whose headers do not come is closed after seconds", async (t) => {
   const server = await opened(t)
-  const [socket] = await strangers(t, server.port, 1, "GET / HTTP/1.1\r\n")
+  const [socket] = await openIdleClients(t, server.port, 1, "GET / HTTP/1.1\r\n")
   await until(() => socket?.closed === true, 30_000)
   t.pass()
 })
 
-test("unfinished bodies share one budget: the oldest gives way, and who sends at once is answered", async (t) => {
+test("incomplete bodies share a budget: the oldest is dropped, and a fast client is served", async (t) => {
   const mebibyte = 1024 * 1024
   const server = await opened(t, { limitBytes: mebibyte, budgetBytes: 2 * mebibyte })
   const most = "x".repeat(mebibyte - 1)
-  const slow = await strangers(
+  const slow = await openIdleClients(
     t,
     server.port,
     8,
     `POST / HTTP/1.1\r\nhost: x\r\ncontent-length: ${mebibyte}\r\n\r\n${most}`,
   )
   await until(() => slow.filter(({ closed }) => closed).length === 6)
-  t.is(await ask(server.port, { method: "POST" }, "x".repeat(mebibyte)), 200)
+  t.is(await sendRequest(server.port, { method: "POST" }, "x".repeat(mebibyte)), 200)
   t.is(server.refused().get("bodies"), 7)
 })
 
@@ -90,7 +87,7 @@ test("a request is refused by its headers, before its body comes", async (t) => 
   const refuse = ({ path }: { readonly path: string }) => (path === "/there" ? undefined : text("not there", 404))
   const server = await opened(t, { limitBytes: 1000, budgetBytes: 1000, refuse })
   const answered = async (head: string) => {
-    const [socket] = await strangers(t, server.port, 1, `POST ${head}\r\n\r\n`)
+    const [socket] = await openIdleClients(t, server.port, 1, `POST ${head}\r\n\r\n`)
     let answer = ""
     socket?.on("data", (data) => {
       answer += String(data)
@@ -102,6 +99,6 @@ test("a request is refused by its headers, before its body comes", async (t) => 
   t.is(await answered("/there HTTP/1.1\r\nhost: x\r\ncontent-length: 1001"), "413")
   t.is(await answered("/there HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked"), "411")
   const bodiless = await opened(t)
-  t.is(await ask(bodiless.port, { method: "POST" }, "x"), 413)
-  t.is(await ask(bodiless.port, { method: "POST" }), 200)
+  t.is(await sendRequest(bodiless.port, { method: "POST" }, "x"), 413)
+  t.is(await sendRequest(bodiless.port, { method: "POST" }), 200)
 })

@@ -123,7 +123,7 @@ for (const [what, args, sentence] of [
   })
 }
 
-test.serial("what ends a start is in the log too, in the words that people search for", async (t) => {
+test.serial("start-up errors are logged with MetalLB's messages", async (t) => {
   for (const [args, msg, error] of [
     [["--kubeconfig=/nowhere"], "failed to create k8s client", "kubeconfig /nowhere does not exist"],
     [["--tls-min-version=x"], "failed to parse TLS configuration", 'parsing tls-min-version: unknown tls version "x"'],
@@ -155,28 +155,19 @@ test.serial("METALLB_BGP_TYPE as MetalLB has it, with its errors", (t) => {
   t.true(run("frr-k8s", passthrough).includes(`${passthrough} requires --frrk8s-namespace to be set`))
 })
 
-requires(linux).serial(
-  "a speaker that speaks BGP itself again takes back what its node has told frr-k8s",
-  async (t) => {
-    const api = await startEmbeddedApi({ listen: [{}], definitions: [...definitions, ...frrK8sDefinitions] })
-    t.teardown(() => api.close())
-    const namespace = "frr-k8s-system"
-    const [apiVersion, kind] = ["frrk8s.metallb.io/v1beta1", "FRRConfiguration"]
-    api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
-    for (const name of ["metallb-a", "metallb-b", "mine"])
-      api.objects.put({ apiVersion, kind, metadata: { name, namespace }, spec: {} })
-    daemon(
-      "speaker",
-      ...quiet,
-      "--node-name=a",
-      `--frrk8s-namespace=${namespace}`,
-      `--kubeconfig=${kubeconfig(api.url)}`,
-    )
-    const names = () => api.objects.list(apiVersion, kind, namespace).map(({ metadata }) => metadata.name)
-    await until("the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
-    t.deepEqual(names(), ["metallb-b", "mine"])
-  },
-)
+requires(linux).serial("a speaker that returns to native BGP deletes its FRRConfiguration", async (t) => {
+  const api = await startEmbeddedApi({ listen: [{}], definitions: [...definitions, ...frrK8sDefinitions] })
+  t.teardown(() => api.close())
+  const namespace = "frr-k8s-system"
+  const [apiVersion, kind] = ["frrk8s.metallb.io/v1beta1", "FRRConfiguration"]
+  api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
+  for (const name of ["metallb-a", "metallb-b", "mine"])
+    api.objects.put({ apiVersion, kind, metadata: { name, namespace }, spec: {} })
+  daemon("speaker", ...quiet, "--node-name=a", `--frrk8s-namespace=${namespace}`, `--kubeconfig=${kubeconfig(api.url)}`)
+  const names = () => api.objects.list(apiVersion, kind, namespace).map(({ metadata }) => metadata.name)
+  await until("the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
+  t.deepEqual(names(), ["metallb-b", "mine"])
+})
 
 test.serial("--help names the flags and exits 0", async (t) => {
   const { code, out } = await daemon("speaker", "--help").ended
@@ -255,70 +246,65 @@ test.serial("with --exit-with-stdin it ends when standard input does", async (t)
   t.is((await controller.ended).code, 0)
 })
 
-test.serial(
-  "ports for those who watch are in nobody's way: each is named, counted, and opened when it can be",
-  async (t) => {
-    t.timeout(90_000)
-    const api = await startEmbeddedApi({ listen: [{}], definitions })
-    t.teardown(() => api.close())
-    const blocker = createServer().listen(0, "0.0.0.0")
-    t.teardown(() => void blocker.close())
-    await once(blocker, "listening")
-    const { port } = blocker.address() as AddressInfo
-    const certificates = path.join(directory, "metrics-certificates")
-    const socket = path.join(directory, "ports.sock")
-    const controller = daemon(
-      "controller",
-      `--kubeconfig=${kubeconfig(api.url)}`,
-      "--namespace=metallb-system",
-      "--webhook-mode=disabled",
-      `--debug-socket=${socket}`,
-      `--health-probe-port=${port}`,
-      "--port=21234",
-      `--metrics-cert-dir=${certificates}`,
-    )
-    const ask = (at: string) => get({ socketPath: socket }, at).catch(() => undefined)
-    await until("readiness", 45_000, async () => ((await ask("/readyz"))?.status === 200 ? true : undefined))
-    const said = controller.lines().map(({ msg }) => msg)
-    t.true(
-      said.includes(
-        `the health port is closed: cannot listen on 0.0.0.0:${port}: the address is in use; it is tried again`,
-      ),
-    )
-    t.true(
-      said.includes(
-        `the metrics port is closed: ${certificates}/tls.crt cannot be read: no such file or directory; it is tried again`,
-      ),
-    )
-    const open = async () => [
-      ...((await ask("/metrics"))?.body ?? "").matchAll(/^troupe_port_open.port="(\w+)". (\d)/gm),
-    ]
-    t.deepEqual(
-      (await open()).map(([, name, value]) => [name, value]),
-      [
-        ["health", "0"],
-        ["metrics", "0"],
-        ["debug", "1"],
-      ],
-    )
-    blocker.close()
-    await until("the health port", 60_000, async () =>
-      (await open()).some(([, name, value]) => name === "health" && value === "1") ? true : undefined,
-    )
-    t.like(await get({ host: "127.0.0.1", port }, "/readyz"), { status: 200 })
-    t.like(await get({ host: "127.0.0.1", port }, "/debug/actors"), { status: 200 })
-    const other = Object.values(os.networkInterfaces())
-      .flat()
-      .find((address) => address?.family === "IPv4" && !address.internal)?.address
-    if (other === undefined) t.log("this host has no other address: asking from elsewhere is not tried")
-    else {
-      t.like(await get({ host: other, port }, "/readyz"), { status: 200 })
-      for (const at of ["/debug/actors", "/metrics"]) t.like(await get({ host: other, port }, at), { status: 404 }, at)
-    }
-    controller.child.kill("SIGTERM")
-    t.is((await controller.ended).code, 0)
-  },
-)
+test.serial("a port that cannot be opened is logged, counted and retried, and blocks nothing else", async (t) => {
+  t.timeout(90_000)
+  const api = await startEmbeddedApi({ listen: [{}], definitions })
+  t.teardown(() => api.close())
+  const blocker = createServer().listen(0, "0.0.0.0")
+  t.teardown(() => void blocker.close())
+  await once(blocker, "listening")
+  const { port } = blocker.address() as AddressInfo
+  const certificates = path.join(directory, "metrics-certificates")
+  const socket = path.join(directory, "ports.sock")
+  const controller = daemon(
+    "controller",
+    `--kubeconfig=${kubeconfig(api.url)}`,
+    "--namespace=metallb-system",
+    "--webhook-mode=disabled",
+    `--debug-socket=${socket}`,
+    `--health-probe-port=${port}`,
+    "--port=21234",
+    `--metrics-cert-dir=${certificates}`,
+  )
+  const ask = (at: string) => get({ socketPath: socket }, at).catch(() => undefined)
+  await until("readiness", 45_000, async () => ((await ask("/readyz"))?.status === 200 ? true : undefined))
+  const said = controller.lines().map(({ msg }) => msg)
+  t.true(
+    said.includes(
+      `the health port is closed: cannot listen on 0.0.0.0:${port}: the address is in use; it is tried again`,
+    ),
+  )
+  t.true(
+    said.includes(
+      `the metrics port is closed: ${certificates}/tls.crt cannot be read: no such file or directory; it is tried again`,
+    ),
+  )
+  const open = async () => [...((await ask("/metrics"))?.body ?? "").matchAll(/^troupe_port_open.port="(\w+)". (\d)/gm)]
+  t.deepEqual(
+    (await open()).map(([, name, value]) => [name, value]),
+    [
+      ["health", "0"],
+      ["metrics", "0"],
+      ["debug", "1"],
+    ],
+  )
+  blocker.close()
+  await until("the health port", 60_000, async () =>
+    (await open()).some(([, name, value]) => name === "health" && value === "1") ? true : undefined,
+  )
+  t.like(await get({ host: "127.0.0.1", port }, "/readyz"), { status: 200 })
+  t.like(await get({ host: "127.0.0.1", port }, "/debug/actors"), { status: 200 })
+  const other = Object.values(os.networkInterfaces())
+    .flat()
+    .find((address) => address?.family === "IPv4" && !address.internal)?.address
+  if (other === undefined) t.log("this host has no other address: asking from elsewhere is not tried")
+  else {
+    t.like(await get({ host: other, port }, "/readyz"), { status: 200 })
+    for (const at of ["/debug/actors", "/metrics"]) t.like(await get({ host: other, port }, at), { status: 404 }, at)
+  }
+  controller.child.kill("SIGTERM")
+  t.is((await controller.ended).code, 0)
+})
 
 requires(linux).serial("the health port answers while the rest of the start takes its time", async (t) => {
   // Credentials come from a program that waits until it may go on.

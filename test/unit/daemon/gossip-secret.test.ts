@@ -31,7 +31,7 @@ test("a key that is mounted is read from its file, to the byte", async (t) => {
   t.is(loadGossipSecret(cluster, { flags: flagsOf(""), namespace, log: memoryLog() }), undefined)
 })
 
-/** Below the range that the kernel gives out by itself, so that nobody gets it in between. */
+/** Below the ephemeral port range, so that no other socket takes it. */
 const gossipPort = 31_000 + (process.pid % 1000)
 const healthPort = gossipPort - 1000
 async function listens(): Promise<boolean> {

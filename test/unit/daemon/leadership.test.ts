@@ -1,4 +1,4 @@
-// Which of several controllers is at work.
+// Leader election among controllers.
 import test from "ava"
 import { createLeadership } from "../../../daemon/leadership.ts"
 import { connectTo, fakeApi, memoryLog, type Request, status, until } from "../../support/kubernetes/client/fake-api.ts"
@@ -11,28 +11,28 @@ const flags = {
 const namespace = "metallb-system"
 const isLease = ({ url }: Request) => url.pathname.includes("/leases")
 
-test("a Lease that was forbidden for a moment decides after all: two controllers do not both stay at work", async (t) => {
+test("leader election starts after a temporary denial of the Lease", async (t) => {
   const api = await fakeApi()
   // As an API server answers that has not read its roles yet.
   api.intercept(isLease, status(403, "Forbidden", "leases.coordination.k8s.io is forbidden: role not found"))
   const cluster = await connectTo(api)
   const lead = createLeadership(cluster, { flags, namespace, log: memoryLog() })
-  const said: string[] = []
+  const events: string[] = []
   lead.start({
-    started: () => void said.push(`at work, lease: ${lead.lease()}`),
-    stopped: async () => void said.push("at rest"),
+    started: () => void events.push(`at work, lease: ${lead.lease()}`),
+    stopped: async () => void events.push("at rest"),
   })
-  await until(() => said.length === 3, "it is at work by the Lease")
-  t.deepEqual(said, ["at work, lease: undefined", "at rest", "at work, lease: troupe-controller"])
+  await until(() => events.length === 3, "it is at work by the Lease")
+  t.deepEqual(events, ["at work, lease: undefined", "at rest", "at work, lease: troupe-controller"])
   t.true(lead.leading())
   await lead.stop()
-  t.is(said.at(-1), "at rest")
+  t.is(events.at(-1), "at rest")
   t.false(lead.leading())
   await cluster.close()
   await api.close()
 })
 
-test("who is not known to the API server is not told what the role allows, and asks again", async (t) => {
+test("a 401 is retried and does not count as a denial of the Lease", async (t) => {
   const api = await fakeApi()
   api.intercept(isLease, status(401, "Unauthorized", "Unauthorized"))
   const cluster = await connectTo(api)

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { jsonLog } from "../../../daemon/logging.ts"
 
-test("a line is one JSON object, whatever is in it, and less than the level asks for is left out", (t) => {
+test("each line is one JSON object, and lines below the log level are dropped", (t) => {
   const file = path.join(fs.mkdtempSync(path.join(tmpdir(), "troupe-log-")), "log")
   const fd = fs.openSync(file, "w")
   const log = jsonLog("info", fd)

@@ -37,7 +37,7 @@ test("every key counts, in any case", (t) => {
   t.is(ProbeInterval, "1s")
 })
 
-test("what is wrong is named", (t) => {
+test("errors name the invalid key", (t) => {
   t.deepEqual(parseMemberlistSettings("{"), { ok: false, error: "this is no JSON" })
   t.deepEqual(parseMemberlistSettings("[]"), { ok: false, error: "not a JSON object" })
   t.deepEqual(read({ ProbeTimeout: "soon" }), {

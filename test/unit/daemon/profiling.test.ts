@@ -134,7 +134,7 @@ function spinForTheProfile(untilMs: number): number {
 const kept: string[][] = []
 const keepForTheProfile = () => void kept.push(Array.from({ length: 100_000 }, (_, i) => `text ${i}`))
 
-test.serial("where this process spends its time, and what it keeps", async (t) => {
+test.serial("CPU and heap profiles describe this process", async (t) => {
   const { handler, stop } = await startProfiling()
   t.teardown(stop)
   const ask = async (path: string, query = "") => {

@@ -11,7 +11,7 @@ import { get } from "../../support/cli/get.ts"
 const socket = path.join(fs.mkdtempSync(path.join(os.tmpdir(), "troupe-serve-")), "debug.sock")
 test.after.always(() => fs.rmSync(path.dirname(socket), { recursive: true }))
 
-test.serial("readiness says why not, liveness does not care", async (t) => {
+test.serial("readiness gives a reason, and does not affect liveness", async (t) => {
   let reason: string | undefined = "waiting for the initial sync with the API server"
   const served = await serve({ socket }, [healthHandler(() => reason)])
   if (!served.ok) return t.fail(served.error)
@@ -38,7 +38,7 @@ test.serial("a socket that a killed process left is taken over", async (t) => {
   await served.value.close()
 })
 
-test("a handler that throws is a 500 that tells no details", async (t) => {
+test("an exception in a handler gives a 500 without details", async (t) => {
   const broken: HttpHandler = () => {
     throw new Error("secret detail")
   }
@@ -49,7 +49,7 @@ test("a handler that throws is a 500 that tells no details", async (t) => {
   await served.value.close()
 })
 
-test("who asks from this host itself is told apart from who does not", async (t) => {
+test("local and remote clients are distinguished", async (t) => {
   const served = await serve({ host: "0.0.0.0", port: 0 }, [({ local }) => text(local ? "local" : "from elsewhere")])
   if (!served.ok) return t.fail(served.error)
   const { port, close } = served.value

@@ -2,11 +2,11 @@ import test from "ava"
 import { createSecureContext } from "node:tls"
 import { parseTlsSettings } from "../../../daemon/flags/tls.ts"
 
-test("nothing given: TLS 1.3 and what OpenSSL prefers", (t) => {
+test("the default is TLS 1.3 with OpenSSL's preferences", (t) => {
   t.deepEqual(parseTlsSettings("", "", ""), { ok: true, value: { minVersion: "TLSv1.3" } })
 })
 
-test("everything given, with blanks: what Node takes", (t) => {
+test("all flags are converted to Node's options, ignoring blanks", (t) => {
   const settings = parseTlsSettings(
     "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_CBC_SHA",
     "29, 4588,23",

@@ -1,4 +1,4 @@
-// Whether a node counts as dead. Each row is one more doubt that speaks for the node.
+// Each row adds evidence that keeps a node from being declared dead.
 import test from "ava"
 import { judgeNode, type NodeEvidence, type NodeReason, formatNodeReason } from "../../../decisions/dead-node.ts"
 import type { Silence } from "../../../cluster/node-watch/watch.ts"

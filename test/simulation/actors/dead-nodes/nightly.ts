@@ -12,7 +12,7 @@ const { values } = parseArgs({
 })
 const [first = 1, last = first] = values.seeds.split("-").map(Number)
 
-/** The actor systems of a story never stop. Their memory is free when the process ends. */
+/** The actor systems of a scenario never stop, so only the end of the process frees them. */
 const seedsPerProcess = 250
 
 async function work(): Promise<void> {

@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { fleet } from "../../../support/dead-nodes/fleet.ts"
 
-/** What came of one seed. */
+/** The result of one seed. */
 export interface Outcome {
-  /** What must not happen, and did. */
+  /** The first violated invariant. */
   readonly violation?: string
-  /** What was done to the nodes, in words. */
+  /** Descriptions of the injected failures. */
   readonly told: readonly string[]
   /** From the loss of power of a single node to its fence. */
   readonly fencedAfterMs: readonly number[]
@@ -32,7 +32,7 @@ function chance(seed: number) {
 const longestNapMs = 300
 /** The controller waits for so long for an answer of the node. A node may come back just then. */
 const answerWithinMs = 100
-/** Speakers and controller need so long to see that a node answers again, and to say so. */
+/** Maximum time until a recovered node is unfenced. */
 const takenBackWithinMs = 5_000
 
 /** A cluster of 3 to 7 nodes to which something happens again and again. */
@@ -158,7 +158,7 @@ export async function play(seed: number): Promise<Outcome> {
       )
     },
     async () => {
-      // A node dies while nobody can say so.
+      // A node dies during an outage of the API server.
       const name = node()
       const begin = () => {
         environment.apiServer("away")

@@ -10,7 +10,7 @@ const deed = fc.constantFrom(
   ..."put put put remove again reset end garbage compact list-fails watch-fails watch-expires cut wait".split(" "),
 )
 
-test("whatever goes wrong between client and server, in the end both know the same, and every object's life was told in order", async (t) => {
+test("the cache converges despite failures, and each object's events arrive in order", async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.array(fc.tuple(deed, fc.nat(5)), { minLength: 10, maxLength: 60 }), async (deeds) => {
       const api = await fakeApi()

@@ -1,6 +1,6 @@
 import type { Time } from "../../../../kubernetes/client/time.ts"
 
-/** A clock that moves when told. */
+/** Creates a manually advanced clock. */
 export function clock() {
   let nowMs = 0
   const timers = new Set<{ atMs: number; run: () => void }>()

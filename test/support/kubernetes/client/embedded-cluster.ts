@@ -48,7 +48,7 @@ export async function embeddedCluster(t: ExecutionContext) {
   return { server, log, time, client, pod }
 }
 
-/** What people send: one request to the API server. */
+/** Sends one request to the API server, as a user would. */
 export async function send(
   server: EmbeddedApi,
   method: string,

@@ -10,7 +10,7 @@ import type { Log } from "../../../../kubernetes/client/log.ts"
 import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 
-/** An API server that does what it is told, wrongly if need be: for the failures that a correct one does not show. */
+/** A scriptable API server, for failures that a correct one does not produce. */
 export interface FakeApi {
   readonly url: string
   readonly requests: readonly Request[]
@@ -22,9 +22,9 @@ export interface FakeApi {
   remove(collection: string, name: string): void
   /** Changes the store without telling the watches, as if they had been away. */
   putUnseen(collection: string, object: FakeObject): void
-  /** What a list gives now. */
+  /** Returns the stored objects. */
   objects(collection: string): readonly FakeObject[]
-  /** Forgets what happened: a watch from before now gets 410. */
+  /** Compacts the history, so that older watches get 410. */
   compact(): void
   /** Empties the store and resets the resourceVersion, as a restore of etcd from an old snapshot does. */
   restore(): void
@@ -268,7 +268,10 @@ export function memoryLog(): Log & { readonly lines: string[] } {
   return { lines, debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") }
 }
 
-/** Waits until the condition holds, for at most half a minute; then fails with what was hoped for. */
+/**
+ * Waits for the condition.
+ * @throws after 30 s, with the description `hoped`.
+ */
 export async function until(holds: () => boolean, hoped: string): Promise<void> {
   for (const deadline = performance.now() + 30_000; !holds(); ) {
     if (performance.now() > deadline) throw new Error(`still not: ${hoped}`)

@@ -1,4 +1,4 @@
-// What people are told of a dead node, and by which of several controllers.
+// Fencing and Events for a dead node.
 import test from "ava"
 import { fleet } from "../../../support/dead-nodes/fleet.ts"
 
@@ -51,7 +51,7 @@ test("after a short cut of the network, late reports take no living node out of 
   }
 })
 
-test("a speaker that is held up while it asks a dead node asks again at once", async (t) => {
+test("a speaker that stalls during a probe round repeats it at once", async (t) => {
   const environment = await fleet(4, 3, { missedUntilSilent: 2 })
   await environment.pass(15_000)
   environment.powerOff("node-2")

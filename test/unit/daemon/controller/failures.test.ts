@@ -81,7 +81,7 @@ const served = (server: Parameters<typeof addresses>[0], count: number) => {
   return all.length === count && all.every((address) => address !== "")
 }
 
-test("the server fails in every way while Services come, go and are made anew, and pools die", async (t) => {
+test("allocation survives API failures, Service churn and crashing pools", async (t) => {
   const { server, system, had, metrics, writes, failures } = await start(t)
   Object.assign(server.chaos, { errorRate: 0.3, delayMs: 3 })
   const count = 64
@@ -105,7 +105,7 @@ test("the server fails in every way while Services come, go and are made anew, a
   t.true(writes() < 4 * 73, `${writes()} writes`)
 })
 
-test("a server that refuses for a while is asked less and less", async (t) => {
+test("rejected requests are retried with back-off", async (t) => {
   const { server, writes, failures } = await start(t)
   Object.assign(server.chaos, { errorRate: 1, errors: ["internal-error"], applies: isStatusWrite })
   const startMs = performance.now()

@@ -27,7 +27,7 @@ async function scrapeOf(daemon: Daemon): Promise<Scraped> {
   return parsed(text)
 }
 
-/** What a histogram must be whatever was counted. */
+/** Checks the invariants of a histogram. */
 function histogramFaults(samples: Scraped): readonly string[] {
   const faults: string[] = []
   for (const [key, count] of samples) {
@@ -55,7 +55,7 @@ function histogramFaults(samples: Scraped): readonly string[] {
   return faults
 }
 
-test.serial("what a dashboard of MetalLB asks for is there and true", async (t) => {
+test.serial("the metrics of MetalLB's dashboards exist and are correct", async (t) => {
   const { api, controller, close } = await stage()
   t.teardown(close)
   api.objects.put(pool("p", "10.0.0.0/31"))
@@ -64,7 +64,7 @@ test.serial("what a dashboard of MetalLB asks for is there and true", async (t) 
   const at = async (name: string) => (await scrapeOf(one)).get(name)
   await until(async () => (await one.ask("/readyz")) === "ok\n", 60_000)
   await until(() => [...addresses(api).values()].filter((ip) => ip !== "").length === 2, 60_000)
-  // The waiting one's condition is written too, and its echo looked at.
+  // The pending Service's condition is written too, which causes another reconcile.
   await until(async () => (await at('workqueue_depth{controller="service",name="service",priority=""}')) === 0)
   await until(
     async () => (await at('controller_runtime_reconcile_total{controller="service-status",result="success"}')) === 3,

@@ -45,7 +45,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
     await cluster.close()
     await fake.close()
   })
-  /** Watches and keeps what was said. */
+  /** Starts a watch and records its notifications. */
   const listen = (wanted: WatchSelection) => {
     const said: string[] = []
     const configurations: ConfigurationFacts[] = []
@@ -70,7 +70,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
   return { fake, api, log, listen }
 }
 
-test("a watcher is told what exists, then synced once, then every change and deletion", async (t) => {
+test("a watcher gets the current state, then synced once, then every change", async (t) => {
   const { fake, listen } = await start(t, (fake) => {
     fake.put(services, service("a", { status: { loadBalancer: { ingress: [{ ip: "192.168.1.1" }] } } }))
     fake.put(services, service("b"))
@@ -94,7 +94,7 @@ test("a watcher is told what exists, then synced once, then every change and del
   t.is(said.filter((line) => line === "connected").length, 1)
 })
 
-test("2,000 Services are told, all of them before synced", async (t) => {
+test("2,000 Services are delivered before synced", async (t) => {
   const { listen } = await start(t, (fake) => {
     for (let i = 0; i < 2000; i++) fake.put(services, service(`s${i}`))
   })
@@ -103,7 +103,7 @@ test("2,000 Services are told, all of them before synced", async (t) => {
   t.is(new Set(said.slice(0, said.indexOf("synced")).filter((line) => line.startsWith("shop/"))).size, 2000)
 })
 
-test("a later watcher is told from memory, without a new list; a stopped one hears nothing more", async (t) => {
+test("a later watcher is served from the cache, and a stopped one gets nothing", async (t) => {
   const { fake, listen } = await start(t, (fake) => fake.put(services, service("a")))
   const first = listen({ services: true })
   await first.synced()
@@ -131,7 +131,7 @@ test("slices of one Service come together; when the last goes there are no endpo
     "shop/a -> 10.0.0.1,10.0.0.2",
     "shop/b -> 10.0.0.9",
   ])
-  // Moved to another Service: both hear of it.
+  // The slice moves to another Service, so both are updated.
   fake.put(slices, slice("a-2", "b", "10.0.0.2"))
   await hear("shop/a -> 10.0.0.1")
   await hear("shop/b -> 10.0.0.2,10.0.0.9")
@@ -173,7 +173,7 @@ test("the configuration comes whole, after all its kinds have been listed, and o
   t.true(configurations.length <= 4, `${configurations.length} calls`)
 })
 
-test("what does not matter is not told: a node's heartbeat, a pool's counters", async (t) => {
+test("Node heartbeats and pool counters cause no notification", async (t) => {
   const { fake, listen } = await start(t, (fake) => {
     fake.put(pools, pool("blue", "10.1.0.0/24"))
     fake.put(nodes, node("n1"))
@@ -189,7 +189,7 @@ test("what does not matter is not told: a node's heartbeat, a pool's counters", 
   t.deepEqual(said.slice(before).sort(), ["node n2 false", "pools blue=10.1.0.0/24"])
 })
 
-test("a kind that is not installed is named in the log, counts as empty, and holds nobody up", async (t) => {
+test("a missing CRD is logged, counts as empty, and does not block the sync", async (t) => {
   let installed = false
   const missing = ({ url }: { readonly url: URL }) => !installed && url.pathname === peers
   const { log, listen } = await start(t, (fake) => {
@@ -253,7 +253,7 @@ test("speakers come as a whole set, found by their labels, once they have an add
   await hear("speakers 10.0.0.2")
 })
 
-test("the loss of the API server is told once, with the reason; what is known stays; its return is told", async (t) => {
+test("an outage and its end are each reported once, and the cache stays", async (t) => {
   const { fake, listen } = await start(t, (fake) => fake.put(services, service("a")))
   const { said, synced, hear } = listen({ services: true, nodes: true })
   await synced()
@@ -270,7 +270,7 @@ test("the loss of the API server is told once, with the reason; what is known st
   t.false(said.includes("shop/a gone"))
 })
 
-test("an API server that is not there at first: the reason is told, then the connection, then what exists", async (t) => {
+test("an API server that is down at the start is reported, and synced when it is up", async (t) => {
   const { said, synced } = (
     await start(t, (fake) => {
       fake.put(services, service("a"))
@@ -283,7 +283,7 @@ test("an API server that is not there at first: the reason is told, then the con
   t.deepEqual(said.slice(2), ["shop/a ", "synced"])
 })
 
-test("a slice that belongs to nobody is named in the log and left out", async (t) => {
+test("an EndpointSlice without a Service label is logged and ignored", async (t) => {
   const { log, listen } = await start(t, (fake) => {
     fake.put(slices, { ...slice("x", "a", "10.0.0.1"), metadata: { name: "x", namespace: "shop" } })
   })

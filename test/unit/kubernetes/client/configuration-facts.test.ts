@@ -13,7 +13,7 @@ const secret = (name: string, password: string, type = "kubernetes.io/basic-auth
   data: { username: Buffer.from("u").toString("base64"), password: Buffer.from(password).toString("base64") },
 })
 
-test("BFD profiles and the passwords of our namespace come with the configuration, for who asks for them", async (t) => {
+test("the configuration includes BFD profiles, and passwords on request", async (t) => {
   const { server, log, client } = await embeddedCluster(t)
   const { api } = await client()
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: "elsewhere" } })
@@ -85,7 +85,7 @@ test("a text that may reach no log", (t) => {
   t.true(text.holds("hunter2"))
 })
 
-test("Secrets that may not be read hold the configuration back, and the reason is told; once they may, it comes", async (t) => {
+test("forbidden Secrets delay the configuration, with a reason, until they are allowed", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
   server.chaos.applies = (_, path) => path.endsWith("/secrets")

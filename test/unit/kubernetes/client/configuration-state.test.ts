@@ -43,7 +43,7 @@ test("a speaker's verdict: its labels, its Pod as owner, its condition by its ow
   t.like(conditionIn(server, "speaker-node-1"), { status: "True", reason: "Reconciled", message: "" })
 })
 
-test("deleted or edited by somebody, it comes back as it was", async (t) => {
+test("a deleted or edited object is restored", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
   api.reportConfiguration({ component: "controller", condition: wrong })
@@ -100,7 +100,7 @@ test("conditions of others stay and count", async (t) => {
   t.deepEqual(summary().split("\n").sort(), [wrong.message, "theirs"].sort())
 })
 
-test("many requests failing: it is written all the same, and nothing is said after it was forgotten", async (t) => {
+test("the object is written despite failures, and not after the desired state is discarded", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   pod("controller-x")
   const { api } = await client("controller-x")
@@ -125,7 +125,7 @@ test("many requests failing: it is written all the same, and nothing is said aft
   t.is(state(server, "controller"), undefined)
 })
 
-test("without its Pod it is written all the same, has no owner, and that is said once", async (t) => {
+test("without the Pod the object has no owner, which is logged once", async (t) => {
   const { server, client, log } = await embeddedCluster(t)
   const { api } = await client("nobody")
   api.reportConfiguration({ component: "controller", condition: fine })
@@ -134,7 +134,7 @@ test("without its Pod it is written all the same, has no owner, and that is said
   t.is(log.lines.filter((line) => line.includes("there is no Pod metallb-system/nobody")).length, 1)
 })
 
-test("a controller that only reviews keeps the object, and says over it what others report", async (t) => {
+test("a webhook-only controller maintains the object and summarizes other conditions", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("reviewer")
   const { api: reviewer } = await client("reviewer")
@@ -143,7 +143,7 @@ test("a controller that only reviews keeps the object, and says over it what oth
   t.deepEqual(state(server, "controller")?.metadata.labels, { "metallb.io/component-type": "controller" })
   t.like(objectAt(state(server, "controller"), "metadata")["ownerReferences"], [{ uid: own.metadata.uid }])
 
-  // Somebody else, MetalLB's controller say, reports the condition alone.
+  // Another writer, such as MetalLB's controller, sets only the condition.
   const at = customPath("configurationstates", "controller")
   const lastTransitionTime = "2026-07-16T15:00:00Z"
   const condition = { type: "poolReconcilerValid", ...wrong, lastTransitionTime }

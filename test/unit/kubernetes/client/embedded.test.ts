@@ -63,7 +63,7 @@ const pool = (name: string, address: string) => ({
   spec: { addresses: [address] },
 })
 
-test("an address written to a Service is there for everybody, with the annotation; a second write needs the new version", async (t) => {
+test("a status write stores address and annotation, and the next one needs the new version", async (t) => {
   const { server, api, services, watch } = await start(t)
   server.objects.put(service("web"))
   await watch({ services: true })
@@ -94,7 +94,7 @@ test("an address written to a Service is there for everybody, with the annotatio
   t.deepEqual(await api.writeServiceStatus(cleared), { kind: "gone" })
 })
 
-test("a Service without an address says why, and what it says is told back", async (t) => {
+test("the condition of a pending Service is written and delivered by the watch", async (t) => {
   const { server, api, services, watch } = await start(t)
   server.objects.put(service("web"))
   await watch({ services: true })
@@ -157,7 +157,7 @@ test("an Event is found on its Service, and the same again raises its count", as
   t.like(events[0], { reason: "IPAllocated", count: 2, involvedObject: { kind: "Service", name: "web" } })
 })
 
-test("2,000 Services, read in pages, all told", async (t) => {
+test("2,000 Services are listed in pages and all delivered", async (t) => {
   const { server, services, watch } = await start(t)
   for (let i = 0; i < 2000; i++) server.objects.create(service(`s${i}`))
   await watch({ services: true })
@@ -198,7 +198,7 @@ test("a third of all requests failing, watches cut and history forgotten: still 
   t.pass()
 })
 
-test("text for FRR in bgpextras is told to be without effect, to who speaks BGP", async (t) => {
+test("a native speaker logs that bgpextras has no effect", async (t) => {
   const { server, log, watch } = await start(t)
   const extras = (text: string) => ({
     apiVersion: "v1",

@@ -98,7 +98,7 @@ test("a flood about one Service stops at 25; another Service is not held back; f
   t.is(bodies().at(-1)?.body["count"], 104)
 })
 
-test("an Event that the server has forgotten is made anew", async (t) => {
+test("an expired Event is recreated", async (t) => {
   const { fake, recorder, bodies, settled } = await start(t)
   recorder.record(event())
   await settled(1)
@@ -112,7 +112,7 @@ test("an Event that the server has forgotten is made anew", async (t) => {
   t.is(bodies()[2]?.body["count"], 2)
 })
 
-test("a server in trouble is asked again; one that refuses is not; both are counted", async (t) => {
+test("server errors are retried, rejections are not, and both are counted", async (t) => {
   const { fake, recorder, sent, settled } = await start(t)
   fake.intercept(isEvent, status(500, "InternalError", "etcd is away"))
   fake.intercept(isEvent, (_, socket) => socket.resetAndDestroy())
@@ -125,7 +125,7 @@ test("a server in trouble is asked again; one that refuses is not; both are coun
   t.is(sent().length, 4)
 })
 
-test("an Event that was made although no answer came: what is said again raises its count", async (t) => {
+test("after a lost response, a repeated Event raises the existing count", async (t) => {
   const { fake, recorder, bodies, settled } = await start(t)
   fake.intercept(isEvent, (_, socket) => socket.resetAndDestroy())
   fake.intercept(isEvent, status(409, "AlreadyExists", "it exists already"))

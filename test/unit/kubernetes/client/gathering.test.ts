@@ -1,4 +1,4 @@
-// Many Services move at once: the first hundred are told by themselves, the others together.
+// Of a burst of Events, the first hundred are recorded individually and the rest are aggregated.
 import test from "ava"
 import type { NodeEvent, ServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
@@ -17,7 +17,7 @@ const event = (i: number, more: Partial<ServiceEvent> = {}): ServiceEvent => ({
   ...more,
 })
 
-/** A clock that stands still until told otherwise, and one timer after the other. */
+/** A manually advanced clock that runs timers in order. */
 function scene() {
   let nowMs = 0
   let timers: { readonly atMs: number; readonly run: () => void }[] = []
@@ -70,7 +70,7 @@ test("a thousand at once: a hundred by themselves, the others in one Event of th
   t.is(alone(101), 100)
 })
 
-test("kinds do not hold each other back; what is not to be gathered never is", (t) => {
+test("kinds have separate limits, and Events without a node are never aggregated", (t) => {
   const { it, alone } = scene()
   t.is(alone(150), 100)
   t.is(alone(150, { reason: "takenOver" }), 100)
@@ -79,7 +79,7 @@ test("kinds do not hold each other back; what is not to be gathered never is", (
   t.true(Array.from({ length: 500 }, () => it.alone(single)).every(Boolean))
 })
 
-test("stopped, it tells nothing more", (t) => {
+test("a stopped aggregator records nothing", (t) => {
   const { it, alone, told, pass } = scene()
   alone(200)
   it.stop()

@@ -58,7 +58,7 @@ export class LeaseWorld {
     return new Machine(this)
   }
 
-  /** What the API server does with a request, at once and in full. */
+  /** Handles a request atomically, as the API server would. */
   serve({ verb, body }: ApiRequest): Result<unknown, ApiFailure> {
     const refused = (status: number, reason: string) =>
       err<ApiFailure>({ kind: "refused", status, reason, message: reason })
@@ -147,7 +147,7 @@ export class Machine implements Time {
         request.signal?.addEventListener("abort", () => answer(err(unreachable("stopped"))))
         if (environment.nowMs < this.cutOffUntilMs || goesWrong())
           return void this.after(20, () => answer(err(unreachable("refused"))))
-        // Some take longer than anybody waits, and come through all the same.
+        // Some requests take effect after the client's timeout.
         const thereMs = goesWrong() ? 20_000 * environment.random() : 100 * environment.random()
         environment.at(thereMs, () => {
           const result = environment.serve(request)

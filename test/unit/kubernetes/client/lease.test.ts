@@ -15,7 +15,7 @@ interface Candidate {
   readonly id: string
   readonly machine: Machine
   readonly election: Election
-  /** By what it was told. */
+  /** According to the election's callbacks. */
   atWork: boolean
   crashed: boolean
   readonly terms: number[]
@@ -64,7 +64,7 @@ const leaders = (all: readonly Candidate[]) =>
 const working = (all: readonly Candidate[]) =>
   all.filter(({ machine, atWork, crashed }) => !crashed && !machine.paused && atWork)
 
-test("never two at work, whatever happens to requests, clocks and processes; one leads once the trouble is over", async (t) => {
+test("there are never two leaders despite failures, and there is one after they end", async (t) => {
   let starts = 0
   let losses = 0
   await fc.assert(
@@ -188,7 +188,7 @@ test("a leader that wakes from a long pause knows at once that it leads no more"
   t.regex(a.reasons[0] ?? "", /^could not renew the lease .* for 10 s$|is held by b$/)
 })
 
-test("a Lease that somebody else wrote, or deleted, ends it with a reason", async (t) => {
+test("an overwritten or deleted Lease ends leadership with a reason", async (t) => {
   const environment = new LeaseWorld(5)
   environment.troubles = 0
   const a = candidate(environment, "a")
@@ -253,7 +253,7 @@ test("once it has stopped no timer is left that would keep the process", async (
   t.is(pending.size, 0)
 })
 
-test("options that cannot work are refused in words", (t) => {
+test("invalid options are rejected with a message", (t) => {
   const environment = new LeaseWorld(1)
   const fault = (more: Partial<ElectionOptions>) => {
     const options = { ...lease, identity: "a", ...more }

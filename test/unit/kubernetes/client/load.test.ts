@@ -30,7 +30,7 @@ const complaint = async (text: string, context?: string): Promise<string> => {
   return loaded.ok ? "no complaint" : loaded.error.replaceAll(at, "FILE")
 }
 
-test.serial("what is wrong with a kubeconfig is said in a sentence that names it", async (t) => {
+test.serial("kubeconfig errors name the file and the cause", async (t) => {
   const missing = await loadCluster({ kubeconfig: "/nowhere/config" })
   t.deepEqual(missing, { ok: false, error: "kubeconfig /nowhere/config does not exist" })
   t.deepEqual(await loadCluster({ kubeconfig: directory }), {
@@ -58,7 +58,7 @@ test.serial("what is wrong with a kubeconfig is said in a sentence that names it
   t.is(await complaint(kubeconfig("10.0.0.1")), 'kubeconfig FILE: server "10.0.0.1" of cluster "fake" is no URL')
 })
 
-test.serial("a certificate file that is not there and a credential plugin that fails are told at once", async (t) => {
+test.serial("a missing certificate file and a failing credential plugin are reported at once", async (t) => {
   const ca = { cluster: { "certificate-authority": "missing.crt" } }
   t.is(
     await complaint(kubeconfig("https://10.0.0.1", ca)),
@@ -77,7 +77,7 @@ test.serial("a certificate file that is not there and a credential plugin that f
   t.is(await plugin("sh", "-c", "echo '{}'"), `${named("sh")} printed no ExecCredential`)
 })
 
-test.serial("nothing to go by: the places that were looked at are named", async (t) => {
+test.serial("without any configuration, the error lists the searched locations", async (t) => {
   const loaded = await loadCluster()
   t.regex(
     loaded.ok ? "" : loaded.error,
@@ -85,22 +85,19 @@ test.serial("nothing to go by: the places that were looked at are named", async 
   )
 })
 
-test.serial(
-  "of several files in KUBECONFIG those that exist count, and the first that says something wins",
-  async (t) => {
-    const first = file(
-      "first",
-      kubeconfig("https://10.0.0.1").replace('"current-context":"here"', '"current-context":""'),
-    )
-    const second = file("second", kubeconfig("https://10.0.0.2").replaceAll('"here"', '"second"'))
-    process.env["KUBECONFIG"] = ["/nowhere", first, second].join(path.delimiter)
-    t.teardown(() => delete process.env["KUBECONFIG"])
-    const loaded = await loadCluster()
-    t.like(loaded, { ok: true, value: { server: "https://10.0.0.1", context: "second" } })
-    const other = await loadCluster({ context: "here" })
-    t.like(other, { ok: true, value: { server: "https://10.0.0.1", context: "here" } })
-  },
-)
+test.serial("KUBECONFIG skips missing files, and the first definition wins", async (t) => {
+  const first = file(
+    "first",
+    kubeconfig("https://10.0.0.1").replace('"current-context":"here"', '"current-context":""'),
+  )
+  const second = file("second", kubeconfig("https://10.0.0.2").replaceAll('"here"', '"second"'))
+  process.env["KUBECONFIG"] = ["/nowhere", first, second].join(path.delimiter)
+  t.teardown(() => delete process.env["KUBECONFIG"])
+  const loaded = await loadCluster()
+  t.like(loaded, { ok: true, value: { server: "https://10.0.0.1", context: "second" } })
+  const other = await loadCluster({ context: "here" })
+  t.like(other, { ok: true, value: { server: "https://10.0.0.1", context: "here" } })
+})
 
 /** As in a Pod of this API server, whose files can be written anew. */
 async function inPod(host: string, port: string, files: Readonly<Record<string, string>>) {
@@ -125,7 +122,7 @@ test.serial("in a Pod the service account is used, with its namespace", async (t
   })
 })
 
-test.serial("the token goes along, and failures are told in words", async (t) => {
+test.serial("requests carry the token, and failures have readable messages", async (t) => {
   const api = await fakeApi()
   const cluster = await connectTo(api, { user: { token: "the-token" } })
   const get = () => cluster.request({ verb: "get", path: "/version", resource: "version" })
@@ -172,7 +169,7 @@ test.serial("the token goes along, and failures are told in words", async (t) =>
   await cluster.close()
 })
 
-test.serial("a certificate that nobody has signed for us is no API server's", async (t) => {
+test.serial("an untrusted server certificate is rejected", async (t) => {
   const api = await fakeApi(await certificate())
   const stranger = await connectTo(api)
   const refused = await stranger.request({ verb: "get", path: "/version", resource: "version" })
@@ -181,32 +178,29 @@ test.serial("a certificate that nobody has signed for us is no API server's", as
   await api.close()
 })
 
-test.serial(
-  "a Pod's token and CA are read anew, as when a cluster replaces them; else connections are kept",
-  async (t) => {
-    const pair = await certificate()
-    const api = await fakeApi(pair)
-    const { hostname, port } = new URL(api.url)
-    const { cluster, write } = await inPod(hostname, port, { token: "the first", "ca.crt": pair.cert })
-    const get = () => cluster.request({ verb: "get", path: "/version", resource: "version" })
-    t.true((await get()).ok)
-    write("token", "the second\n")
-    t.true((await get()).ok)
-    t.deepEqual(
-      api.requests.map(({ headers }) => headers.authorization),
-      ["Bearer the first", "Bearer the second"],
-    )
-    t.is(api.connections, 1)
+test.serial("a rotated token and CA are reloaded; otherwise connections are reused", async (t) => {
+  const pair = await certificate()
+  const api = await fakeApi(pair)
+  const { hostname, port } = new URL(api.url)
+  const { cluster, write } = await inPod(hostname, port, { token: "the first", "ca.crt": pair.cert })
+  const get = () => cluster.request({ verb: "get", path: "/version", resource: "version" })
+  t.true((await get()).ok)
+  write("token", "the second\n")
+  t.true((await get()).ok)
+  t.deepEqual(
+    api.requests.map(({ headers }) => headers.authorization),
+    ["Bearer the first", "Bearer the second"],
+  )
+  t.is(api.connections, 1)
 
-    write("ca.crt", (await certificate()).cert)
-    const refused = await get()
-    t.regex(refused.ok ? "" : refused.error.message, /cannot be trusted/)
-    write("ca.crt", pair.cert)
-    t.true((await get()).ok)
-    await cluster.close()
-    await api.close()
-  },
-)
+  write("ca.crt", (await certificate()).cert)
+  const refused = await get()
+  t.regex(refused.ok ? "" : refused.error.message, /cannot be trusted/)
+  write("ca.crt", pair.cert)
+  t.true((await get()).ok)
+  await cluster.close()
+  await api.close()
+})
 
 test.serial("certificates and keys in the kubeconfig or beside it go along, whichever way it is read", async (t) => {
   const { plainLogin } = await import("../../../../kubernetes/client/plain-kubeconfig.ts")

@@ -38,7 +38,7 @@ test("made once, owned by the Deployment, and never changed; two controllers at 
   t.is(key(), before)
 })
 
-test("a third of all requests failing: made all the same; no Deployment, or no right to look: said", async (t) => {
+test("the Secret is created despite failures; a missing Deployment or right is reported", async (t) => {
   const { server, time, client } = await embeddedCluster(t)
   const { cluster } = await client()
   const missing = await ensureMemberlistSecret(cluster, wanted, time)

@@ -48,7 +48,7 @@ test("one PUT of the whole pool, every digit as it is", async (t) => {
   t.false(fake.requests.some(({ method }) => method === "PATCH"))
 })
 
-test("nothing is sent when the pool says so already, down to the last digit", async (t) => {
+test("an identical status is not written", async (t) => {
   const { api, answerWith, puts } = await start(t)
   const counters = (last: string) =>
     `{"assignedIPv4":3,"assignedIPv6":9007199254740993,"availableIPv4":253,"availableIPv6":${last}}`
@@ -63,7 +63,7 @@ test("nothing is sent when the pool says so already, down to the last digit", as
   t.pass()
 })
 
-test("a conflict, a refusal, a broken connection: read again and written; only what is refused is said", async (t) => {
+test("conflicts, rejections and broken connections are retried; only rejections are logged", async (t) => {
   const { fake, api, log, answerWith, puts } = await start(t)
   const answers = [
     status(409, "Conflict", "the object has been modified"),

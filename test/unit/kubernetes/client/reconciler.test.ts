@@ -41,7 +41,7 @@ test("a key is worked on once for a burst, again when it is added meanwhile, and
   await queue.stop()
 })
 
-test("what fails waits longer each time, whatever is added; what is refused for good waits up to five minutes", async (t) => {
+test("failures back off despite new events, and permanent ones for up to five minutes", async (t) => {
   let answer: ReconcileResult = { kind: "failed", reason: "no", lasting: false }
   let rounds = 0
   const { queue, pass, log } = start(async () => {
@@ -72,7 +72,7 @@ test("what fails waits longer each time, whatever is added; what is refused for 
   await queue.stop()
 })
 
-test("what is wanted anew is written at once, however often; what somebody undoes again and again waits", async (t) => {
+test("a new desired state is written at once, and repeated repairs back off", async (t) => {
   let rounds = 0
   const { queue, pass } = start(async () => {
     rounds++
@@ -96,7 +96,7 @@ test("what is wanted anew is written at once, however often; what somebody undoe
   await queue.stop()
 })
 
-test("what somebody undoes again and again is restored half a minute later, not when the next look is due", async (t) => {
+test("a repair is delayed by at most half a minute, even if a later requeue is scheduled", async (t) => {
   let rounds = 0
   let undone = 0
   const { queue, pass } = start(async () => {
@@ -114,7 +114,7 @@ test("what somebody undoes again and again is restored half a minute later, not 
   await queue.stop()
 })
 
-test("a server that asks for patience gets it; a conflict is tried again soon and not worth a line", async (t) => {
+test("Retry-After is respected, and a conflict is retried without a log line", async (t) => {
   const answers: ReconcileResult[] = [
     { kind: "conflict" },
     { kind: "failed", reason: "busy", lasting: false, retryAfterMs: 20_000 },
@@ -133,7 +133,7 @@ test("a server that asks for patience gets it; a conflict is tried again soon an
   await queue.stop()
 })
 
-test("internal error is logged and retried; what was forgotten is dropped, also while it is under way", async (t) => {
+test("an exception is logged and retried, and forget drops queued and running work", async (t) => {
   const signals: AbortSignal[] = []
   let open: (() => void) | undefined
   const { queue, turn, pass, log } = start(async (key, signal) => {
@@ -163,7 +163,7 @@ test("internal error is logged and retried; what was forgotten is dropped, also 
   t.is(signals.length, 3)
 })
 
-test("what an answer means", (t) => {
+test("API failures map to reconcile results", (t) => {
   const refused = (status: number) => toReconcileResult({ kind: "refused", status, reason: "", message: "m" })
   t.deepEqual(refused(409), { kind: "conflict" })
   t.deepEqual(refused(404), { kind: "conflict" })

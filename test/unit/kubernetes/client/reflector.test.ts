@@ -20,7 +20,7 @@ const isList = ({ url }: Request) =>
   url.pathname === all && !url.searchParams.has("watch") && url.searchParams.get("limit") !== "1"
 const isWatch = (request: Request) => request.url.searchParams.has("watch")
 
-/** Follows the Services of a fake server; what happens is told as a list of words. Hurried: 30 s are 0.3 s. */
+/** Starts a reflector on a fake server, and records its events. Timers run `factor` times as fast. */
 async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () => {}, factor = 100) {
   const api = await fakeApi()
   prepare(api)
@@ -51,7 +51,7 @@ async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () 
   return { api, said, reflector, changes, watching }
 }
 
-test("what exists is told, then listed, then every change", async (t) => {
+test("existing objects are delivered, then listed, then every change", async (t) => {
   const { api, said, changes, watching } = await follow(t, (api) => api.put(all, service("a")))
   await watching()
   t.deepEqual(said.slice(0, 3), ["connected", "shop/a plain", "listed"])
@@ -109,7 +109,7 @@ test("a reset while watching: it watches on from where it was, and nothing is lo
   )
 })
 
-test("410 as a watch event or as the answer to a watch: listed again, differences told", async (t) => {
+test("a 410 event or response causes a relist that delivers the differences", async (t) => {
   const { api, changes, watching } = await follow(t, (api) => api.put(all, service("kept")))
   await watching()
   api.putUnseen(all, service("new"))
@@ -134,7 +134,7 @@ test("deleted and made again while away: gone, then there", async (t) => {
   t.deepEqual(changes(), ["shop/a plain", "shop/a gone", "shop/a plain"])
 })
 
-test("errors from the server are said in its words and retried, the list as well as the watch", async (t) => {
+test("server errors of list and watch are reported and retried", async (t) => {
   const { said, changes, watching } = await follow(t, (api) => {
     api.put(all, service("a"))
     api.intercept(isList, status(403, "Forbidden", 'services is forbidden: User "x" cannot list'))
@@ -155,7 +155,7 @@ test("errors from the server are said in its words and retried, the list as well
   t.is(changes().length, 1)
 })
 
-test("429: not asked again before the server said so", async (t) => {
+test("Retry-After of a 429 is respected", async (t) => {
   const startMs = performance.now()
   const { said, watching } = await follow(
     t,
@@ -168,7 +168,7 @@ test("429: not asked again before the server said so", async (t) => {
   t.true(performance.now() - startMs >= 1000)
 })
 
-test("garbage in the stream: said, and the watch begins anew", async (t) => {
+test("a malformed watch event is reported, and the watch restarts", async (t) => {
   for (const garbage of [
     "this is no JSON\n",
     '{"type":"ADDED","object":{}}\n',
@@ -186,7 +186,7 @@ test("garbage in the stream: said, and the watch begins anew", async (t) => {
   t.pass()
 })
 
-test("a body that is no list: said and retried", async (t) => {
+test("a malformed list is reported and retried", async (t) => {
   const { said, watching } = await follow(t, (api) => {
     api.intercept(isList, (response) => response.end("<html>proxy</html>"))
     api.intercept(isList, (response) => response.end('{"kind":"Tea"}'))
@@ -209,7 +209,7 @@ test("a silent stream is given up after a while, without an alarm, and a bookmar
   )
 })
 
-test("a server that hangs up at once is not asked without pause", async (t) => {
+test("watches that end at once are retried with back-off", async (t) => {
   const { api } = await follow(
     t,
     (api) => {
@@ -223,7 +223,7 @@ test("a server that hangs up at once is not asked without pause", async (t) => {
   t.true(performance.now() - startMs > 1300)
 })
 
-test("a collection that is not installed counts as empty; once it is there its objects are told", async (t) => {
+test("a collection counts as empty until its CRD is installed", async (t) => {
   const { said, changes, watching } = await follow(t, (api) => {
     for (let i = 0; i < 3; i++) api.intercept(isList, status(404, "NotFound", "the server could not find it"))
     api.put(all, service("a"))
@@ -272,7 +272,7 @@ test("an API server that has just started forbids everything: a watch that was a
   await until(() => said.some((line) => line.startsWith("unwatchable")), "it may not watch any more")
 })
 
-test("gone after it had been listed: what was known stays", async (t) => {
+test("a 404 after the first list keeps the cache", async (t) => {
   const { api, said, changes, watching } = await follow(t, (api) => api.put(all, service("a")))
   await watching()
   api.intercept(isWatch, status(404, "NotFound", "the server could not find it"))
@@ -297,7 +297,7 @@ test("stopped at any moment, no watch stays open", async (t) => {
   t.pass()
 })
 
-test("asked to list again, it tells what a silent watch has missed", async (t) => {
+test("a forced relist delivers changes that the watch missed", async (t) => {
   const { api, said, reflector, changes, watching } = await follow(t, (api) => api.put(all, service("a")))
   await watching()
   api.putUnseen(all, service("b"))

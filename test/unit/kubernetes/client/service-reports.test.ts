@@ -12,7 +12,7 @@ const report = (...keys: readonly string[]): ServiceReport => ({
   findings: keys.map((service) => ({ service, ...finding })),
 })
 
-test("what a speaker reports is heard, each time; it belongs to the speaker's Pod", async (t) => {
+test("each report is delivered, and is owned by the speaker's Pod", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   pod("speaker-1")
   const speaker = await client("speaker-1")
@@ -37,7 +37,7 @@ test("what a speaker reports is heard, each time; it belongs to the speaker's Po
   t.like(objectAt(owner), { kind: "Pod", name: "speaker-1" })
 })
 
-test("what is no report is not heard", (t) => {
+test("a malformed report is ignored", (t) => {
   const service = { namespace: "shop", name: "web", ...finding }
   const object = (spec: object) => ({ apiVersion: "troupe.dev/v1beta1", kind: "ServiceReport", spec })
   const renewTime = "2026-01-02T03:04:05.000000Z"

@@ -57,7 +57,7 @@ test("layer 2: one object with labels, owner and status in order; changed in pla
   t.is(api.writeCounts().servicel2statuses.writes, 4)
 })
 
-test("layer 2: the new holder removes what the old one left; who does not hold it leaves it alone", async (t) => {
+test("layer 2: only the new announcer deletes the previous announcer's object", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [one, two] = [(await client()).api, (await client()).api]
   one.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/db": [] }))
@@ -85,7 +85,7 @@ test("BGP: each node speaks for itself, no peers is no object", async (t) => {
   t.pass()
 })
 
-test("what somebody deletes or edits is restored; what lacks a label is left alone", async (t) => {
+test("deleted or edited objects are restored, and unlabelled ones are ignored", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("speaker-1")
   const { api } = await client("speaker-1")
@@ -122,7 +122,7 @@ test("what somebody deletes or edits is restored; what lacks a label is left alo
   t.deepEqual(custom(server, "ServiceL2Status").map(words).sort(), [right, "undefined/undefined@undefined "])
 })
 
-test("an object of ours that says another node is made anew: who and where cannot be changed", async (t) => {
+test("an object with the wrong node is recreated, because the field is immutable", async (t) => {
   const { server, client } = await embeddedCluster(t)
   server.objects.put({
     apiVersion: "metallb.io/v1beta1",
@@ -140,7 +140,7 @@ test("an object of ours that says another node is made anew: who and where canno
   t.pass()
 })
 
-test("a restarted speaker adopts what its predecessor wrote, with itself as owner, and deletes what is no longer so", async (t) => {
+test("a restarted speaker adopts existing objects and deletes stale ones", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   pod("speaker-1")
   const next = pod("speaker-2")
@@ -159,7 +159,7 @@ test("a restarted speaker adopts what its predecessor wrote, with itself as owne
   t.is(owners().length, 1)
 })
 
-test("200 Services, a third of all requests failing, watches cut, people meddling: in the end all is as desired", async (t) => {
+test("200 Services converge despite failed requests, broken watches and foreign edits", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
   server.chaos.errorRate = 0.33
@@ -206,7 +206,7 @@ test("two that both think they hold it do not hammer the API server", async (t) 
   await until(() => show(server) === "shop/web@node-1 ", "the dispute over")
 })
 
-test("while the watch is away nothing is written twice, and what is deleted meanwhile is noticed by looking", async (t) => {
+test("without the watch nothing is written twice, and deletions are found by direct reads", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
   api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [] }))

@@ -70,7 +70,7 @@ test("one object for each session: whose it is, how it stands, gone with its pee
   })
 })
 
-test("edited or deleted by somebody it is mended; another node's is left alone", async (t) => {
+test("an edited or deleted object is restored, and those of other nodes are ignored", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [one, two] = [(await client()).api, (await client()).api]
   one.desiredSessionStates(desired("node-1", { router: up }))
@@ -88,7 +88,7 @@ test("edited or deleted by somebody it is mended; another node's is left alone",
   t.pass()
 })
 
-test("what an earlier life has left of peers that are gone goes", async (t) => {
+test("stale objects of removed peers are deleted after a restart", async (t) => {
   const { server, client } = await embeddedCluster(t)
   server.objects.put({
     apiVersion: group,
@@ -106,7 +106,7 @@ test("what an earlier life has left of peers that are gone goes", async (t) => {
   t.pass()
 })
 
-test("without the kind in the cluster: said once, nothing asked for; once it is there, it is written", async (t) => {
+test("a missing CRD is logged once, and writes start when it is installed", async (t) => {
   const without = definitions.filter(({ spec }) => spec.names.kind !== kind)
   const server = await startEmbeddedApi({ listen: [{}], definitions: without })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: ours } })

@@ -65,7 +65,7 @@ test("a server that speaks HTTP/1.1 alone is served, too", async (t) => {
   await api.close()
 })
 
-test("a request that the server says goodbye to without taking it is sent once more", async (t) => {
+test("a request that follows a GOAWAY is repeated", async (t) => {
   const pair = await certificate()
   const api = await fakeApi(pair)
   const cluster = await connectTo(api, { ...trusting(pair.cert), time: clock().time })

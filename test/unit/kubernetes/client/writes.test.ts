@@ -78,7 +78,7 @@ test("one PUT on the status with the whole object: addresses that stay keep thei
     },
   })
 
-  // The watch has not told of it yet, and the next decision builds on what was written.
+  // The watch has not delivered the write yet, and the next decision builds on it.
   fake.intercept(isPut, json({ metadata: { name: "web", uid: "uid-web", resourceVersion: "556" } }))
   const next = await api.writeServiceStatus(wanted({ resourceVersion: "555", ingress: [] }))
   t.deepEqual(next, { kind: "written", resourceVersion: "556" })
@@ -97,7 +97,7 @@ test("decided on an older version, or on another Service of that name: nothing i
   t.false(fake.requests.some(isPut))
 })
 
-test("what the server says becomes an outcome", async (t) => {
+test("API responses map to write outcomes", async (t) => {
   const { fake, api, wanted } = await start(t)
   const outcome = (answer: ReturnType<typeof status>) => {
     fake.intercept(isPut, answer)
@@ -172,13 +172,13 @@ test("conditions come and go beside those of others; the time is that of the las
   t.deepEqual(withStatus(third, write(undefined), 0)["status"], { ...objectAt(third, "status"), loadBalancer: {} })
 })
 
-test("a watch that is faster than the answer to a write: the next write goes by what the watch shows", async (t) => {
+test("if the watch overtakes a write's response, the next write uses the watched version", async (t) => {
   const { fake, api, wanted, facts } = await start(t)
   fake.intercept(isPut, (response, socket) => {
     const body = JSON.parse(fake.requests.findLast(isPut)?.body ?? "{}") as typeof web
     fake.put(services, body)
     const written = fake.objects(services)[0]
-    // Somebody else writes at once, and the watch tells of both.
+    // Another client writes at once, and the watch delivers both changes.
     fake.put(services, {
       ...body,
       metadata: { ...body.metadata, annotations: { ...body.metadata.annotations, more: "yes" } },

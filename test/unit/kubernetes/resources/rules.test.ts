@@ -3,7 +3,7 @@ import { type EmbeddedApi, startEmbeddedApi } from "../../../../api-server/index
 import { conversions } from "../../../../kubernetes/resources/convert.ts"
 import { definitions } from "../../../../kubernetes/resources/definitions.ts"
 
-/** What an API server makes of objects by these definitions: a row is a rule, and what it says. */
+/** Validation by the CRDs. Each row has a rule and its error message. */
 
 const namespace = "metallb-system"
 const kinds = new Map(definitions.map(({ spec }) => [spec.names.kind, spec.names.plural]))
@@ -204,7 +204,7 @@ const rows: readonly Row[] = [
   ["Community", "v1beta1", { communities: [{}] }, undefined],
 ]
 
-test("what the schemas and CEL rules take, and what they refuse", async (t) => {
+test("schemas and CEL rules accept and reject the right objects", async (t) => {
   const server = await serverOf(t)
   for (const [kind, version, spec, refused] of rows) {
     const what = `${kind} ${version} ${JSON.stringify(spec)}`
@@ -235,7 +235,7 @@ test("defaults", async (t) => {
   }
 })
 
-test("what may not change once it is there", async (t) => {
+test("immutable fields cannot be changed", async (t) => {
   const server = await serverOf(t)
   await send(server, "POST", "BGPPeer", "v1beta2", { spec: { myASN: 1 } })
   const change = (spec: object) => send(server, "PATCH", "BGPPeer", "v1beta2", { spec }, "/x")

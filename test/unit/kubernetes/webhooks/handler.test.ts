@@ -129,7 +129,7 @@ test("without the API server nothing is let through, and the text says which lis
     t.is(await judge(kind, list, spec, version), text)
 })
 
-test("what cannot be understood is a 400 that says why", async (t) => {
+test("a malformed request gets a 400 with the reason", async (t) => {
   const { post, answering, log } = await start(t)
   const path = pathOf("IPAddressPool")
   const good = asked("CREATE", object("IPAddressPool", "p", { addresses: ["192.0.2.0/24"] }))

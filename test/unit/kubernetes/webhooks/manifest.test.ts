@@ -9,7 +9,7 @@ import { embeddedCluster } from "../../../support/kubernetes/client/embedded-clu
 const file = new URL("../../../../deploy/webhooks.yaml", import.meta.url)
 const documents = parseAllDocuments(readFileSync(file, "utf8")).map((document): unknown => document.toJS())
 
-test("deploy/webhooks.yaml asks for what is answered", (t) => {
+test("deploy/webhooks.yaml matches the served webhooks", (t) => {
   const configuration = documents.find((document) => objectAt(document)["kind"] === "ValidatingWebhookConfiguration")
   const asked = listOf(objectAt(configuration)["webhooks"]).map((webhook) => {
     const [rule] = listOf(objectAt(webhook)["rules"]).map((rule) => objectAt(rule))

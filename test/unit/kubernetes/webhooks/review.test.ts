@@ -180,7 +180,7 @@ for (const [what, kind, object, existing, text] of rows) {
   }
 }
 
-test("all faults are told, the one MetalLB stops at first; ten at most", (t) => {
+test("up to ten errors are reported, with MetalLB's first", (t) => {
   const wrong = poolNamed("p", { addresses: Array.from({ length: 12 }, (_, i) => `bad${i}`) })
   const denied = review(request("IPAddressPool", "CREATE", wrong), { pools: [] }, home)
   if (denied.decision !== "denied") return t.fail("allowed")
@@ -200,7 +200,7 @@ test("disableMP: a warning on creation, none later, and never a way past the che
   t.like(prepareReview(request("BGPPeer", "CREATE", marked, "default"), home), { review: { decision: "denied" } })
 })
 
-test("a BFD profile in use cannot go; one that nobody names can", (t) => {
+test("only an unused BFD profile can be deleted", (t) => {
   const existing = { peers: [peerNamed("p", peer), peerNamed("q", { ...peer, bfdProfile: "fast" })] }
   const gone = (name: string) => review(request("BFDProfile", "DELETE", plain(name)), existing, home)
   t.deepEqual(gone("fast"), { decision: "denied", text: "failed to delete BFDProfile fast, used by BGPPeer q" })

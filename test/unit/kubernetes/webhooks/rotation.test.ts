@@ -110,7 +110,7 @@ test("good certificates are taken as they are, and never written", async (t) => 
   t.false(log.lines.some((line) => line.includes("new webhook certificates")))
 })
 
-test("what somebody undoes is done again: bundle, Secret, server certificate", async (t) => {
+test("an overwritten CA bundle, Secret or server certificate is repaired", async (t) => {
   const { server, rotate, data, bundles } = await start(t)
   const { served } = await rotate()
   await until(() => served.length > 0, "served")
@@ -133,7 +133,7 @@ test("what somebody undoes is done again: bundle, Secret, server certificate", a
   await until(() => bundles().every((bundle) => bundle === data("ca.crt")), "its CA is injected")
 })
 
-test("renewed in time: the twelve-hourly look finds 90 days left", async (t) => {
+test("the periodic check renews certificates 90 days before they expire", async (t) => {
   const { time, rotate, data } = await start(t)
   let aheadMs = 0
   // Twelve hours pass in a moment; requests keep their time.
@@ -155,7 +155,7 @@ test("two controllers at once agree on one CA", async (t) => {
   t.pass()
 })
 
-test("no webhook configuration: said once, served all the same, and injected when it comes", async (t) => {
+test("a missing webhook configuration is logged once, and gets the CA when it appears", async (t) => {
   const { server, log, rotate, data, bundles } = await start(t, { configured: false })
   const { served } = await rotate()
   await until(() => served.length > 0, "served")
@@ -165,7 +165,7 @@ test("no webhook configuration: said once, served all the same, and injected whe
   await until(() => bundles().length === 3 && bundles().every((bundle) => bundle === data("ca.crt")), "injected")
 })
 
-test("an API server that refuses: waits, says why without a key, and serves nothing that is not in the Secret", async (t) => {
+test("rejected writes are retried and logged without keys, and only stored certificates are served", async (t) => {
   const fake = await fakeApi()
   const time = hurried(50)
   const cluster = await connectTo(fake, { time })
