@@ -5,11 +5,13 @@ import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.t
 import type { Daemon } from "./connect/daemons.ts"
 import { isAbout } from "../actors/history/entry.ts"
 
+/** One daemon's history, with the times of request and response. */
 export interface HistoryResponse extends FetchedHistory {
   readonly daemon: Daemon
   readonly history: History
 }
 
+/** The histories that could be read, and the errors for the others. */
 export interface Histories {
   readonly responses: readonly HistoryResponse[]
   /** One error for each daemon that did not respond. */

@@ -13,13 +13,13 @@ export const clusterOptions = (command: TroupeCommand): TroupeCommand =>
     .option("--context <name>", "Kubeconfig context")
     .option("--lab <name>", "Use this lab on this machine")
 
-export const troupeNamespace = (): Option =>
+export const troupeNamespaceOption = (): Option =>
   new Option("--troupe-namespace <name>", "Namespace in which Troupe runs (default: detected)")
 
-/** Adds the options that select a cluster and an installation. `troupeNamespace` is always set when the action runs. */
+/** Adds the options that select a cluster and an installation. `troupeNamespaceOption` is always set when the action runs. */
 export const installationOptions = (command: TroupeCommand): TroupeCommand =>
   clusterOptions(command)
-    .addOption(troupeNamespace())
+    .addOption(troupeNamespaceOption())
     .hook("preAction", async (_, action) => {
       const { defaultTroupeNamespace, findTroupeNamespace } = await import("../admin/connect/troupe-namespace.ts")
       const options = action.optsWithGlobals()
@@ -72,7 +72,7 @@ export const clusterScoped = (command: TroupeCommand, mismatch: "warn" | "refuse
 export const waitOptions = (command: TroupeCommand): TroupeCommand =>
   command.option("--wait", "Repeat until all checks pass").option("--timeout <duration>", "Time limit", "5m")
 
-export const loadBalancerClass = (): Option =>
+export const loadBalancerClassOption = (): Option =>
   new Option("--lb-class <class>", "The controller's --lb-class (default: read from its Pod)")
 
 const outputs = ["text", "wide", "json", "yaml"] as const
@@ -80,16 +80,16 @@ const outputs = ["text", "wide", "json", "yaml"] as const
 /** `wide` is `text` with more details, where a command has any. */
 export type Output = (typeof outputs)[number]
 
-export const output = (): Option =>
+export const outputOption = (): Option =>
   new Option("-o, --output <format>", "Output format").choices(outputs).default("text")
 
 /** Paragraphs that several help texts share. */
-export const whichCluster = `
+export const clusterSelectionHelp = `
 Uses the same cluster as kubectl. Without a kubeconfig, uses the lab on this machine.`
 
-export const whichDaemons = `
+export const daemonSelectionHelp = `
 Connects to the daemons by port forwarding (rights: list pods, create pods/portforward). Without a kubeconfig, uses the lab or
 the speaker on this machine.`
 
-export const howToNameServices = `
+export const serviceNamingHelp = `
 Name a Service as web, svc/web, service web, shop/web, or by its address.`

@@ -10,6 +10,10 @@ export interface WaitOptions {
 
 const pollMs = 500
 
+/**
+ * Parses --timeout into milliseconds.
+ * @throws {UserError} if it is invalid or negative.
+ */
 export function timeoutMsOf({ timeout }: Pick<WaitOptions, "timeout">): number {
   const timeoutMs = parseDurationMs(timeout)
   if (timeoutMs === undefined || timeoutMs < 0)

@@ -1,6 +1,6 @@
 import type { SpeakerStatus } from "../actors/announcer/messages.ts"
 import { fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
-import { type Client, namespaceClient } from "./client.ts"
+import { type LabClient, namespaceClient } from "./client.ts"
 import type { Lab } from "./lab.ts"
 import { debugSocket } from "../admin/connect/local-labs.ts"
 import { configuration, service } from "./objects.ts"
@@ -11,10 +11,11 @@ import { until } from "./wait.ts"
 /** Actions on a lab, for the demo, the keys and the tests. Each wait throws a UserError on timeout. */
 
 /** The network of a lab or a development cluster. */
-export type Segment = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
+export type LabSegment = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
 
-const clientOf = ({ network, layout }: Segment): Client => network?.client ?? namespaceClient(layout)
+const clientOf = ({ network, layout }: LabSegment): LabClient => network?.client ?? namespaceClient(layout)
 
+/** Applies the lab's pools, advertisements and BGP peer. */
 export async function applyConfiguration(lab: Lab): Promise<void> {
   for (const object of configuration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
@@ -55,6 +56,7 @@ export interface DualStack {
   readonly ipv6: string
 }
 
+/** Returns the first address of a Service in the default namespace, or undefined if it has none. */
 export const addressOf = async (lab: Lab, name: string): Promise<string | undefined> =>
   (await addressesOf(lab, name))[0]
 
@@ -65,7 +67,7 @@ async function addressesOf(lab: Lab, name: string): Promise<readonly string[]> {
 }
 
 /** Waits until the client's request succeeds, and returns the response. */
-export function answered(lab: Segment, ip: string, limitMs = 30_000): Promise<string> {
+export function answered(lab: LabSegment, ip: string, limitMs = 30_000): Promise<string> {
   return until(`an answer from ${ip}`, limitMs, async () => {
     const fetched = await clientOf(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
@@ -74,7 +76,7 @@ export function answered(lab: Segment, ip: string, limitMs = 30_000): Promise<st
 
 /** Resolves the address by ARP or NDP until a node other than `not` replies, and returns that node. */
 export function arpAnswerer(
-  lab: Segment,
+  lab: LabSegment,
   ip: string,
   options: { readonly not?: string; readonly limitMs?: number } = {},
 ): Promise<string> {
@@ -94,14 +96,19 @@ export function arpAnswerer(
 }
 
 /** Waits until `node` answers for the address. */
-export function answersAgain(lab: Segment, ip: string, node: string): Promise<string> {
+export function answersAgain(lab: LabSegment, ip: string, node: string): Promise<string> {
   return until(`${node} to answer for ${ip}`, 15_000, async () =>
     (await arpAnswerer(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
 }
 
 /** Waits until BIRD has exactly these nodes as next hops for the prefix. */
-export function routedVia(lab: Segment, prefix: string, nodes: readonly string[], limitMs = 30_000): Promise<string> {
+export function routedVia(
+  lab: LabSegment,
+  prefix: string,
+  nodes: readonly string[],
+  limitMs = 30_000,
+): Promise<string> {
   const wanted = hopsOf(lab, prefix, nodes)
   return until(`the router to have ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
     const route = (await routerRoutes(lab.layout)).find((one) => one.prefix === prefix)
@@ -110,14 +117,14 @@ export function routedVia(lab: Segment, prefix: string, nodes: readonly string[]
 }
 
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
-export function spreadOver(lab: Segment, prefix: string, nodes: readonly string[]): Promise<string> {
+export function spreadOver(lab: LabSegment, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = hopsOf(lab, prefix, nodes)
   return until(`the router's kernel to spread ${prefix} over ${nodes.join(", ")}`, 30_000, async () =>
     (await kernelNextHops(lab.layout, prefix)).join(" ") === wanted ? nodes.join(", ") : undefined,
   )
 }
 
-function hopsOf(lab: Segment, prefix: string, nodes: readonly string[]): string {
+function hopsOf(lab: LabSegment, prefix: string, nodes: readonly string[]): string {
   const hosts = lab.layout.nodes.filter(({ name }) => nodes.includes(name))
   return hosts
     .map(({ address, address6 }) => (prefix.includes(":") ? address6 : address))

@@ -9,7 +9,7 @@ export interface ClientResponse {
 }
 
 /** The host that uses the lab's Services. */
-export interface Client {
+export interface LabClient {
   request(ip: string, timeoutSeconds: number): Promise<ClientResponse>
   /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */
   learnedMac(ip: string): Promise<string | undefined>
@@ -18,7 +18,7 @@ export interface Client {
 }
 
 /** Returns the client that runs curl in a network namespace. */
-export const namespaceClient = (lab: Layout): Client => ({
+export const namespaceClient = (lab: Layout): LabClient => ({
   request: (ip, timeoutSeconds) => curl(lab, ip, timeoutSeconds),
   async learnedMac(ip) {
     const { out } = await run("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])

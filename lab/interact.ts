@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises"
 import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { TreeNode } from "../supervision/introspection.ts"
-import { type Action, type LabExtension, runTop } from "../ui/terminal/run.ts"
+import { type KeyAction, type LabExtension, runTop } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { debugSocket } from "../admin/connect/local-labs.ts"
@@ -70,7 +70,7 @@ const keyHelp = [
   "s d  Add a Service. Delete the last added Service.",
 ]
 
-function keys(lab: Lab, added: string[]): Readonly<Record<string, Action>> {
+function keys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
   return {
     k: {
       label: "kill leader",

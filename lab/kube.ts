@@ -15,6 +15,7 @@ export interface KubeObject {
   readonly [field: string]: unknown
 }
 
+/** A minimal Kubernetes client. Requests throw a UserError if the server refuses them. */
 export interface Kube {
   readonly url: string
   /** Creates the object, or merges it into the existing one. */
@@ -43,6 +44,7 @@ const plurals: Readonly<Record<string, string>> = {
   BGPPeer: "bgppeers",
 }
 
+/** Returns the API path of the collection that contains the object. */
 export function collectionPath(
   object: Pick<KubeObject, "apiVersion" | "kind"> & { namespace?: string | undefined },
 ): string {

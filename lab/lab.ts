@@ -191,6 +191,7 @@ function agent(layout: Layout, node: string): Program {
   }
 }
 
+/** Returns the node with this name. Throws if there is none. */
 export function hostOf(layout: Layout, node: string): Layout["nodes"][number] {
   const host = layout.nodes.find(({ name }) => name === node)
   if (!host) throw new Error(`no node named ${node} in the lab`)

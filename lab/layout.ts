@@ -20,6 +20,7 @@ export interface Layout {
   readonly subnets: typeof subnets
 }
 
+/** A machine of the lab, with its network namespace and its addresses on the segment. */
 export interface Host {
   /** Such as `node-1`. */
   readonly name: string
@@ -43,11 +44,14 @@ const subnets = {
 } as const
 
 export const gossipPort = 7946
+/** The AS number of the nodes. */
 export const nodeAs = 64512
+/** The AS number of the router. */
 export const routerAs = 64513
 /** Port of the API relay in each node's namespace. */
 export const nodeApiPort = 6443
 
+/** Computes the names and addresses of a lab with this many nodes. */
 export function layout(name: string, nodes: number): Layout {
   /** The last octet in both families: `192.0.2.11` and `2001:db8:1::11`. */
   const host = (short: string, last: number): Host => ({
@@ -68,6 +72,7 @@ export function layout(name: string, nodes: number): Layout {
   }
 }
 
+/** Lists the switch, the client, the router and the nodes. */
 export const hostsOf = (lab: Layout): readonly Host[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
 
 export const kubeconfigPath = (lab: Layout): string => `${lab.directory}/kubeconfig`

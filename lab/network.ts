@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import { type Client, namespaceClient } from "./client.ts"
+import { type LabClient, namespaceClient } from "./client.ts"
 import { gossipPort, type Host, hostsOf, type Layout } from "./layout.ts"
 import { firstLine, ipBatch, run } from "./run.ts"
 
@@ -81,6 +81,10 @@ async function plugIn(lab: Layout, host: Host): Promise<void> {
   ])
 }
 
+/**
+ * Sets kernel parameters in a host's network namespace.
+ * @throws {UserError} if one cannot be set.
+ */
 export async function sysctl(host: Host, values: Readonly<Record<string, number>>): Promise<void> {
   const script = Object.entries(values).map(([key, value]) => `echo ${value} > /proc/sys/${key.replaceAll(".", "/")}`)
   const ran = await run("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
@@ -121,7 +125,7 @@ export interface LabNetwork {
   readonly kind: "real" | "simulated"
   /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
-  readonly client: Client
+  readonly client: LabClient
   /** Pulls the node's cable, or plugs it in again. */
   cutLink(node: Host, isCut: boolean): Promise<void>
   /** Drops gossip from and to the node, or lets it pass again. Other traffic is not affected. */

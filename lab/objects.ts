@@ -1,8 +1,10 @@
 import type { KubeObject } from "./kube.ts"
 import { type Host, type Layout, nodeAs, routerAs } from "./layout.ts"
 
+/** The namespace in which the lab runs Troupe. */
 export const systemNamespace = "metallb-system"
 const speakerLabels = { app: "metallb", component: "speaker" }
+/** The label selector of the speaker Pods. */
 export const speakerSelector = Object.entries(speakerLabels)
   .map(([key, value]) => `${key}=${value}`)
   .join(",")
@@ -15,6 +17,7 @@ const named = (apiVersion: string, kind: string, name: string, namespace?: strin
 
 export const namespace = (name: string): KubeObject => named("v1", "Namespace", name)
 
+/** Returns a Ready Node with the host's addresses. */
 export function node(host: Host): KubeObject {
   return {
     apiVersion: "v1",

@@ -20,6 +20,7 @@ export interface ObservedService {
   readonly ok: boolean
 }
 
+/** Sends a request to every Service address, and reads the router's table. */
 export async function observe(lab: Lab): Promise<Observation> {
   const [services, routes] = await Promise.all([
     lab.kube.list("/api/v1/services"),
@@ -57,6 +58,7 @@ async function observeService(lab: Lab, service: KubeObject, ip: string | undefi
 export const onSegment = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 
+/** Returns the ingress addresses in a Service's status. */
 export function serviceIps(service: KubeObject): string[] {
   const status = service["status"] as { loadBalancer?: { ingress?: { ip?: string }[] } } | undefined
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? [])

@@ -4,6 +4,7 @@ import { fileURLToPath } from "node:url"
 
 const main = fileURLToPath(new URL("../cli/main.ts", import.meta.url))
 
+/** A command that the lab supervises. */
 export interface Program {
   /** Unique in the lab: `node-1`, `controller`. */
   readonly name: string
@@ -33,6 +34,7 @@ export const troupe = (...args: readonly string[]): Pick<Program, "command" | "a
   args: [main, ...args],
 })
 
+/** The supervised programs, by name. */
 export interface ProcessTable {
   /** Starts the program, and restarts it whenever it exits. */
   start(program: Program | InlineProgram): void

@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process"
 import { UserError } from "../common/user-error.ts"
 
+/** The exit code, standard output and standard error of a program. */
 export interface RunResult {
   readonly code: number
   readonly out: string
@@ -28,6 +29,7 @@ export function run(
   })
 }
 
+/** Returns true if the program is on the PATH. */
 export async function installed(program: string): Promise<boolean> {
   return (await run("sh", ["-c", `command -v ${program}`])).code === 0
 }

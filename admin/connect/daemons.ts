@@ -29,6 +29,7 @@ export interface DaemonOptions extends ClusterOptions {
   readonly address?: string
 }
 
+/** The selected daemons. `lab` is set if they belong to a lab. */
 export interface FoundDaemons {
   readonly daemons: readonly Daemon[]
   /** One message for each Pod that is not running. */

@@ -31,6 +31,7 @@ export interface ActorsResponse {
   readonly tree: TreeNode
 }
 
+/** Reads a daemon's version, actor tree and counters. */
 export async function fetchActorTree(at: DebugEndpoint): Promise<ActorsResponse> {
   return JSON.parse(await sendRequest(at, "GET", "/debug/actors")) as ActorsResponse
 }

@@ -36,6 +36,7 @@ export const labOfKubeconfig = (file: string): string | undefined => {
 /** Returns the path of a daemon's debug socket. */
 export const debugSocket = (lab: { readonly directory: string }, process: string): string =>
   `${lab.directory}/${process}.debug.sock`
+/** Returns the path of the Unix socket of a lab's API server. */
 export const apiSocket = (lab: { readonly directory: string }): string => `${lab.directory}/api.sock`
 
 /** Returns the process ID of a running lab, or undefined. */

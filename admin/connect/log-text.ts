@@ -24,5 +24,6 @@ export async function readTail(
   return { text: text.slice(begin), leftOutBytes: total - Buffer.byteLength(text.slice(begin)) }
 }
 
+/** Returns the text, preceded by a note if bytes were left out. */
 export const withTruncationNote = ({ text, leftOutBytes }: Awaited<ReturnType<typeof readTail>>): string =>
   leftOutBytes === 0 ? text : `[${leftOutBytes} bytes before this are left out]\n${text}`

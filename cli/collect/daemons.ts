@@ -8,6 +8,7 @@ export interface CollectTarget {
   readonly ways: readonly DebugTransport[]
 }
 
+/** A way to send GET requests to a daemon's debug endpoint. */
 export interface DebugTransport {
   /** `debug socket /run/…`, for error texts. */
   readonly name: string
@@ -82,17 +83,17 @@ export async function collectDaemon({ name, ways }: CollectTarget): Promise<Daem
   return { files: {}, failures: failures.length > 0 ? failures : [`${name}: no connection is available`] }
 }
 
-export const bySocket = (socketPath: string): DebugTransport => ({
+export const socketTransport = (socketPath: string): DebugTransport => ({
   name: `debug socket ${socketPath}`,
   get: (path) => request({ socketPath, path }),
 })
 
-export const byPort = (host: string, port: number): DebugTransport => ({
+export const tcpTransport = (host: string, port: number): DebugTransport => ({
   name: `${host}:${port}`,
   get: (path) => request({ host, port, path }),
 })
 
-export const byPortForward = (
+export const portForwardTransport = (
   cluster: Pick<Cluster, "forward">,
   namespace: string,
   pod: string,
@@ -112,7 +113,7 @@ export const byPortForward = (
   },
 })
 
-export const byProxy = (
+export const proxyTransport = (
   cluster: Pick<Cluster, "open">,
   namespace: string,
   pod: string,

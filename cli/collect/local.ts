@@ -39,6 +39,7 @@ export interface LocalFile {
   readonly failure?: string
 }
 
+/** Yields this host's network state as files. `limitBytes` applies to each command's output. */
 export async function* localFiles(limitBytes: number): AsyncGenerator<LocalFile> {
   for (const [file, program, ...args] of commands) {
     try {

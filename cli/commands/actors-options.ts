@@ -1,12 +1,12 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterScoped, daemonOptions, output, whichDaemons } from "../connect-options.ts"
+import { clusterScoped, daemonOptions, outputOption, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe actors`. */
 export function addActorsCommand(program: TroupeCommand, exit: (code: number) => void): void {
   const actors = clusterScoped(daemonOptions(program.command("actors")))
     .description("Show the actor tree of each daemon")
-    .addOption(output())
-    .notes(`${whichDaemons}
+    .addOption(outputOption())
+    .notes(`${daemonSelectionHelp}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (options) => exit(await (await import("./actors.ts")).actorsCommand(options)))

@@ -1,6 +1,6 @@
 import { parseTarget } from "../../admin/connect/target.ts"
 import type { TroupeCommand } from "../command.ts"
-import { installationOptions, serviceOptions, whichDaemons } from "../connect-options.ts"
+import { installationOptions, serviceOptions, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe capture`. */
 export function addCaptureCommand(program: TroupeCommand, exit: (code: number) => void): void {
@@ -17,7 +17,7 @@ directions. The output is pcapng with one interface for each node.
   troupe capture 192.0.2.200 | tcpdump -r -
   troupe capture svc/web -n shop | wireshark -k -i -
   troupe capture peer/router --seconds 30 -w router.pcapng
-${whichDaemons}
+${daemonSelectionHelp}
 
 Also needs create serviceaccounts/token in Troupe's namespace. A speaker with --capture=false refuses.
 

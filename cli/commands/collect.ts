@@ -10,7 +10,14 @@ import { labDirectory } from "../../admin/connect/local-labs.ts"
 import { plural } from "../../diagnosis/words.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Archive, startArchive } from "../collect/archive.ts"
-import { collectDaemon, byPort, byPortForward, byProxy, bySocket, type CollectTarget } from "../collect/daemons.ts"
+import {
+  collectDaemon,
+  tcpTransport,
+  portForwardTransport,
+  proxyTransport,
+  socketTransport,
+  type CollectTarget,
+} from "../collect/daemons.ts"
 import { explanations } from "../collect/explanations.ts"
 import { localFiles } from "../collect/local.ts"
 import { readTail, withTruncationNote } from "../../admin/connect/log-text.ts"
@@ -112,9 +119,9 @@ async function collectAll(
   if (cluster && lab === undefined) for (const pod of pods) await addLogs(collecting, cluster, pod)
   if (lab !== undefined) await addLabLogs(collecting, lab)
   const daemons = [
-    ...(options.socket ?? []).map((path) => ({ name: nameOf(path), ways: [bySocket(path)] })),
+    ...(options.socket ?? []).map((path) => ({ name: nameOf(path), ways: [socketTransport(path)] })),
     ...(lab === undefined ? [] : labDaemons(collecting, lab)),
-    ...(options.local ? [{ name: "local", ways: [byPort("127.0.0.1", 17472)] }] : []),
+    ...(options.local ? [{ name: "local", ways: [tcpTransport("127.0.0.1", 17472)] }] : []),
     ...(cluster && lab === undefined ? pods.filter(({ running }) => running).map(daemonOf(cluster, namespace)) : []),
   ]
   for (const daemon of daemons) await addDaemon(collecting, daemon)
@@ -227,7 +234,7 @@ const noting =
 function labDaemons({ errors }: CollectContext, directory: string): readonly CollectTarget[] {
   const sockets = filesIn(directory, ".debug.sock")
   if (sockets.length === 0) errors.push(`daemons: no lab runs in ${directory}`)
-  return sockets.map((file) => ({ name: nameOf(file), ways: [bySocket(`${directory}/${file}`)] }))
+  return sockets.map((file) => ({ name: nameOf(file), ways: [socketTransport(`${directory}/${file}`)] }))
 }
 
 const nameOf = (path: string): string => (path.split("/").at(-1) ?? path).replace(/(\.debug)?\.sock$/, "")
@@ -249,8 +256,8 @@ const daemonOf =
   ({ name, component, healthPort }: DaemonPod): CollectTarget => ({
     name,
     ways: [
-      byPortForward(cluster, namespace, name, healthPort),
-      ...(component === "controller" ? [byProxy(cluster, namespace, name, healthPort)] : []),
+      portForwardTransport(cluster, namespace, name, healthPort),
+      ...(component === "controller" ? [proxyTransport(cluster, namespace, name, healthPort)] : []),
     ],
   })
 

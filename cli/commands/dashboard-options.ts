@@ -1,15 +1,20 @@
 import { Option } from "commander"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
-import { installationOptions, loadBalancerClass, serviceOptions, whichCluster } from "../connect-options.ts"
+import {
+  installationOptions,
+  loadBalancerClassOption,
+  serviceOptions,
+  clusterSelectionHelp,
+} from "../connect-options.ts"
 
 /** Adds `troupe dashboard`. */
 export function addDashboardCommand(program: TroupeCommand, exit: (code: number) => void): void {
   serviceOptions(installationOptions(program.command("dashboard")))
     .description("Show nodes, Services, pools and BGP sessions in a browser")
-    .addOption(loadBalancerClass())
+    .addOption(loadBalancerClassOption())
     .addOption(new Option("--port <port>", "Port on 127.0.0.1").default("0", "any free port"))
-    .notes(`${whichCluster}
+    .notes(`${clusterSelectionHelp}
 
 Serves a read-only page on this machine and prints its URL. The page uses your rights, so keep the URL private. It shows the
 Services of all namespaces unless you use -n or -l.

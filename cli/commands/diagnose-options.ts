@@ -1,9 +1,9 @@
 import type { TroupeCommand } from "../command.ts"
 import {
-  howToNameServices,
+  serviceNamingHelp,
   installationOptions,
-  loadBalancerClass,
-  output,
+  loadBalancerClassOption,
+  outputOption,
   serviceOptions,
 } from "../connect-options.ts"
 
@@ -11,14 +11,14 @@ import {
 export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) => void): void {
   serviceOptions(installationOptions(program.command("diagnose [service...]")))
     .description("Test Services, and show the cause and fix of each failure")
-    .addOption(loadBalancerClass())
+    .addOption(loadBalancerClassOption())
     .option("--from <ip>", "Check the return path to this client (default: the last client seen by ARP)")
     .option("--no-probe", "Read the state only, and send no packets")
     .option("--wait", "Repeat until every check passes")
     .option("--timeout <duration>", "Stop after this time (default: none, but --wait stops repeating after 5m)")
     .option("--verbose", "Also show the checks that passed (same as -o wide)")
-    .addOption(output())
-    .notes(`${howToNameServices}
+    .addOption(outputOption())
+    .notes(`${serviceNamingHelp}
 Without a name, tests the LoadBalancer Services of all namespaces, or those that -n and -l select.
 
 Follows the path of a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.

@@ -1,7 +1,7 @@
 import { parseTarget } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
-import { clusterScoped, daemonOptions, output } from "../connect-options.ts"
+import { clusterScoped, daemonOptions, outputOption } from "../connect-options.ts"
 
 const codes = "Exit code: 0 done, or started without --wait; 2 timed out; 1 refused, or the speaker did not respond."
 
@@ -14,7 +14,7 @@ export function addDrainCommands(program: TroupeCommand, exit: (code: number) =>
     clusterScoped(daemonOptions(command))
       .option("--wait", "Wait until it has taken effect")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
-      .addOption(output())
+      .addOption(outputOption())
   common(program.command("drain [node...]"))
     .description("Move a node's addresses and routes to other nodes")
     .option("--undo", "Same as undrain")

@@ -1,13 +1,13 @@
 import type { TroupeCommand } from "../command.ts"
-import { installationOptions, loadBalancerClass, output, serviceOptions } from "../connect-options.ts"
+import { installationOptions, loadBalancerClassOption, outputOption, serviceOptions } from "../connect-options.ts"
 
 /** Adds `troupe get`. */
 export function addGetCommand(program: TroupeCommand, exit: (code: number) => void): void {
   serviceOptions(installationOptions(program.command("get <type> [name]")))
     .description("List services, pools, peers or nodes")
-    .addOption(loadBalancerClass())
+    .addOption(loadBalancerClassOption())
     .option("--no-headers", "Omit the header line")
-    .addOption(output())
+    .addOption(outputOption())
     .notes(`
   troupe get services -A -l team=payments
   troupe get svc/web -n shop -o yaml

@@ -1,6 +1,6 @@
 import type { ResourceType } from "../../admin/connect/target.ts"
 import type { SessionModel, ViewModel } from "../../ui/model/view-model.ts"
-import { ageOf, announcersOf, statusOf } from "../../ui/terminal/service-text.ts"
+import { formatServiceAge, announcersOf, statusOf } from "../../ui/terminal/service-text.ts"
 
 /** Values by column title. Undefined is printed as `<unknown>`, an empty string as `<none>`. */
 type Cells = Readonly<Record<string, string | number | undefined>>
@@ -39,7 +39,7 @@ const services: Listing = (model, couldRead) =>
         ADDRESS: addresses.join(),
         VIA: known && announcersOf(known),
         PORTS: ports?.join(),
-        AGE: ageOf(service, model.atMs),
+        AGE: formatServiceAge(service, model.atMs),
       },
       wide: { POOL: pool ?? "", PEERS: known && (known.routers ?? []).join(), PROBLEM: problem ?? (known && "") },
     }

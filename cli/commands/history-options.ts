@@ -1,6 +1,6 @@
 import { parseTarget } from "../../admin/connect/target.ts"
 import type { TroupeCommand } from "../command.ts"
-import { daemonOptions, output, serviceOptions, whichDaemons } from "../connect-options.ts"
+import { daemonOptions, outputOption, serviceOptions, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe history` and `troupe history replay`. */
 export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {
@@ -9,13 +9,13 @@ export function addHistoryCommand(program: TroupeCommand, exit: (code: number) =
     .option("--since <duration>", "Only entries newer than 90s, 15m, 7d, or a time as for --at", "24h")
     .option("--at <time>", 'Show the announcements at this time: "2026-12-17 03:12", local or with an offset')
     .option("--follow", "Keep printing new entries")
-    .addOption(output())
+    .addOption(outputOption())
     .notes(`
 TARGET is an address, a Service (web, svc/web, shop/web), a node or a BGPPeer. Without -n, a name matches in every namespace.
 Without a target, -n and -l select among the Services that exist now.
 
 Merges the histories of all daemons. Each keeps 10,000 entries by default, and loses them when its Pod is deleted.
-${whichDaemons}
+${daemonSelectionHelp}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (words: string[], options) =>
@@ -25,7 +25,7 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
     )
   daemonOptions(history.command("replay [files...]"))
     .description("Recompute past decisions and show those that differ")
-    .addOption(output())
+    .addOption(outputOption())
     .notes(`
 The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node
 announces it. It uses the recorded state of the pools.

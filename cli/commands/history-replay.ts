@@ -3,7 +3,7 @@ import { describeEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { fetchHistories } from "../../admin/history.ts"
-import { type Recording, readRecording, recorded } from "../history/recordings.ts"
+import { type Recording, readRecording, parseRecordedEntries } from "../history/recordings.ts"
 import { formatLocalTime } from "../history/time.ts"
 import { printError, print, describeSystemError } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
@@ -40,7 +40,7 @@ async function fetchRecordings(options: ReplayOptions) {
   return withDaemons(options, async ({ daemons, missing }) => {
     const { responses, silent } = await fetchHistories(daemons, { about: [], facts: true })
     const recordings = responses.map(
-      ({ history: { name, entries } }): Recording => ({ name, entries: recorded(entries) }),
+      ({ history: { name, entries } }): Recording => ({ name, entries: parseRecordedEntries(entries) }),
     )
     return { recordings, silent: [...missing, ...silent] }
   })

@@ -7,13 +7,13 @@ import {
   clusterFlags,
   clusterOptions,
   clusterScoped,
-  howToNameServices,
+  serviceNamingHelp,
   installationOptions,
-  loadBalancerClass,
-  output,
+  loadBalancerClassOption,
+  outputOption,
   serviceOptions,
-  troupeNamespace,
-  whichCluster,
+  troupeNamespaceOption,
+  clusterSelectionHelp,
 } from "../connect-options.ts"
 
 const files = (description: string) => new Option("-f, --filename <path...>", description)
@@ -30,9 +30,9 @@ export function addPlanningCommands(program: TroupeCommand, exit: (code: number)
     .description("Validate manifests or the resources in a cluster")
     .addOption(files("Files, directories, or - (default: the cluster's resources)"))
     .addOption(recursive())
-    .addOption(troupeNamespace())
+    .addOption(troupeNamespaceOption())
     .addOption(new Option("--mode <mode>", "BGP implementation").choices(bgpModes).default("native"))
-    .addOption(output())
+    .addOption(outputOption())
     .notes(`
 Finds invalid YAML, unknown fields, schema and CEL violations, and conflicts between resources. With files and --kubeconfig,
 --context or --lab, validates the result of applying the files to that cluster. Changes nothing.
@@ -48,12 +48,12 @@ Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable
     .addOption(files("Files, directories, or -").makeOptionMandatory())
     .addOption(recursive())
     .option("-n, --namespace <name>", "Namespace of Services whose manifest names none")
-    .addOption(troupeNamespace())
+    .addOption(troupeNamespaceOption())
     .addOption(state())
-    .addOption(loadBalancerClass())
+    .addOption(loadBalancerClassOption())
     .option("--exit-code", "Also exit with 2 if a Service would change")
-    .addOption(output())
-    .notes(`${whichCluster}
+    .addOption(outputOption())
+    .notes(`${clusterSelectionHelp}
 
 Simulates kubectl apply, one object at a time in file order, and changes nothing. The plan says so if applying all objects at
 once would give another result.
@@ -65,15 +65,15 @@ could not be read.`)
   serviceOptions(installationOptions(program.command("explain [target...]")))
     .description("Explain a Service's address and nodes, or a node's liveness")
     .addOption(state())
-    .addOption(loadBalancerClass())
+    .addOption(loadBalancerClassOption())
     .option("--socket <path...>", "Also query the speakers at these debug sockets")
-    .addOption(output())
-    .notes(`${howToNameServices}
+    .addOption(outputOption())
+    .notes(`${serviceNamingHelp}
 The explanation is computed from the cluster's objects with the daemons' own rules. Nodes with a speaker Pod count as alive,
 or all nodes if there is no such Pod. In a lab, the speakers are queried too.
 
 troupe explain node NAME shows whether the controller considers the node dead, and why.
-${whichCluster}
+${clusterSelectionHelp}
 
 Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pending or not announced, or the node is dead;
 1 the target was not found, or the cluster could not be read.`)
@@ -93,7 +93,7 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
   clusterScoped(installationOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
-    .addOption(output())
+    .addOption(outputOption())
     .notes(`
 Reads MetalLB's workloads, Helm values and configuration, and looks for other load balancers (k3s ServiceLB, kube-vip). Reports
 what stays the same, differs, is ignored, is lost, or could not be compared. Changes nothing. Needs administrator rights,

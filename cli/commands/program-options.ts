@@ -1,13 +1,13 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterScoped, daemonOptions, output, whichDaemons } from "../connect-options.ts"
+import { clusterScoped, daemonOptions, outputOption, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe version` and `troupe completion`. */
 export function addProgramCommands(program: TroupeCommand, exit: (code: number) => void): void {
   clusterScoped(daemonOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Only the version of this command")
-    .addOption(output())
-    .notes(`${whichDaemons}
+    .addOption(outputOption())
+    .notes(`${daemonSelectionHelp}
 
 Exit code: 0 the versions match; 2 they differ; 1 a daemon did not respond.`)
     .action(async (options) => exit(await (await import("./version.ts")).versionCommand(options)))

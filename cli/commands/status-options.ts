@@ -1,21 +1,22 @@
 import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
-import { clusterScoped, daemonOptions, output, waitOptions, whichDaemons } from "../connect-options.ts"
+import { clusterScoped, daemonOptions, outputOption, waitOptions, daemonSelectionHelp } from "../connect-options.ts"
 
 const codes = `
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`
 
 /** Adds `troupe status` and its subcommands. */
 export function addStatusCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  const common = (command: TroupeCommand): TroupeCommand => waitOptions(daemonOptions(command)).addOption(output())
+  const common = (command: TroupeCommand): TroupeCommand =>
+    waitOptions(daemonOptions(command)).addOption(outputOption())
 
   const status = clusterScoped(common(program.command("status")))
     .description("Show the health of the installation")
-    .notes(`${whichDaemons}
+    .notes(`${daemonSelectionHelp}
 ${codes}`)
     .action(async (options) => exit(await (await import("./status.ts")).statusCommand(options)))
   common(status.command("layer2").description("Show the announcing and standby nodes of each address"))
-    .notes(`${whichDaemons}
+    .notes(`${daemonSelectionHelp}
 ${codes}`)
     .action(async (_: unknown, command: TroupeCommand) =>
       exit(await (await import("./status.ts")).statusLayer2Command(command.optsWithGlobals())),
@@ -28,7 +29,7 @@ ${codes}`)
         "address",
       ]),
     )
-    .notes(`${whichDaemons}
+    .notes(`${daemonSelectionHelp}
 ${codes}`)
     .action(async (peer: string | undefined, _: unknown, command: TroupeCommand) =>
       exit(await (await import("./status.ts")).statusBgpCommand(peer, command.optsWithGlobals())),

@@ -1,12 +1,17 @@
 import type { TroupeCommand } from "../command.ts"
-import { installationOptions, loadBalancerClass, serviceOptions, whichCluster } from "../connect-options.ts"
+import {
+  installationOptions,
+  loadBalancerClassOption,
+  serviceOptions,
+  clusterSelectionHelp,
+} from "../connect-options.ts"
 
 /** Adds `troupe top`. */
 export function addTopCommand(program: TroupeCommand, exit: (code: number) => void): void {
   serviceOptions(installationOptions(program.command("top")))
     .description("Show problems, Services and events live in the terminal")
-    .addOption(loadBalancerClass())
-    .notes(`${whichCluster}
+    .addOption(loadBalancerClassOption())
+    .notes(`${clusterSelectionHelp}
 
 Shows the Services of all namespaces unless you use -n or -l. Press / to filter, p for problems only, ? for help, q to quit.
 

@@ -25,12 +25,13 @@ export function readRecording(file: string): Recording {
   // Rotated files repeat entries, so concatenated files contain duplicates.
   const values = [...new Set(text.split("\n"))].map(parsed)
   const [whole] = values as readonly (Partial<History> | undefined)[]
-  const entries = recorded(Array.isArray(whole?.entries) ? whole.entries : values)
+  const entries = parseRecordedEntries(Array.isArray(whole?.entries) ? whole.entries : values)
   if (entries.length === 0) throw new UserError(`${file} contains no history entries`)
   return { name: whole?.name ?? file, entries }
 }
 
-export const recorded = (values: readonly unknown[]): Recording["entries"] =>
+/** Keeps the values that are valid entries or recorded inputs. */
+export const parseRecordedEntries = (values: readonly unknown[]): Recording["entries"] =>
   values.flatMap((value) => (isFact(value) ? value : (parseHistoryEntry(value) ?? [])))
 
 function parsed(line: string): unknown {

@@ -7,6 +7,7 @@ import { formatLocalTime } from "./time.ts"
 export const formatEntries = (entries: readonly SourcedEntry[]): string =>
   table(entries.map((entry) => [formatLocalTime(entry.atMs), sourceNameOf(entry), describeEntry(entry)]))
 
+/** Formats the announcements and the failed sessions at one point in time. */
 export function describeMoment({ addresses, sessions }: HistoricalState): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0

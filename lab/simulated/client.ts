@@ -4,7 +4,7 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { familyOf, parseIp } from "../../protocols/ip.ts"
 import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
 import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
-import type { Client } from "../client.ts"
+import type { LabClient } from "../client.ts"
 import type { Host } from "../layout.ts"
 
 const retransmitMs = 25
@@ -17,7 +17,7 @@ export function interfaceOf({ packets }: Environment): NetworkInterface {
 }
 
 /** Returns a client whose requests end with address resolution: the simulated nodes run no application. */
-export function simulatedClient(environment: Environment, host: Host, macs: ReadonlyMap<string, string>): Client {
+export function simulatedClient(environment: Environment, host: Host, macs: ReadonlyMap<string, string>): LabClient {
   const { index: interfaceIndex, mac } = interfaceOf(environment)
   const neighbors = new Map<string, string>()
   const protocols = {

@@ -3,7 +3,7 @@ import { setTimeout } from "node:timers/promises"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Endpoint, Environment, Network } from "../../supervision/environment.ts"
 import { simulate } from "../../supervision/simulator/environment.ts"
-import type { Client } from "../client.ts"
+import type { LabClient } from "../client.ts"
 import { gossipPort, type Host, type Layout } from "../layout.ts"
 import type { LabNetwork } from "../network.ts"
 import { interfaceOf, simulatedClient } from "./client.ts"
@@ -16,7 +16,7 @@ const maxCatchUpMs = 1_000
 export class SimulatedNetwork implements LabNetwork {
   readonly kind = "simulated"
   readonly macs = new Map<string, string>()
-  readonly client: Client
+  readonly client: LabClient
   readonly #simulator = simulate(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
   readonly #layout: Layout
   /** Both hold IPv4 addresses of nodes. */

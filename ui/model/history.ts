@@ -9,6 +9,7 @@ import { estimateFullInMs } from "./forecast.ts"
 import type { Timeline, ViewModel, SessionHistory } from "./view-model.ts"
 import { pastViewModel } from "./past-view-model.ts"
 
+/** The merged, continuously updated history of all daemons. */
 export interface FollowedHistory {
   /** Returns the latest entries, oldest first. */
   readonly newest: (count: number) => readonly SourcedEntry[]

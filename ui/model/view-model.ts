@@ -26,6 +26,7 @@ export interface Health {
   readonly problems: readonly HealthItem[]
 }
 
+/** A count or a problem, with the place of its details. */
 export interface HealthItem {
   readonly text: string
   readonly severity: Severity
@@ -39,7 +40,7 @@ export interface HealthItem {
 export type Severity = "good" | "warn" | "bad" | "plain"
 
 /** The difference between two versions of the view model. */
-export interface Update {
+export interface ViewModelUpdate {
   readonly version: string
   /** True if the update is a complete view model. */
   readonly whole: boolean
@@ -101,10 +102,10 @@ export interface RangeModel {
   readonly length: number
   /** Number of assignable addresses. */
   readonly size: number
-  readonly taken: readonly TakenAddress[]
+  readonly taken: readonly AssignedAddress[]
 }
 
-export interface TakenAddress {
+export interface AssignedAddress {
   readonly ip: string
   /** Index of the address in its range. */
   readonly offset: number

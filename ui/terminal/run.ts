@@ -19,7 +19,7 @@ export interface TopOptions extends ClusterOptions, ServiceScope {
 export interface LabExtension {
   /** Called twice a second. */
   readonly observe: () => Promise<Pick<ScreenContent, "client" | "routes">>
-  readonly keys: Readonly<Record<string, Action>>
+  readonly keys: Readonly<Record<string, KeyAction>>
   /** Lines that stay on the screen. */
   readonly banner: readonly string[]
   readonly hints: readonly string[]
@@ -27,7 +27,8 @@ export interface LabExtension {
   readonly listen: (onMessage: (text: string) => void) => void
 }
 
-export interface Action {
+/** The handler of a key, with its label in the footer. */
+export interface KeyAction {
   readonly label: string
   /** Returns the message to show. */
   readonly act: () => Promise<string>

@@ -2,7 +2,7 @@ import { styleText } from "node:util"
 import { wrapText } from "../../admin/status/table.ts"
 import type { ServiceModel, Severity, TimelineEvent, ViewModel } from "../model/view-model.ts"
 import { type Column, truncateLine, fitTable } from "./columns.ts"
-import { ageOf, announcersOf, statusOf } from "./service-text.ts"
+import { formatServiceAge, announcersOf, statusOf } from "./service-text.ts"
 import { matchesFilter, type ViewState } from "./view-state.ts"
 
 /** Everything that the screen can show. The optional fields come from a lab. */
@@ -27,7 +27,7 @@ interface ClientResult {
   readonly ok: boolean
 }
 
-export interface Size {
+export interface TerminalSize {
   readonly rows: number
   readonly columns: number
 }
@@ -43,7 +43,7 @@ const paint = (severity: Severity, text: string) => (severity === "plain" ? text
 const dim = (text: string) => styleText("dim", text)
 
 /** Renders the screen, exactly as high and at most as wide as the terminal. */
-export function renderScreen(content: ScreenContent, state: ViewState, size: Size): Frame {
+export function renderScreen(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
   const { model, banner = [] } = content
   const head = [...header(model, size.columns), ""]
   const foot = [...banner.map((line) => truncateLine(line, size.columns)), footer(content, state, size.columns)]
@@ -53,7 +53,7 @@ export function renderScreen(content: ScreenContent, state: ViewState, size: Siz
   return { lines: [...head, ...padded, ...foot].slice(0, size.rows), from }
 }
 
-function body(content: ScreenContent, state: ViewState, size: Size): Frame {
+function body(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
   const { model } = content
   if (state.isHelpShown)
     return { lines: help(content).map((line) => truncateLine(line, size.columns)), from: state.from }
@@ -106,7 +106,7 @@ function overview(
   model: ViewModel,
   problems: readonly string[],
   state: ViewState,
-  { rows, columns }: Size,
+  { rows, columns }: TerminalSize,
 ): Frame {
   const limit = Math.max(2, Math.floor(rows / 2))
   const first =
@@ -141,7 +141,12 @@ function eventLine({ atMs, severity, text, reason }: TimelineEvent, width: numbe
 }
 
 /** Has one row for each address. Services with a problem come first. */
-function serviceTable({ client }: ScreenContent, { services, atMs }: ViewModel, state: ViewState, size: Size): Frame {
+function serviceTable(
+  { client }: ScreenContent,
+  { services, atMs }: ViewModel,
+  state: ViewState,
+  size: TerminalSize,
+): Frame {
   const all = services
     .filter(({ key, addresses, layer2, bgp, pool }) =>
       matchesFilter(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
@@ -176,7 +181,7 @@ function serviceTable({ client }: ScreenContent, { services, atMs }: ViewModel, 
       ? []
       : [{ title: "CLIENT", minWidth: 28, cell: (_: unknown, ip: string) => client.get(ip)?.text }]),
     { title: "PORTS", minWidth: 7, isOptional: true, cell: ({ ports }) => ports?.join().replaceAll("/TCP", "") },
-    { title: "AGE", isOptional: true, cell: (service) => ageOf(service, atMs) },
+    { title: "AGE", isOptional: true, cell: (service) => formatServiceAge(service, atMs) },
     { title: "POOL", isOptional: true, cell: ({ pool }) => pool },
   ]
   const [head = "", ...lines] = fitTable(

@@ -17,5 +17,5 @@ export const announcersOf = ({ layer2, bgp }: ServiceModel): string =>
   [...layer2, ...(bgp.length > 0 ? [`BGP(${bgp.length})`] : [])].join()
 
 /** Returns the age in its largest unit, such as `41d`. */
-export const ageOf = ({ createdMs }: ServiceModel, nowMs: number): string | undefined =>
+export const formatServiceAge = ({ createdMs }: ServiceModel, nowMs: number): string | undefined =>
   createdMs === undefined ? undefined : /^\d+\D/.exec(formatElapsed(nowMs - createdMs))?.[0]

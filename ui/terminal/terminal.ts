@@ -1,4 +1,4 @@
-import type { Size } from "./screen.ts"
+import type { TerminalSize } from "./screen.ts"
 
 const sequences: Readonly<Record<string, string>> = {
   "\x1b[A": "up",
@@ -23,7 +23,7 @@ export function parseKeys(data: string): readonly string[] {
 }
 
 export interface Terminal {
-  readonly size: () => Size
+  readonly size: () => TerminalSize
   readonly draw: (lines: readonly string[]) => void
   /** Restores the previous screen and input mode. */
   readonly close: () => void

@@ -34,6 +34,7 @@ const libraries = {
 /** A release has the prepared files next to the program. */
 const packed = new URL("./page.json", import.meta.url)
 
+/** Returns the page's static files, from a release's page.json or from the sources. */
 export const pageFiles = (): PageFiles =>
   fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as PageFiles) : pageFilesFromSources()
 

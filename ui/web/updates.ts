@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ViewModel, ServiceModel, Update } from "../model/view-model.ts"
+import type { ViewModel, ServiceModel, ViewModelUpdate } from "../model/view-model.ts"
 
 /** Publishes versions of the view model to long-polling clients. */
 export interface Updates {
   /** Schedules a rebuild. */
   readonly touch: () => void
   /**
-   * Returns the `Update` since a version, as JSON. If that version is current, waits for the next, and returns
+   * Returns the `ViewModelUpdate` since a version, as JSON. If that version is current, waits for the next, and returns
    * undefined after 20 s.
    */
   readonly after: (version: string) => Promise<string | undefined>
@@ -17,6 +17,7 @@ export interface Updates {
 const debounceMs = 20
 const pollTimeoutMs = 20_000
 
+/** Publishes the view models that `build` returns. The first is built after `touch`. */
 export function startUpdates(build: () => ViewModel): Updates {
   const waiting = new Set<() => void>()
   let version = 0
@@ -35,7 +36,7 @@ export function startUpdates(build: () => ViewModel): Updates {
     if (changes === undefined) return
     version++
     newest = snapshot
-    update = JSON.stringify({ version: String(version), whole: version === 1, ...changes } satisfies Update)
+    update = JSON.stringify({ version: String(version), whole: version === 1, ...changes } satisfies ViewModelUpdate)
     for (const wake of waiting) wake()
   }
 
@@ -51,7 +52,7 @@ export function startUpdates(build: () => ViewModel): Updates {
 
   /** Returns a complete update, for clients that are more than one version behind. */
   const whole = (snapshot: Snapshot): string =>
-    JSON.stringify({ version: String(version), whole: true, ...everythingIn(snapshot) } satisfies Update)
+    JSON.stringify({ version: String(version), whole: true, ...everythingIn(snapshot) } satisfies ViewModelUpdate)
 
   return {
     touch() {
@@ -92,7 +93,7 @@ function toSnapshot({ atMs, services, ...rest }: ViewModel): Snapshot {
   return { atMs, services: new Map(services.map((one) => [one.key, one])), parts: new Map(Object.entries(rest)) }
 }
 
-type Changes = Pick<Update, "model" | "services" | "gone">
+type Changes = Pick<ViewModelUpdate, "model" | "services" | "gone">
 
 const everythingIn = ({ atMs, services, parts }: Snapshot): Changes => ({
   model: { atMs, ...Object.fromEntries(parts) },

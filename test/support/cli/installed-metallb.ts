@@ -2,7 +2,7 @@ import { gzipSync } from "node:zlib"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { home, machines, pool, resource, service } from "./small-cluster.ts"
 
-/** An installed MetalLB as an API server shows it, cut down to what somebody reads. */
+/** The objects of an installed MetalLB, with only the fields that are read. */
 
 interface Ways {
   /** The speaker's METALLB_BGP_TYPE. */

@@ -4,7 +4,7 @@ import net from "node:net"
 import type { AddressInfo } from "node:net"
 import type { Duplex } from "node:stream"
 
-/** What an API server does with Pods and a kubelet, in front of one that has none: logs, proxy, port forwarding. */
+/** Adds Pod logs, proxy and port forwarding to the embedded API server. */
 export interface PodGateway {
   readonly url: string
   /** Every request, as `METHOD path?query`. */
@@ -100,7 +100,7 @@ function forward(socket: Duplex, request: http.IncomingMessage, target: net.Sock
   for (const channel of [0, 1]) socket.write(frame(Buffer.concat([Buffer.from([channel]), port])))
   target.on("data", (data) => socket.write(frame(Buffer.concat([Buffer.from([0]), data]))))
   target.on("close", () => socket.end(Buffer.from([0x88, 0])))
-  // As a kubelet says that nobody listens there.
+  // A kubelet reports a refused connection this way.
   target.on("error", ({ message }) => socket.write(frame(Buffer.concat([Buffer.from([1]), Buffer.from(message)]))))
   let rest = Buffer.alloc(0)
   socket.on("data", (data: Buffer) => {

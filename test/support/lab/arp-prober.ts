@@ -23,7 +23,7 @@ const opened = port.open(
   {
     frame(bytes) {
       const claim = decodeArpClaim(bytes)
-      // Announcements are not counted: what matters is that somebody who asks is answered.
+      // Count only replies, and not gratuitous ARP.
       if (!claim.ok || claim.value.ip !== target || claim.value.gratuitous) return
       const mac = formatMac(claim.value.mac)
       if (mac === last) return

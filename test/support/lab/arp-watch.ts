@@ -12,7 +12,7 @@ export interface Change {
   readonly node: string
 }
 
-/** Who answers the client's ARP requests for an address, one every 10 ms. */
+/** Sends an ARP request every 10 ms, and records the responder. */
 export function probe(lab: Lab, ip: string) {
   const program = fileURLToPath(new URL("./arp-prober.ts", import.meta.url))
   const args = ["netns", "exec", lab.layout.client.namespace, process.execPath, program, "eth0", ip, "10"]
@@ -25,7 +25,7 @@ export function probe(lab: Lab, ip: string) {
   return {
     changes,
     now: () => changes.at(-1)?.node,
-    /** The first answer by somebody else than `leader` after that moment. */
+    /** Returns the first reply after that time from a node other than `leader`. */
     async moved(leader: string, sinceMs: number, withinMs: number): Promise<Change | undefined> {
       const endMs = monotonicMs() + withinMs
       while (monotonicMs() < endMs) {

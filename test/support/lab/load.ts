@@ -9,13 +9,13 @@ export type { Outcome } from "./requests.ts"
 export interface Load {
   /** Whether a request has been answered yet. On a busy machine the client can take seconds to start. */
   isAnswered(): boolean
-  /** Begins no more requests, waits for those under way, and says what became of all. */
+  /** Stops sending, waits for pending requests, and returns the results. */
   end(): Promise<Outcome>
 }
 
 /**
- * Requests from the client's namespace. `forgetEveryMs`: the client's kernel forgets so often which MAC the address has, so
- * that it asks again by ARP; what it remembers would hide that nobody answers. Absent: it remembers.
+ * Sends requests from the client. `forgetEveryMs` flushes its neighbor entry at that interval, since a cached MAC would
+ * hide missing ARP replies.
  */
 export function load(
   lab: Lab,
@@ -27,7 +27,7 @@ export function load(
   const child = spawn("ip", [...inClient, process.execPath, program, ip, `${perSecond}`, `${timeoutMs}`], {
     stdio: ["pipe", "pipe", "inherit"],
   })
-  // One program for all of them; what is not there to be forgotten is no error.
+  // One process runs all flushes. A missing entry is not an error.
   const forgetting = spawn("ip", ["-n", lab.layout.client.namespace, "-force", "-batch", "-"], {
     stdio: ["pipe", "ignore", "ignore"],
   })

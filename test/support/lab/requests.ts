@@ -15,7 +15,7 @@ export interface Outcome {
    * announcements helps against that. (A node where nobody listens would refuse.)
    */
   readonly cut: number
-  /** Why, each reason with how often. */
+  /** Failure counts by reason. */
   readonly failures: Readonly<Record<string, number>>
   /** Of those that were answered. */
   readonly slowestMs: number
@@ -23,7 +23,7 @@ export interface Outcome {
   readonly longestGapMs: number
   /** How late this program's own timer was at most: the gap says nothing of the network below that. */
   readonly lateMs: number
-  /** Who answered, in the order of their first answers. */
+  /** The responding nodes, in order of their first response. */
   readonly by: Readonly<Record<string, number>>
 }
 

@@ -14,7 +14,7 @@ export interface Ended {
   readonly out: string
 }
 
-/** The program as a person starts it, under another program when `under` is given. */
+/** Starts `troupe`, optionally under a wrapper command. */
 export function troupe(
   args: readonly string[],
   options: { readonly under?: readonly string[]; readonly path?: string } = {},
@@ -36,7 +36,7 @@ export function troupe(
   }
 }
 
-/** What a lab of that name has left: namespaces, files, processes. */
+/** Lists the namespaces, files and processes that remain of a lab. */
 export function leftovers(name: string): string[] {
   const namespaces = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
   const processes = spawnSync("ps", ["-eo", "args"], { encoding: "utf8" }).stdout.split("\n")

@@ -78,7 +78,7 @@ test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their
   t.regex(await refused(selectCluster({ lab: "none-such" })), /^--lab none-such: lab not found. /)
   t.regex(await refused(selectCluster({ lab: one, context: "x" })), /cannot be combined/)
 
-  // Both run, and nobody says which is meant: the wrong one is not drained.
+  // With two labs and no selection, the command must refuse.
   delete process.env["KUBECONFIG"]
   t.regex(
     await refused(names({ node: "node-2" })),

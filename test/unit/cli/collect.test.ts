@@ -28,7 +28,7 @@ async function collected(args: readonly string[], cwd: string) {
   return { code, out: Buffer.concat(out), error }
 }
 
-/** Free now; nobody is told of it. */
+/** Returns a port that is currently free. */
 async function nobodysPort(): Promise<number> {
   const server = net.createServer().listen(0, "127.0.0.1")
   await once(server, "listening")
@@ -118,13 +118,13 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   t.regex(files.get("explain/default/a.txt") ?? "", /^Service default\/a has 10\.0\.0\.[01] from pool p\n/)
   t.is([...files].filter(([name, text]) => name.startsWith("explain/") && text.includes("has no address")).length, 2)
 
-  // What could not be had, and why.
+  // errors.txt lists the missing parts.
   const errors = files.get("errors.txt") ?? ""
   t.regex(errors, /^pods\/speaker-1\/speaker\.log: /m)
   t.regex(errors, /^daemons\/speaker-1: port forwarding: you may not forward ports to Pods of metallb-system/m)
   t.notRegex(errors, /frr/, "what is not installed is no error")
 
-  // It can be asked again without the cluster.
+  // The archive can be analyzed without the cluster.
   const state = path.join(directory, "objects")
   fs.mkdirSync(state)
   for (const [name, content] of files)
@@ -269,7 +269,7 @@ test.serial("the archive contains no secret", async (t) => {
   t.false(whole.includes(Buffer.from(env).toString("hex")))
   t.false(whole.includes("BEGIN PRIVATE KEY"))
 
-  // What only names a secret, or is none, is there.
+  // References to secrets and harmless values are kept.
   t.regex(files.get("objects/secrets.yaml") ?? "", /name: memberlist\n/)
   t.regex(files.get("objects/secrets.yaml") ?? "", /secretkey: <redacted, \d+ bytes>/)
   for (const kept of ["--ml-secret-name=memberlist", "/etc/ml_secret_key", "peerAddress: 192.0.2.1"])

@@ -1,4 +1,4 @@
-// Text that anybody may write who may annotate a Service, or send a log line: reading it takes time in step with its length.
+// Untrusted text, such as annotations and log lines, must be processed in linear time.
 import test from "ava"
 import { redactText } from "../../../cli/collect/redact.ts"
 import { Scrubber } from "../../../cli/collect/scrub.ts"

@@ -55,7 +55,7 @@ test("the model says why a Service is not reached", (t) => {
   t.is(problem(down, addressed, layer2), "last announced by node-1, whose speaker is not ready")
   t.is(problem(up, addressed, bgp, session("Established")), undefined)
   t.is(problem(up, addressed, bgp, session("Active")), "all BGP sessions of the announcing nodes are down")
-  // Where nobody writes down how sessions are, nothing is known to be wrong.
+  // Without BGPSessionState objects, no session is known to be down.
   t.is(problem(up, addressed, bgp), undefined)
 })
 

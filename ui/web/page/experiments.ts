@@ -16,7 +16,7 @@ interface ExperimentsProps {
 }
 
 /** Shows the buttons that inject and repair faults in a lab. */
-export function Experiments({ experiments, report }: ExperimentsProps) {
+export function ExperimentButtons({ experiments, report }: ExperimentsProps) {
   const [busy, setBusy] = useState(false)
   const change = async (experiment: Experiment) => {
     setBusy(true)

@@ -1,9 +1,9 @@
 import { useEffect, useState } from "preact/hooks"
-import type { ViewModel, Update } from "../../model/view-model.ts"
+import type { ViewModel, ViewModelUpdate } from "../../model/view-model.ts"
 import { request, RequestError } from "./api.ts"
 import { type Change, changesBetween, mergeChanges } from "./changes.ts"
 
-export interface ClusterState {
+export interface PageState {
   readonly model?: ViewModel
   /** Changes since the page was opened, newest first. */
   readonly changes: readonly Change[]
@@ -11,7 +11,7 @@ export interface ClusterState {
   readonly lost?: string
 }
 
-export interface LiveCluster extends ClusterState {
+export interface LiveCluster extends PageState {
   /** Adds a message to the changes. */
   readonly report: (text: string) => void
 }
@@ -20,7 +20,7 @@ const retryMs = 1_000
 
 /** Keeps the view model up to date by long polling. */
 export function useCluster(): LiveCluster {
-  const [followed, setFollowed] = useState<ClusterState>({ changes: [] })
+  const [followed, setFollowed] = useState<PageState>({ changes: [] })
   useEffect(() => {
     void run(setFollowed)
   }, [])
@@ -32,11 +32,11 @@ export function useCluster(): LiveCluster {
   return { ...followed, report }
 }
 
-async function run(set: (change: (before: ClusterState) => ClusterState) => void): Promise<void> {
+async function run(set: (change: (before: PageState) => PageState) => void): Promise<void> {
   let known = ""
   for (;;) {
     try {
-      const update = await request<Update>(`model?known=${known}`)
+      const update = await request<ViewModelUpdate>(`model?known=${known}`)
       if (update !== undefined) known = update.version
       set(({ model: before, changes }) => {
         if (update === undefined) return { changes, ...(before && { model: before }) }
@@ -56,7 +56,7 @@ async function run(set: (change: (before: ClusterState) => ClusterState) => void
 }
 
 /** Applies an update. Unchanged parts keep their identity. */
-function applyUpdate(before: ViewModel | undefined, { whole, model, services, gone }: Update): ViewModel {
+function applyUpdate(before: ViewModel | undefined, { whole, model, services, gone }: ViewModelUpdate): ViewModel {
   if (whole || before === undefined) return { ...(model as ViewModel), services }
   if (services.length + gone.length === 0) return { ...before, ...model }
   const changed = new Map(services.map((one) => [one.key, one]))

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import type { ViewModel, NodeModel } from "../../model/view-model.ts"
 import type { Focus } from "./chip.ts"
-import { Experiments } from "./experiments.ts"
+import { ExperimentButtons } from "./experiments.ts"
 import { Lines } from "./lines.ts"
 import { useMoves } from "./moves.ts"
 import { NodeCard, NodeTile } from "./node.ts"
@@ -40,7 +40,7 @@ export function MapView({ model, order = [], report, view, selected, marked }: M
     const breakable = report === undefined ? [] : experiments.filter((one) => one.node === name)
     return html`
       <${NodeCard} key=${name} ...${props} focus=${focus}>
-        ${breakable.length > 0 && html`<${Experiments} experiments=${breakable} report=${report} />`}
+        ${breakable.length > 0 && html`<${ExperimentButtons} experiments=${breakable} report=${report} />`}
       <//>
     `
   }

@@ -8,6 +8,7 @@ export interface Route {
   readonly search?: string
 }
 
+/** Returns the URL fragment of a route. */
 export function hrefOf({ view, service, search }: Route): string {
   return `#/${view}${service === undefined ? "" : `/${service}`}${search ? `?${encodeURIComponent(search)}` : ""}`
 }
