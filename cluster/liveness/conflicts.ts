@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { Detector } from "./detector.ts"
 import type { Ownership } from "./ownership.ts"
-import { defendIntervalMs } from "./settings.ts"
+import { defendIntervalMs, pauseToleranceMs } from "./settings.ts"
 import type { AddressClaim, SegmentContext } from "./state.ts"
 
 /** Recent claims by other hosts for one address of this node. */
@@ -67,10 +67,9 @@ export class Conflicts {
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
     // A member that cannot receive will not yield. The short delay merges the two frames of an ARP announcement.
-    const delayMs =
-      name === undefined || (this.#detector.peers.get(name)?.cause !== undefined && !this.#isAhead(name, ip))
-        ? 10
-        : graceMs
+    const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
+    const isUrgent = isUnresponsive && (this.#ownership.stateOf(ip) === "taken" || !this.#isAhead(name, ip))
+    const delayMs = name === undefined || isUrgent ? 10 : graceMs
     dispute.claim = claim
     dispute.dueMs = Math.max(nowMs + delayMs, name === undefined ? 0 : dispute.defendedMs + minDefenceIntervalMs)
     this.#disputes.set(ip, dispute)
@@ -96,8 +95,9 @@ export class Conflicts {
 
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
-    const isAhead = this.#isAhead(name, ip)
-    if (peer?.failure !== undefined && isAhead && this.#ownership.stateOf(ip) === "taken" && !peer.isFiltered) {
+    const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.stateOf(ip) === "taken"
+    // A peer that still pings, but never acks, cannot receive.
+    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.seenMs > pauseToleranceMs) {
       peer.isFiltered = true
       this.#ownership.evaluateAll()
     }
@@ -130,7 +130,7 @@ export class Conflicts {
     counts.contests++
     if (defended) {
       dispute.defendedMs = nowMs
-      host.announce(ip, "once")
+      host.announce(ip, "burst")
     }
     if (nowMs - dispute.reportedMs < defendIntervalMs) return
     dispute.reportedMs = nowMs

@@ -154,6 +154,7 @@ export class Detector {
     const peer = this.#peer(message.from)
     if (message.kind === "ping") this.#acknowledge(message, peer)
     if (peer === undefined) return
+    peer.seenMs = this.#context.host.nowMs()
     if (message.kind === "ack") return this.#onAck(peer, message)
     const isNew = peer.mac === undefined
     if (isNew || peer.failure !== undefined || (peer.suspicion?.pings ?? 0) > 1) peer.mac = message.mac

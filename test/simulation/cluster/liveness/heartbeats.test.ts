@@ -80,6 +80,14 @@ test("of two nodes, one that cannot receive takes nothing over, and one that can
   t.deepEqual(model.run(500).answering(address), [1])
 })
 
+test("a leader that stops receiving during its announcements does not get the address back", (t) => {
+  const model = start(3)
+  model.node(0).start()
+  model.run(800).node(0).canReceive = false
+  t.deepEqual(model.run(4000).answering(address), [1])
+  t.is(model.cache.get(address), model.node(1).mac)
+})
+
 test("an outage of the whole switch moves nothing", (t) => {
   const model = start(5)
   for (const outageMs of [130, 300, 777, 3000]) {
