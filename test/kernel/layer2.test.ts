@@ -27,7 +27,6 @@ let web: Service
 
 test.before(async () => {
   lab = await startLab(layout, { report: () => {} })
-  await shell(layout.switch, "modprobe -a bonding 8021q dummy sch_netem")
   // Linux's defaults. The lab's client would repair a stale neighbor entry within two seconds.
   for (const family of ["ipv4", "ipv6"])
     await sysctl(layout.client, {
@@ -111,38 +110,6 @@ test.serial("kube-ipvs0: only the leader answers for an address that every node 
   }
 })
 
-test.serial("150 ± 50 ms of delay and 2 % loss move no address in 40 seconds", async (t) => {
-  await awaitLeader(web, 5_000)
-  const mac = await shell(web.leader, "cat /sys/class/net/eth0/address")
-  const claims = `(arp and arp[14:4] = 0xc00002c8) or (icmp6 and ip6[40] = 136 and ip6[60:4] = 0x200)`
-  for (const node of layout.nodes) {
-    await shell(node, "tc qdisc add dev eth0 root netem delay 150ms 50ms loss 2%")
-    t.teardown(() => shell(node, "tc qdisc del dev eth0 root").then(() => {}))
-  }
-  const capture = `timeout 40 tcpdump -lnei eth0 'not ether src ${mac} and (${claims})' || [ $? = 124 ]`
-  t.is(await shell(layout.client, capture), "")
-})
-
-for (const options of [
-  "mode active-backup",
-  "mode active-backup fail_over_mac active",
-  "mode active-backup downdelay 500",
-  "mode 802.3ad lacp_rate fast",
-]) {
-  test.serial(
-    `bond with ${options}: the leader keeps its clients with one cable, and fails over with none`,
-    async (t) => {
-      await useBonds(options)
-      const { leader } = web
-      const active = (await shell(leader, "cat /sys/class/net/eth0/bonding/active_slave")) || cards[0]
-      await assertShortOutage(t, web, "one cable", () => setCables(layout, leader, [active], "down"))
-      await awaitLeader(web, 3_000)
-      await sleep(announcementsMs)
-      await assertShortOutage(t, web, "both cables", () => setCables(layout, leader, cards, "down"))
-    },
-  )
-}
-
 test.serial("bond with mode balance-alb: the second card raises no address conflict", async (t) => {
   const before = await conflictEvents()
   await useBonds("mode balance-alb")
@@ -173,4 +140,36 @@ test.serial("VLAN on a bond, without node addresses: fails over when the leader 
   await awaitLeader(web, 0)
   await shell(layout.switch, "nft delete table bridge trunk")
   await awaitLeader(service, 15_000)
+})
+
+for (const options of [
+  "mode active-backup",
+  "mode active-backup fail_over_mac active",
+  "mode active-backup downdelay 500",
+  "mode 802.3ad lacp_rate fast",
+]) {
+  test.serial(
+    `bond with ${options}: the leader keeps its clients with one cable, and fails over with none`,
+    async (t) => {
+      await useBonds(options)
+      const { leader } = web
+      const active = (await shell(leader, "cat /sys/class/net/eth0/bonding/active_slave")) || cards[0]
+      await assertShortOutage(t, web, "one cable", () => setCables(layout, leader, [active], "down"))
+      await awaitLeader(web, 3_000)
+      await sleep(announcementsMs)
+      await assertShortOutage(t, web, "both cables", () => setCables(layout, leader, cards, "down"))
+    },
+  )
+}
+
+test.serial("150 ± 50 ms of delay and 2 % loss move no address in 40 seconds", async (t) => {
+  await useBonds("mode active-backup")
+  const mac = await shell(web.leader, "cat /sys/class/net/eth0/address")
+  const claims = `(arp and arp[14:4] = 0xc00002c8) or (icmp6 and ip6[40] = 136 and ip6[60:4] = 0x200)`
+  for (const node of layout.nodes) {
+    await shell(node, "tc qdisc add dev eth0 root netem delay 150ms 50ms loss 2%")
+    t.teardown(() => shell(node, "tc qdisc del dev eth0 root").then(() => {}))
+  }
+  const capture = `timeout 40 tcpdump -lnei eth0 'not ether src ${mac} and (${claims})' || [ $? = 124 ]`
+  t.is(await shell(layout.client, capture), "")
 })

@@ -1,5 +1,5 @@
 // `npm run test:kernel [-- AVA ARGUMENTS]`: runs tests under Debian's kernel in QEMU. See README.md.
-import { spawn, spawnSync } from "node:child_process"
+import { execFileSync, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import os from "node:os"
@@ -41,6 +41,7 @@ const job = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-kernel-"))
 try {
   const kernel = prepareKernel()
   await stageProject(path.resolve(import.meta.dirname, "../.."), `${job}/project`)
+  execFileSync("tar", ["-cf", "project.tar", "project"], { cwd: job })
   fs.writeFileSync(
     `${job}/script`,
     guestScript(kernel, process.argv.length > 2 ? [process.argv.slice(2)] : defaultRuns),
@@ -54,12 +55,14 @@ function guestScript(kernel: string, runs: readonly (readonly string[])[]): stri
   const quote = (text: string) => `'${text.replaceAll("'", "'\\''")}'`
   const ava = [process.execPath, "node_modules/ava/entrypoints/cli.js", "--no-color"]
   return [
-    `export HOME=/root CI=true PATH=${quote(path.dirname(process.execPath))}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`,
+    `export HOME=/root CI=true TERM=xterm PATH=${quote(path.dirname(process.execPath))}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`,
     "stty -onlcr <&1",
     "mkdir -p /lib/modules",
     `mount --bind ${quote(`${kernel}/lib/modules`)} /lib/modules`,
     "uname -sr",
-    `cd ${quote(`${job}/project`)}`,
+    "tar -xf /run/job/project.tar -C /run",
+    "cd /run/project",
+    "sh test/kernel/guest/preload.sh",
     "code=0",
     ...runs.map((args) => `${[...ava, ...args.map(stagedName)].map(quote).join(" ")} || code=1`),
     "exit $code",
@@ -72,8 +75,8 @@ async function boot(kernel: string): Promise<number> {
     `local,mount_tag=${tag},path=${directory.replaceAll(",", ",,")},security_model=none,multidevs=remap`
   const options = [
     ["-accel", "tcg", "-cpu", "Nehalem", "-m", "3072"],
-    // One instruction takes one nanosecond of guest time, so the slow emulation does not trip timeouts.
-    ["-icount", "shift=0,sleep=on"],
+    // One instruction takes one nanosecond and idle time is skipped, so the host's load does not change guest time.
+    ["-icount", "shift=0,sleep=off"],
     ["-nodefaults", "-nic", "none", "-display", "none", "-no-reboot", "-serial", "stdio"],
     ["-virtfs", `${share("host", "/")},readonly=on`, "-virtfs", share("job", job)],
     ["-kernel", `${kernel}/vmlinux`, "-initrd", `${kernel}/initrd`],

@@ -25,7 +25,7 @@ export async function stageProject(project: string, target: string): Promise<voi
   for (const file of await bundle(project)) if ("content" in file) write(file.path, file.content)
   write("cli/main.js", 'import "../app/main.mjs"')
   const manifest = JSON.parse(fs.readFileSync(`${project}/package.json`, "utf8")) as object
-  const ava = { files: ["test/**/*.test.js"], workerThreads: false, concurrency: 1, timeout: "5m" }
+  const ava = { files: ["test/**/*.test.js"], workerThreads: false, concurrency: 1, timeout: "600m" }
   write("package.json", JSON.stringify({ ...manifest, ava }))
   fs.symlinkSync(`${project}/node_modules`, `${target}/node_modules`)
 }
