@@ -152,8 +152,9 @@ class FactStore {
 
   /** Returns undefined if the Service's facts are missing. */
   service(key: ServiceKey): ServiceFact | "gone" | undefined {
-    if (!this.#isComplete) return undefined
-    return this.#facts.get(`service ${key}`) as ServiceFact | "gone" | undefined
+    const fact = this.#facts.get(`service ${key}`) as ServiceFact | "gone" | undefined
+    // A deletion depends on no other fact, and can be the first line of a history.
+    return this.#isComplete || fact === "gone" ? fact : undefined
   }
 
   /** Sorted by name, as in a compiled configuration. */
