@@ -24,8 +24,8 @@ interface Active {
 interface HandOver {
   readonly state: "handing-over"
   readonly sinceMs: number
-  /** The address had been taken over, and its return has been reported as a yield. */
-  readonly isReturned: boolean
+  /** Set if the address had been taken over. Its return is reported as a yield. */
+  readonly returnsTo: string | undefined
   endMs: number
   successor?: { readonly to?: string; readonly mac: string; readonly afterMs: number }
 }
@@ -183,7 +183,7 @@ export class Ownership {
     if (entry?.state !== "handing-over" || entry.successor !== undefined) return
     const nowMs = this.#context.host.nowMs()
     entry.successor = { ...(to !== undefined && { to }), mac, afterMs: nowMs - entry.sinceMs }
-    entry.endMs = Math.min(entry.endMs, nowMs + overlapMs)
+    entry.endMs = Math.min(entry.endMs, nowMs + (entry.returnsTo === undefined ? overlapMs : 0))
     this.dueMs = Math.min(this.dueMs, entry.endMs)
   }
 
@@ -217,8 +217,8 @@ export class Ownership {
         // The others have not learned of this node's drain, so gossip is cut. Missing acks tell them sooner.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0) this.#detector.mutedUntilMs = nowMs + handOverTimeoutMs.standby
-        if (!entry.isReturned)
-          host.report({ what: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
+        if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
+        else host.report({ what: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
       }
     }
   }
@@ -283,16 +283,15 @@ export class Ownership {
     const mac = to === undefined ? undefined : this.#detector.peers.get(to)?.mac
     const isLedElsewhere = to !== undefined && mac === undefined && this.table.get(ip)?.elsewhere?.includes(to) === true
     if (entry.state === "yielded" || entry.state === "ceased" || isLedElsewhere) return this.#set(ip, undefined)
-    const isReturned = entry.state === "taken" && to !== undefined
+    const returnsTo = entry.state === "taken" ? to : undefined
     const next: HandOver =
       entry.state === "handing-over"
         ? entry
-        : { state: "handing-over", sinceMs: this.#context.host.nowMs(), endMs: Infinity, isReturned }
+        : { state: "handing-over", sinceMs: this.#context.host.nowMs(), endMs: Infinity, returnsTo }
     next.endMs = Math.min(next.endMs, next.sinceMs + handOverTimeoutMs[role])
     this.dueMs = Math.min(this.dueMs, next.endMs)
     this.#set(ip, next)
     if (to !== undefined) this.query(to, ip)
-    if (isReturned) this.#reportYield(ip, to, mac ?? "")
   }
 
   /** Both nodes answer, and the one with the lower precedence yields. Returns true if this node has to ask again. */

@@ -65,7 +65,7 @@ test("a connection that ends after the watch does not wake it", async (t) => {
   held = []
   await it.sim.runFor(200)
   t.true(held.length > 0)
-  it.api.deleteService("default/web-0")
+  it.sim.network.setLink("bravo", "eth0", false)
   await it.sim.runFor(200)
   t.deepEqual(held, [])
   connections = 0
