@@ -20,7 +20,7 @@ import {
   speaker,
 } from "../../support/cli/small-cluster.ts"
 
-/** What the objects of a cluster show alone, without a word of any speaker. */
+/** Diagnoses from the cluster's objects alone, without speakers. */
 
 const judge = (objects: readonly JsonObject[], more: Partial<ClusterState> = {}) => {
   const knowledge = buildDiagnosisIndex({
@@ -384,13 +384,13 @@ test("a speaker runs on a node whatever other Pods of the namespace do there", (
   t.is(judge([...healthy, web, ...unready]).cause, "no-speaker")
 })
 
-test("a configuration that is not valid is a note, as long as the one before it works", (t) => {
+test("an invalid configuration is a warning while the previous one works", (t) => {
   const found = judge([...healthy, web, peer("tor", { peerAddress: "nonsense" })])
   t.is(found.state, "unknown")
   t.regex(found.warnings.join(), /^the configuration is invalid \(BGPPeer tor: /)
 })
 
-test("healthy, and not ours", (t) => {
+test("healthy and unmanaged Services", (t) => {
   t.like(judge([...healthy, web]), { state: "unknown" })
   t.like(judge([...routed, session("n1", "Established", "")]), { state: "unknown" })
   t.like(judge([...healthy, service("web", { spec: { loadBalancerClass: "x/y" } })]), { state: "unmanaged" })

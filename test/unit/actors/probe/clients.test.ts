@@ -1,4 +1,4 @@
-// Which hosts have asked for an address: how many the layer 2 thread remembers, and which of them may be clients.
+// The layer 2 thread records recent requesters. Those outside the cluster are clients.
 import test from "ava"
 import { clientsAmong } from "../../../../actors/probe/arrivals.ts"
 import { listRequesters } from "../../../../actors/layer2/requesters.ts"
@@ -26,7 +26,7 @@ function sum(...counts: readonly FrameCounts[]): FrameCounts {
   return totals.counts
 }
 
-test("the newest hosts that asked are kept, however many there are", (t) => {
+test("only the latest requesters are kept", (t) => {
   const first = after(noCounts, [
     ["192.0.2.50", 1_000],
     ["192.0.2.51", 1_500],
@@ -64,7 +64,7 @@ test("requests for `troupe diagnose` are counted for each sender, and none is fo
   )
 })
 
-test("nodes are no clients: neither by their addresses nor by their MACs", (t) => {
+test("nodes are excluded from the clients by address and by MAC", (t) => {
   const asker = (from: string, last: number, lastAgoMs: number) => ({
     address: web,
     ip: ip(from),

@@ -27,7 +27,7 @@ const links = [link("lo", false, "127.0.0.1"), link("eth0", true, "10.0.0.1"), l
 const named = (address: string, of: AnnouncingNode | undefined) =>
   linksFor(ip(address), links, of).map(({ name }) => name)
 
-test("an address is asked for where its clients are, else where the leader is, else everywhere", (t) => {
+test("an address is resolved in its subnet, else on the leader's segment, else on all links", (t) => {
   t.deepEqual(named("192.0.2.200", leader()), ["eth1"])
   t.deepEqual(named("198.51.100.1", leader()), ["eth0"])
   t.deepEqual(named("198.51.100.1", leader({ addresses: ["203.0.113.9"] })), ["eth0", "eth1"])

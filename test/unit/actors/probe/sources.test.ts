@@ -33,7 +33,7 @@ test("an example lies in its own prefix and in none of the narrower ones", (t) =
   t.is(String(pickSampleAddress(prefix("10.9.0.0/24"), [], new Set(["10.9.0.1", "10.9.0.2"]))), "10.9.0.3")
 })
 
-test("a list of sources says the same of every client after it was condensed", (t) => {
+test("condensing the sources keeps the result for every client", (t) => {
   const sources = fc.tuple(few, fc.array(fc.boolean(), { minLength: 12, maxLength: 12 })).map(([all, accepted]) =>
     all.map(({ text }, i) => ({
       prefix: text,

@@ -100,7 +100,7 @@ for (const [name, at, value, error] of wrong) {
 const macs = fc.uint8Array({ minLength: 6, maxLength: 6 })
 const ips = fc.uint8Array({ minLength: 4, maxLength: 4 }).map((four) => ipFromBytes(four) as Ip)
 
-test("what is written is read back", (t) => {
+test("encoding and decoding round-trip", (t) => {
   const packets = fc.record({
     operation: fc.nat(0xffff),
     senderMac: macs,
@@ -111,7 +111,7 @@ test("what is written is read back", (t) => {
   fc.assert(fc.property(packets, (packet) => t.deepEqual(decodeArp(encodeArp(packet)), { ok: true, value: packet })))
 })
 
-test("any bytes give a packet or a reason", (t) => {
+test("decoding arbitrary bytes never throws", (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (any) => {
       const frame = decodeFrame(any)

@@ -51,15 +51,15 @@ test("the answer goes to the sender in the packet, not to the sender of the fram
   t.deepEqual(replyIn(respond(relayed, ours, answers)).destination, asker)
 })
 
-test("a request sent to us alone is answered", (t) => {
+test("a unicast request is answered", (t) => {
   t.deepEqual(replyIn(respond(request("10.9.0.2", { to: ours }), ours, answers)).senderMac, ours)
 })
 
-test("a probe from 0.0.0.0 is answered: somebody wants our address (RFC 5227)", (t) => {
+test("an ARP Probe from 0.0.0.0 is answered (RFC 5227)", (t) => {
   t.is(replyIn(respond(request("10.9.0.2", { senderIp: "0.0.0.0" }), ours, answers)).targetIp, ip("0.0.0.0"))
 })
 
-test("a reply keeps nothing of the request's memory", (t) => {
+test("a reply shares no memory with the request", (t) => {
   const frame = request("10.9.0.2")
   const verdict = respond(frame, ours, answers)
   frame.fill(0)
@@ -122,14 +122,14 @@ for (const [name, frame, verdict] of drops) {
   test(`${name} gets no answer, and the reason is told`, (t) => t.deepEqual(respond(frame, ours, answers), verdict))
 }
 
-test("a frame of another kind is not ours", (t) => {
+test("a frame with another EtherType is dropped", (t) => {
   const frame = request("10.9.0.2")
   frame[12] = 0x81
   frame[13] = 0x00
   t.deepEqual(respond(frame, ours, answers), { decision: "drop", reason: "ether-type", got: 0x8100 })
 })
 
-test("any bytes give a verdict, and a reply only for an address of ours", (t) => {
+test("arbitrary bytes never throw, and only announced addresses get a reply", (t) => {
   const start = Array.from(request("10.9.0.2").subarray(0, 22))
   const frames = fc.oneof(
     fc.uint8Array({ maxLength: 80 }),

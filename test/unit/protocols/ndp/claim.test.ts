@@ -23,7 +23,7 @@ test("a kernel's answer and our own announcement", (t) => {
   t.is(said(unsolicitedFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
 })
 
-test("what is not an advertisement, or a damaged one, is refused in words", (t) => {
+test("other message types and damaged advertisements are rejected with a reason", (t) => {
   t.is(said(bytes(captured.solicitation)), "type")
   const whole = bytes(captured.advertisement)
   for (let length = 0; length < whole.length; length++) t.regex(said(whole.subarray(0, length)), /^[a-z-]+$/)
@@ -34,7 +34,7 @@ test("what is not an advertisement, or a damaged one, is refused in words", (t) 
   }
 })
 
-test("without the option the frame's sender is meant", (t) => {
+test("without the link-layer option, the frame's source MAC is used", (t) => {
   // The kernel's answer, its option turned into one of another kind; the checksum put right.
   const frame = bytes(captured.advertisement)
   frame[78] = 0x0e
@@ -42,7 +42,7 @@ test("without the option the frame's sender is meant", (t) => {
   t.is(said(frame), "fd00:9::2 02:00:00:00:00:0b asked")
 })
 
-test("a solicitation of ours, to all and to one, is one that the RFC allows, and is answered", (t) => {
+test("multicast and unicast solicitations are valid and are answered", (t) => {
   for (const to of [undefined, b]) {
     const frame = solicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to })
     const decoded = decodeSolicitation(frame.subarray(14))

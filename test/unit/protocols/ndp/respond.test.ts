@@ -24,7 +24,7 @@ test("duplicate address detection is answered to all nodes (RFC 4861 §7.2.4)", 
   t.deepEqual(verdict.frame, unsolicitedFrame(ours, ip("fd00:9::1")))
 })
 
-test("an unsolicited advertisement overrides and does not claim to be an answer", (t) => {
+test("an unsolicited advertisement has the Override flag and no Solicited flag", (t) => {
   const frame = unsolicitedFrame(ours, ip("fd00:9::1"))
   t.deepEqual(frame.subarray(0, 12), Uint8Array.from([...mac("33:33:00:00:00:01"), ...ours]))
   t.is(frame[21], 255)
@@ -33,7 +33,7 @@ test("an unsolicited advertisement overrides and does not claim to be an answer"
   t.is(icmpv6Checksum(frame.subarray(22, 38), frame.subarray(38, 54), frame.subarray(54)), 0)
 })
 
-test("a probe to us alone is answered with our MAC", (t) => {
+test("a unicast solicitation is answered with the interface's MAC", (t) => {
   const host = mac("02:00:00:00:00:0a")
   const verdict = respond(bytes(captured.unreachabilityProbe), host, answers({ "fd00:9::1": "here" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
@@ -122,7 +122,7 @@ for (const [name, frame, mac, answers, verdict] of drops) {
   test(`no answer, and the reason: ${name}`, (t) => t.deepEqual(respond(frame, mac, answers), verdict))
 }
 
-test("any bytes give a verdict", (t) => {
+test("arbitrary bytes never throw", (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 120 }), (frame) => {
       respond(frame, ours, here)

@@ -45,7 +45,7 @@ const syn = (over: Partial<TcpSegment> = {}): TcpSegment => ({
   ...over,
 })
 
-test("a segment comes out as it went in, with right checksums", (t) => {
+test("a segment round-trips with valid checksums", (t) => {
   fc.assert(
     fc.property(segments, (segment) => {
       const frame = segmentFrame(them, us, segment)
@@ -60,7 +60,7 @@ test("a segment comes out as it went in, with right checksums", (t) => {
   )
 })
 
-test("any bytes give an answer or a reason; a frame that is cut off gives a reason", (t) => {
+test("arbitrary bytes never throw, and a truncated frame is an error", (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => typeof decodeProbeResponse(bytes).ok === "boolean"),
   )
@@ -100,7 +100,7 @@ test("responses are matched to their probe, and others are ignored", (t) => {
     const answer = decodeProbeResponse(frame)
     return answer.ok ? outcomeOf(of, answer.value) : answer.error
   }
-  // The number after the last is the first.
+  // The sequence number wraps around.
   const answer = { ...back, acknowledgement: 0, ack: true }
   const mac = "02:00:00:00:00:02"
   t.deepEqual(outcome(segmentFrame(us, them, answer)), { outcome: "accepted", mac })
