@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8"
 import { adviseMemory, trimMemory } from "./system-calls.ts"
 
 const everyMs = 30_000
-/** By then the threads that every daemon has are there. */
+/** By this time the threads of the daemon have started. */
 const startedMs = 10_000
 
 // asm-generic/mman-common.h
@@ -11,14 +11,10 @@ const MADV_DONTNEED = 4
 const MADV_COLD = 20
 
 /**
- * Gives back to the system every half minute what this process does not use:
+ * Returns unused memory to the system every 30 seconds: the free memory of the C library, and the pages of Node's executable.
+ * The latter lowers the working set by 8 to 10 MiB if those pages are charged to this Pod (docs/sizing.md).
  *
- * - Free memory, which the C library would keep. After the start of a speaker this is some 10 MB or more.
- * - Pages of Node's own file. A start reads most of them, and later work a few.
- *
- * It takes about a millisecond. V8 is told to keep its heaps small, too: with 1,000 Services a speaker takes a third less. V8 is
- * told so after the start, since it then rejects the compiled code that Node brings for its own modules, and each new thread
- * compiles them anew.
+ * It also makes V8 keep its heaps small. That flag is set after the start, because it invalidates Node's code cache.
  */
 export function returnUnusedMemory(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), startedMs).unref()
@@ -35,7 +31,7 @@ interface Pages {
   readonly length: number
 }
 
-/** Where the file is in memory and nothing was written to it, so that the file has the same octets. */
+/** Returns the unmodified read-only mappings of a file. */
 function pagesOf(file: string): readonly Pages[] {
   const mappings = fs.readFileSync("/proc/self/smaps", "utf8").split(/^(?=[\da-f]+-[\da-f]+ )/m)
   return mappings.flatMap((text) => {
