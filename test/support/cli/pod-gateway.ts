@@ -4,7 +4,7 @@ import net from "node:net"
 import type { AddressInfo } from "node:net"
 import type { Duplex } from "node:stream"
 
-/** Adds Pod logs, proxy and port forwarding to the embedded API server. */
+/** Adds Pod logs, TokenRequests, proxy and port forwarding to the embedded API server. */
 export interface PodGateway {
   readonly url: string
   /** Every request, as `METHOD path?query`. */
@@ -29,6 +29,11 @@ export async function podGateway(apiUrl: string, token: string): Promise<PodGate
     const url = new URL(request.url ?? "/", "http://gateway")
     asked.push(`${request.method} ${url.pathname}${url.search}`)
     if (request.headers.authorization !== `Bearer ${token}`) return void response.writeHead(401).end()
+    // Forwarded ports lead to debug sockets, which do not review the token.
+    if (url.pathname.endsWith("/serviceaccounts/default/token"))
+      return void response
+        .writeHead(201, { "content-type": "application/json" })
+        .end(JSON.stringify({ status: { token: "issued" } }))
     const log = /^\/api\/v1\/namespaces\/[^/]+\/pods\/([^/]+)\/log$/.exec(url.pathname)
     if (log) {
       const { searchParams } = url
