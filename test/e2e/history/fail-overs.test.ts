@@ -61,19 +61,27 @@ async function history(lab: Lab, ip: string): Promise<readonly SourcedEntry[]> {
   return JSON.parse(out) as SourcedEntry[]
 }
 
-/** Within 100 ms of each change that the client saw, the history has the same one. */
+/**
+ * Asserts that the history has each change that the client saw: a take-over within 100 ms, and a return within 300 ms.
+ * A return is recorded when it is decided, before the layer 2 thread has applied it.
+ */
 function agrees(t: ExecutionContext, client: Prober, ip: string, told: readonly SourcedEntry[]): void {
   const wallMs = Date.now() - monotonicMs()
   const answers = (atMs: number) => reconstructState(told, atMs).addresses.get(ip)?.layer2
   const moves = told.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
-  // When a leader returns, both nodes answer for a few milliseconds. Only the lasting change counts.
+  // When a leader returns, both nodes answer until the hand-over ends. Its first reply counts.
   const lasting = client.changes.filter(({ atMs }, i) => (client.changes[i + 1]?.atMs ?? Infinity) - atMs > 200)
   const changes = lasting.filter(({ node }, i) => i > 0 && node !== lasting[i - 1]?.node)
-  const offMs = changes.map(({ atMs, node }) => {
+  const offMs = changes.map((change, i) => {
+    const sinceMs = changes[i - 1]?.atMs ?? lasting[0]?.atMs ?? 0
+    const { atMs, node } = client.changes.find((one) => one.atMs > sinceMs && one.node === change.node) ?? change
     const near = moves.filter((move) => answers(move.atMs) === node).map((move) => Math.abs(move.atMs - atMs - wallMs))
     return Math.min(...near)
   })
   t.true(offMs.length >= 6, "three times away and back")
-  t.true(Math.max(...offMs) < 100, offMs.map((ms) => ms.toFixed()).join(", "))
+  t.true(
+    offMs.every((ms, i) => ms < (changes[i]?.node === client.changes[0]?.node ? 300 : 100)),
+    offMs.map((ms) => ms.toFixed()).join(", "),
+  )
   t.log(`the history was off by ${offMs.map((ms) => ms.toFixed()).join(", ")} ms`)
 }
