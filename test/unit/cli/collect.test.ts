@@ -92,6 +92,8 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   await until(async () => (await daemon.ask("/readyz")) === "ok\n", 60_000)
   const stored = () => stringifyExactJson(api.objects.get("metallb.io/v1beta1", "IPAddressPool", "p", namespace))
   await until(() => stored().includes('"assignedIPv4":2'), 60_000)
+  // On a busy machine, an early scrape can lack the allocator's metrics.
+  await until(async () => String(await daemon.ask("/metrics")).includes('addresses_total{pool="p"}'), 60_000)
   pod("controller-1", "controller", 2)
   pod("speaker-1", "speaker")
   api.objects.put({ ...service("other"), metadata: { name: "other", namespace } })
