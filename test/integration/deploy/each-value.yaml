@@ -512,6 +512,7 @@
     - "DaemonSet metallb-speaker: pod.volumes[frr-startup].configMap.name metallb-frr-startup new"
     - "DaemonSet metallb-speaker: pod.volumes[frr-tmp].emptyDir {} new"
     - "DaemonSet metallb-speaker: pod.volumes[reloader].emptyDir {} new"
+    - "Deployment metallb-controller: pod.containers[controller].env[METALLB_BGP_TYPE].value frr new"
     - "new: ConfigMap metallb-frr-startup"
 - beside: {speaker: {frr: {enabled: true}}}
   values: {speaker: {frr: {image: {repository: registry.example/frr}}}}
@@ -887,6 +888,7 @@
 - values: {frrk8s: {external: true}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].env[METALLB_BGP_TYPE].value frr-k8s new"
+    - "Deployment metallb-controller: pod.containers[controller].env[METALLB_BGP_TYPE].value frr-k8s new"
     - "new: ClusterRole metallb:frr-k8s"
     - "new: ClusterRoleBinding metallb:frr-k8s"
     - "new: Role metallb:frr-k8s"
@@ -910,3 +912,48 @@
   values: {frrk8s: {secretPassthrough: true}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --frrk8s-secret-passthrough new"
+- values: {addresses: [192.0.2.240-192.0.2.250]}
+  changes:
+    - "Deployment metallb-controller: pod.containers[controller].args --resources-secret=metallb-resources new"
+    - "new: Role metallb-resources"
+    - "new: RoleBinding metallb-resources"
+    - "new: Secret metallb-resources"
+- values: {ipAddressPools: [{name: a, spec: {addresses: [192.0.2.0/24]}}]}
+  changes:
+    - "Deployment metallb-controller: pod.containers[controller].args --resources-secret=metallb-resources new"
+    - "new: Role metallb-resources"
+    - "new: RoleBinding metallb-resources"
+    - "new: Secret metallb-resources"
+- values: {l2Advertisements: [{name: a}]}
+  changes:
+    - "Deployment metallb-controller: pod.containers[controller].args --resources-secret=metallb-resources new"
+    - "new: Role metallb-resources"
+    - "new: RoleBinding metallb-resources"
+    - "new: Secret metallb-resources"
+- values: {bgpAdvertisements: [{name: a}]}
+  changes:
+    - "Deployment metallb-controller: pod.containers[controller].args --resources-secret=metallb-resources new"
+    - "new: Role metallb-resources"
+    - "new: RoleBinding metallb-resources"
+    - "new: Secret metallb-resources"
+- values: {bgpPeers: [{name: a, spec: {myASN: 1, peerASN: 2, peerAddress: 192.0.2.1}}]}
+  changes:
+    - "Deployment metallb-controller: pod.containers[controller].args --resources-secret=metallb-resources new"
+    - "new: Role metallb-resources"
+    - "new: RoleBinding metallb-resources"
+    - "new: Secret metallb-resources"
+- values: {bfdProfiles: [{name: a}]}
+  changes:
+    - "Deployment metallb-controller: pod.containers[controller].args --resources-secret=metallb-resources new"
+    - "new: Role metallb-resources"
+    - "new: RoleBinding metallb-resources"
+    - "new: Secret metallb-resources"
+- values: {communities: [{name: a}]}
+  changes:
+    - "Deployment metallb-controller: pod.containers[controller].args --resources-secret=metallb-resources new"
+    - "new: Role metallb-resources"
+    - "new: RoleBinding metallb-resources"
+    - "new: Secret metallb-resources"
+- values: {controller: {addressRetention: 24h}}
+  changes:
+    - "Deployment metallb-controller: pod.containers[controller].args --address-retention=24h new"
