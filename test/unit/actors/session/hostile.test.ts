@@ -9,12 +9,14 @@ import { type Speaker, startSpeaker, until } from "../../../support/session/syst
 
 /** A router that means harm, or has gone mad, beside one that behaves. The BGP thread is a real one. */
 
+/** The fake peers send no periodic KEEPALIVEs, so the hold time must outlast a flood on a busy machine. */
+const holdSeconds = 3600
 const own = Array.from({ length: 1000 }, (_, i) => `198.18.${i >> 8}.${i & 255}/32`)
 
 function peer(name: string, { port }: FakePeer, settings: Partial<SessionSettings> = {}): DesiredPeer {
   return {
     name,
-    session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, ...settings },
+    session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds, ...settings },
     routes: [{ localPref: 0, communities: [], prefixes: own }],
   }
 }
@@ -23,8 +25,8 @@ function peer(name: string, { port }: FakePeer, settings: Partial<SessionSetting
 async function besideAGoodOne(settings: Partial<SessionSettings>) {
   const speaker = startSpeaker({ thread: true })
   const fakes = [
-    await startFakePeer(),
-    await startFakePeer({ offer: { families: ["ipv4", "ipv6"], routeRefresh: true } }),
+    await startFakePeer({ holdSeconds }),
+    await startFakePeer({ holdSeconds, offer: { families: ["ipv4", "ipv6"], routeRefresh: true } }),
   ] as const
   speaker.want(peer("good", fakes[0]), peer("bad", fakes[1], settings))
   await speaker.reached("good", "established")
@@ -43,8 +45,8 @@ async function besideAGoodOne(settings: Partial<SessionSettings>) {
 async function flood({ socket }: Heard, messages: readonly Message[], done: () => Promise<boolean>): Promise<void> {
   const chunk = Buffer.concat(messages.map((message) => encode(message, { fourOctet: true })))
   while (!(await done())) {
-    if (socket.write(chunk)) await new Promise(setImmediate)
-    else await new Promise((resolve) => socket.once("drain", resolve))
+    await new Promise<void>((resolve, reject) => socket.write(chunk, (error) => (error ? reject(error) : resolve())))
+    await new Promise(setImmediate)
   }
 }
 
