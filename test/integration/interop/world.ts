@@ -19,7 +19,7 @@ export interface Session {
   /** Other routes than before, of this session alone. */
   readonly want: (...routes: readonly RouteGroup[]) => void
   /** Waits; what is still missing after the bound is the failure. */
-  until(what: string, condition: () => boolean, boundMs?: number): Promise<void>
+  until(what: string, condition: () => boolean | Promise<boolean>, boundMs?: number): Promise<void>
 }
 
 export const pathOf = ({ router, neighbour }: Session) => ({

@@ -65,7 +65,7 @@ const external = (more: string, bfd = "on"): string => `protocol bgp speaker {
 live("BIRD, unnumbered: BFD watches whom BGP has found on the link, and takes BGP down", async (t) => {
   const net = network("bulink")
   tell(net, { peerAddress: "", interface: "eth0" })
-  await sees(net, "a session that finds nobody", ({ lastError = "" }) => lastError.includes("no router"))
+  await sees(net, "a session that finds nobody", ({ lastError = "" }) => lastError.includes("no Router Advertisement"))
   t.is(seenBy(net)?.bfd, undefined, "nobody to watch yet")
   await net.bird(
     "client",
