@@ -69,7 +69,8 @@ test.serial(
       await lab.kube.apply(object)
     await addService(lab, "red", "red")
     await untilNextHops(2)
-    const healthy = await diagnose("red")
+    await shell(router, "curl -fsS -m 5 http://198.51.100.1/")
+const healthy = await diagnose("red")
     t.log(healthy?.line)
     t.is(healthy?.state, "works")
 

@@ -56,13 +56,7 @@ async function probeThrough(
 ): Promise<ProbeResult<readonly PortObservation[]>> {
   const probes = nextHops.map(async ({ address, link, mac }): Promise<ProbeResult<readonly PortObservation[]>> => {
     const source = sourceOn(link, familyOf(address), address)
-    const send = () => probePorts(link, { source, destination: address, mac }, context)
-    let probed = await send()
-    const isSilent = "seen" in probed && probed.seen.every(({ outcome }) => outcome === "silent")
-    if (isSilent && source !== undefined && familyOf(source) === "ipv4") {
-      await announceSelf(link, source, mac, context)
-      probed = await send()
-    }
+    const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
     if (!("seen" in probed)) return probed
     return succeed(probed.seen.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
   })
@@ -71,10 +65,19 @@ async function probeThrough(
 }
 
 /**
- * Sends this node's MAC to the probed node in a unicast gratuitous ARP. That node may be unable to resolve it: its request can
- * have the Service address as sender, which this node's kernel drops if the address is local here too.
+ * Probes the ports, and repeats that after a gratuitous ARP for the source address if one is silent. The probed node may be
+ * unable to resolve this one: its ARP request can have the Service address as sender, which is dropped if it is local here too.
  */
-async function announceSelf(link: ProbeLink, source: Ip, mac: Uint8Array, context: ProbeContext): Promise<void> {
+export const probePortsWithRetry: typeof probePorts = async (link, target, context) => {
+  const { source } = target
+  const probed = await probePorts(link, target, context)
+  if (!("seen" in probed)) return probed
+  const isSilent = probed.seen.some(({ outcome }) => outcome === "silent")
+  if (!isSilent || source === undefined || familyOf(source) !== "ipv4") return probed
   const opened = openResolver(link, "ipv4", context)
-  if (opened.ok) await opened.value.request(source, formatMac(mac), true).finally(() => opened.value.close())
+  if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
+  const again = await probePorts(link, target, context)
+  if (!("seen" in again)) return again
+  // ICMP errors are rate-limited, so an answer of the first round stays.
+  return succeed(probed.seen.map((first, i) => (first.outcome === "silent" ? (again.seen[i] ?? first) : first)))
 }

@@ -2,7 +2,7 @@ import type { ProbeResult, RouterObservation } from "../../../diagnosis/observat
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { familyOf, parseIp } from "../../../protocols/ip.ts"
 import type { SessionReport } from "../../session/messages.ts"
-import { probePorts } from "../handshakes.ts"
+import { probePortsWithRetry } from "./ingress.ts"
 import { probeError, type ProbeContext, succeed, combineResults } from "../context.ts"
 import { macOn, pathTo, sourceOn } from "../router-path.ts"
 
@@ -33,7 +33,7 @@ async function probeRouter(
     .map(async (address): Promise<ProbeResult<readonly RouterObservation[]>> => {
       const router = gateway ?? peer
       const source = sourceOn(link, familyOf(address), router)
-      const probed = await probePorts(link, { source, destination: address, mac }, context)
+      const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
       if (!("seen" in probed)) return probed
       return succeed(probed.seen.map((attempt) => ({ ...attempt, peer: session.name, router, mac: formatMac(mac) })))
     })
