@@ -70,7 +70,7 @@ test.serial(
     await addService(lab, "red", "red")
     await untilNextHops(2)
     await shell(router, "curl -fsS -m 5 http://198.51.100.1/")
-const healthy = await diagnose("red")
+    const healthy = await diagnose("red")
     t.log(healthy?.line)
     t.is(healthy?.state, "works")
 
