@@ -1,4 +1,3 @@
-import { setTimeout } from "node:timers/promises"
 import { agreed, arrives, established, lacksIn, type Outcome, works } from "./checks.ts"
 import type { Feature } from "./features.ts"
 import { inside } from "./network.ts"
@@ -125,24 +124,14 @@ async function restart(session: Session, world: World): Promise<Outcome> {
     for (const one of sessions) one.want(routesOf(one.neighbour).stay)
   })
   let missing = 0
-  await session.until(
-    "withdrawn after End-of-RIB",
-    async () => {
-      await nextPollSlot()
-      missing += stay.filter((prefix) => session.route(prefix) === undefined).length
-      return go.every((prefix) => session.route(prefix) === undefined)
-    },
-    90_000,
-  )
+  await session.until("withdrawn after End-of-RIB", () => {
+    missing += stay.filter((prefix) => session.route(prefix) === undefined).length
+    return go.every((prefix) => session.route(prefix) === undefined)
+  })
   if (missing > 0) throw new Error(`a route was away ${missing} times`)
   await session.until("back", () => session.report()?.prefixesSent === 2)
   return works
 }
-
-let lastPollSlot = Promise.resolve()
-
-/** Spaces out router queries. They block this thread, which also has to restart the BGP thread. */
-const nextPollSlot = (): Promise<void> => (lastPollSlot = lastPollSlot.then(() => setTimeout(20)))
 
 const gracefulShutdown = "65535:0"
 

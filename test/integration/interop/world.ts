@@ -1,3 +1,4 @@
+import { setTimeout } from "node:timers/promises"
 import type { BgpCommand, RouteGroup, SessionReport } from "../../../actors/session/messages.ts"
 import { refTo } from "../../../supervision/system.ts"
 import { type Speaker, startSpeaker, until } from "../../support/session/system.ts"
@@ -19,8 +20,13 @@ export interface Session {
   /** Other routes than before, of this session alone. */
   readonly want: (...routes: readonly RouteGroup[]) => void
   /** Waits; what is still missing after the bound is the failure. */
-  until(what: string, condition: () => boolean | Promise<boolean>, boundMs?: number): Promise<void>
+  until(what: string, condition: () => boolean, boundMs?: number): Promise<void>
 }
+
+let lastPollSlot = Promise.resolve()
+
+/** Spaces out router queries. They block this thread, which also has to deliver the speakers' messages. */
+const nextPollSlot = (): Promise<void> => (lastPollSlot = lastPollSlot.then(() => setTimeout(20)))
 
 export const pathOf = ({ router, neighbour }: Session) => ({
   name: keyOf(router, neighbour),
@@ -74,8 +80,8 @@ export class World {
         this.#routes.set(key, routes)
         this.tell(neighbour.gracefulRestart ? "restart" : "main")
       },
-      until: (what, condition, boundMs) =>
-        until(`${key}: ${what}`, condition, boundMs, () => JSON.stringify([report(), router.describe(neighbour)])),
+      until: (what, condition, boundMs = 90_000) =>
+        until(`${key}: ${what}`, () => nextPollSlot().then(condition), boundMs, () => JSON.stringify([report(), router.describe(neighbour)])),
     }
   }
 
