@@ -81,7 +81,12 @@ export class World {
         this.tell(neighbour.gracefulRestart ? "restart" : "main")
       },
       until: (what, condition, boundMs = 90_000) =>
-        until(`${key}: ${what}`, () => nextPollSlot().then(condition), boundMs, () => JSON.stringify([report(), router.describe(neighbour)])),
+        until(
+          `${key}: ${what}`,
+          () => nextPollSlot().then(condition),
+          boundMs,
+          () => JSON.stringify([report(), router.describe(neighbour)]),
+        ),
     }
   }
 
