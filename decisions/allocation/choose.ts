@@ -13,7 +13,7 @@ import {
   type GrantResult,
   takeFrom,
 } from "./assign.ts"
-import { checkPoolAccess, isAutoAssignable, priorityRank, rankPools } from "./compatibility.ts"
+import { checkPoolAccess, isAutoAssignable, rankPools } from "./compatibility.ts"
 import { firstOfEachFamily, otherFamily, stackFamilyOf } from "./families.ts"
 import type { DecisionContext } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
@@ -130,34 +130,41 @@ function* chooseFromPools(
 
 /**
  * Tries pinned pools, then unrestricted ones. Within a tier, a pool that offers all families wins regardless of its
- * priority. Retention never overrides this order: it only decides among pools of equal priority. An address with a
- * known use is the last resort across all pools.
+ * priority. If no pool has a free address, takes the oldest retained one, and as a last resort one with a known use.
  */
 function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): AllocationSteps<Choice> {
   const { service, terms, pools, reasons } = context
   const { pinned, open, skipped } = rankPools(service, pools)
   reasons.push(...skipped)
-  let lastResort:
-    | { readonly method: AssignmentMethod; readonly offers: readonly (readonly AddressCandidate[])[] }
-    | undefined
-  for (const [tier, method] of [
-    [pinned, "pinned"],
-    [open, "automatic"],
-  ] as const)
+  const offers = new Map<
+    string,
+    { readonly addresses: readonly AddressCandidate[]; readonly families: readonly Family[] }
+  >()
+  let acceptable = options
+  for (const tier of [pinned, open])
     for (const families of options)
-      for (const group of Map.groupBy(tier, priorityRank).values()) {
-        const offers: (readonly AddressCandidate[])[] = []
-        for (const { name: pool } of group) {
-          const response = yield { kind: "take", pool, terms, families, keep: [] }
-          if (response.ok) return ok({ addresses: response.value, pool, method })
-          reasons.push({ kind: "pool-passed-over", pool, reasons: response.error })
-          offers.push(...fallbacksOf(response.error))
-        }
-        const unused = offers.filter((offer) => offer.every(({ knownUse }) => knownUse === undefined))
-        const granted = yield* assignFallback(context, unused)
-        if (granted !== undefined) return chosenBy(method, granted)
-        if (offers.length > 0) lastResort ??= { method, offers }
+      for (const { name: pool } of tier) {
+        // A single address from a pool that made an offer would be completed with its reserved address by `addFamily`.
+        if (!acceptable.includes(families) || offers.has(pool)) continue
+        const response = yield { kind: "take", pool, terms, families, keep: [] }
+        if (response.ok)
+          return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
+        reasons.push({ kind: "pool-passed-over", pool, reasons: response.error })
+        const [addresses] = fallbacksOf(response.error)
+        if (addresses === undefined) continue
+        offers.set(pool, { addresses, families })
+        // Retention must not cost a PreferDualStack Service an IP family.
+        if (addresses.every(({ knownUse }) => knownUse === undefined))
+          acceptable = options.slice(0, options.indexOf(families) + 1)
       }
-  const granted = yield* assignFallback(context, lastResort?.offers ?? [])
-  return lastResort && granted ? chosenBy(lastResort.method, granted) : err({ kind: "none-available" })
+  const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
+  const granted = yield* assignFallback(
+    context,
+    usable.map(({ addresses }) => addresses),
+  )
+  if (granted === undefined) return err({ kind: "none-available" })
+  return chosenBy(
+    granted.ok && pinned.some(({ name }) => name === granted.value.pool) ? "pinned" : "automatic",
+    granted,
+  )
 }

@@ -56,7 +56,7 @@ export const isAutoAssignable = (pool: Pool, service: ServiceIdentity): boolean 
   (pool.allocation === undefined || isPinnedTo(pool, service))
 
 /** Returns the sort key of a pool: lower positive priorities first; zero, unset and negative ones last. */
-export function priorityRank({ allocation }: Pool): number {
+function priorityRank({ allocation }: Pool): number {
   const priority = allocation?.priority ?? 0
   return priority > 0 ? priority : Number.MAX_SAFE_INTEGER
 }

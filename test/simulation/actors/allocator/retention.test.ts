@@ -82,17 +82,55 @@ test("another Service gets a retained address on request, or the oldest one if n
   t.is(await create("s3"), "10.0.0.1", "its old address is now retained for y")
 })
 
-test("retention overrides neither pool priorities nor autoAssign", async (t) => {
-  const first = { addresses: ["10.0.1.1/32"], serviceAllocation: { priority: 1, namespaces: ["ns"] } }
+const pinned = (priority: number, ...addresses: string[]) => ({
+  addresses,
+  serviceAllocation: { priority, namespaces: ["ns"] },
+})
+const prioritized = { first: pinned(1, "10.0.1.1/32"), second: pinned(2, "10.0.2.1/32"), open: ["10.0.3.1-10.0.3.2"] }
+
+test("a free address of any pool goes before a retained one, and the oldest of all pools goes first", async (t) => {
+  const { create, remove, history } = await start(t, prioritized)
+  for (const name of ["s1", "s2", "s3"]) await create(name)
+  await remove("s2", "s3", "s1")
+  t.is(await create("a"), "10.0.3.2")
+  t.deepEqual([await create("b"), await create("c")], ["10.0.2.1", "10.0.3.1"])
+  t.is(await create("s1"), "10.0.1.1")
+  t.regex(JSON.stringify(history.recorded()), /10\.0\.2\.1 was retained for ns\/s2, but no other address is free/)
+})
+
+test("with retention 0, a released address of the pool with the best priority goes first", async (t) => {
+  const { create, remove } = await start(t, prioritized, 0)
+  for (const name of ["s1", "s2", "s3"]) await create(name)
+  await remove("s2", "s3", "s1")
+  t.deepEqual([await create("s3"), await create("a"), await create("s1")], ["10.0.1.1", "10.0.2.1", "10.0.3.1"])
+})
+
+test("an address in use goes last, after the retained addresses of all pools", async (t) => {
+  const { create, remove } = await start(t, prioritized)
+  await create("other", { type: "ClusterIP", externalIPs: ["10.0.1.1"] })
+  t.is(await create("old"), "10.0.2.1")
+  await remove("old")
+  const addresses = [await create("a"), await create("b"), await create("c"), await create("d")]
+  t.deepEqual(addresses, ["10.0.3.1", "10.0.3.2", "10.0.2.1", "10.0.1.1"])
+})
+
+test("a PreferDualStack Service takes a retained address only if it would otherwise lack a family", async (t) => {
   const { create, remove } = await start(t, {
-    ...small,
-    first,
-    public: { addresses: ["192.0.2.1/32"], autoAssign: false },
+    first: pinned(1, "10.0.1.1/32", "fc00:1::/126"),
+    both: ["10.0.2.1/32", "fc00:2::/126"],
+    single: ["fc00:3::/126"],
   })
+  const preferred = { ...dualStack, ipFamilyPolicy: "PreferDualStack" }
   await create("old")
+  await remove("old")
+  t.deepEqual([await create("a", preferred), await create("b", preferred)], ["10.0.2.1 fc00:2::", "10.0.1.1 fc00:1::"])
+})
+
+test("retention does not override autoAssign", async (t) => {
+  const { create, remove } = await start(t, { ...small, public: { addresses: ["192.0.2.1/32"], autoAssign: false } })
   t.is(await create("web", { annotations: { "metallb.io/address-pool": "public" } }), "192.0.2.1")
-  await remove("old", "web")
-  t.is(await create("web"), "10.0.1.1")
+  await remove("web")
+  t.is(await create("web"), "10.0.0.1")
 })
 
 test("a dual-stack Service gets one address back if the other was taken", async (t) => {
