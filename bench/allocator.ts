@@ -15,7 +15,7 @@ import type { Pool } from "../config/snapshot.ts"
 import { startController } from "../test/support/allocator/running.ts"
 import { poolsOf } from "../test/support/pools.ts"
 import { holding, service } from "../test/support/service.ts"
-import { until } from "../test/support/supervision/help.ts"
+import { until } from "../test/support/supervision/harness.ts"
 import { describeMachine, median, printTable } from "./bgp/statistics.ts"
 import { exitWithUsageError, parseBenchOptions } from "./support/arguments.ts"
 

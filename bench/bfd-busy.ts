@@ -45,7 +45,7 @@ async function side(intervalMs: number): Promise<Side> {
     `interface "eth0" { interval ${intervalMs} ms; multiplier 3; }; neighbor ${address.host} dev "eth0";`,
   )
   const profile = { transmitInterval: intervalMs, receiveInterval: intervalMs, detectMultiplier: 3 }
-  net.tell({ kind: "sessions", sessions: [{ ...id, profile }] })
+  net.send({ kind: "sessions", sessions: [{ ...id, profile }] })
   await net.settled(id, 200)
   return { intervalMs, net, bird }
 }
@@ -59,7 +59,7 @@ const count = ({ net }: Side, kind: string): number =>
 /** Blocks the main thread, and replies afterwards. */
 function block(one: Side, ms: number): () => Promise<unknown> {
   const before = count(one, "unblocked")
-  one.net.tell({ kind: "block", ms })
+  one.net.send({ kind: "block", ms })
   return () => until(() => count(one, "unblocked") > before, ms + 60_000)
 }
 
@@ -69,7 +69,7 @@ async function fresh({ net }: Side): Promise<BfdSessionReport> {
   return net.reached(id, ({ counters }) => counters.controlPacketInput > heard + 2, 60_000)
 }
 
-const upSince = ({ bird }: Side): string => /Up\s+(\S+)/.exec(bird.ask("show", "bfd", "sessions"))?.[1] ?? "not up"
+const upSince = ({ bird }: Side): string => /Up\s+(\S+)/.exec(bird.query("show", "bfd", "sessions"))?.[1] ?? "not up"
 
 interface Lost {
   readonly msg?: string

@@ -49,8 +49,8 @@ try {
   }
   const a = wire.start(speaker)
   const b = wire.watch(process.execPath, speaker.pathname)
-  a.tell({ kind: "sessions", sessions: wanted("a", "b") })
-  b.tell({ kind: "sessions", sessions: wanted("b", "a") })
+  a.send({ kind: "sessions", sessions: wanted("a", "b") })
+  b.send({ kind: "sessions", sessions: wanted("b", "a") })
   const ready = ({ state, transmitIntervalMs }: BfdReport["sessions"][number]) =>
     state === "up" && transmitIntervalMs === intervalMs
   const allUp = await until(

@@ -34,13 +34,13 @@ class Program {
     })
   }
 
-  tell(command: unknown): void {
+  send(command: unknown): void {
     this.child.stdin.write(`${JSON.stringify(command)}\n`)
   }
 
-  async ask(): Promise<unknown> {
+  async query(): Promise<unknown> {
     const before = this.lines
-    this.tell({})
+    this.send({})
     await until("an answer", () => this.lines > before)
     return this.last
   }
@@ -51,13 +51,13 @@ const speaker = new Program("many-speaker.ts")
 const report = (): ManyReport =>
   (speaker.last as ManyReport | undefined) ?? { established: 0, downs: 0, complete: 0, routes: -1 }
 const memory = (): number => readProcessUsage(speaker.child.pid ?? 0).residentMiB
-const gaps = async (): Promise<readonly number[]> => ((await peers.ask()) as MessageGaps).gapsMs
+const gaps = async (): Promise<readonly number[]> => ((await peers.query()) as MessageGaps).gapsMs
 
 try {
   await until("the peers to listen", () => peers.lines > 0)
   const { addresses, port } = peers.last as { readonly addresses: readonly string[]; readonly port: number }
   const want = (most: number, each: number): void =>
-    speaker.tell({ kind: "peers", addresses: addresses.slice(0, most), port, routes: each } satisfies ManyCommand)
+    speaker.send({ kind: "peers", addresses: addresses.slice(0, most), port, routes: each } satisfies ManyCommand)
   const all = (most: number, each: number): Promise<void> =>
     until(
       `${most} peers that have ${each} routes`,
@@ -96,7 +96,7 @@ try {
   const rows: string[][] = []
   for (const busy of [false, true]) {
     await gaps()
-    if (busy) speaker.tell({ kind: "block", ms: blockMs } satisfies ManyCommand)
+    if (busy) speaker.send({ kind: "block", ms: blockMs } satisfies ManyCommand)
     await sleep(blockMs)
     const heard = await gaps()
     rows.push([

@@ -101,7 +101,7 @@ async function round(one: Line, count: number, into: Measured | undefined): Prom
   sender.disconnect()
   await until(
     "the session to end",
-    async () => !/Established/.test(await one.control.ask("show protocols all speaker")),
+    async () => !/Established/.test(await one.control.query("show protocols all speaker")),
   )
 }
 
@@ -177,7 +177,7 @@ try {
   await line(second, asns.gobgp, gobgpSender(second, first.ours, directory))
   mkdirSync(path.join(directory, "bird"))
   await line(third, asns.bird, await birdSender(third, path.join(directory, "bird")))
-  const version = /BIRD (\S+)/.exec(lines[0]?.receiver.ask("show", "status") ?? "")?.[1] ?? "?"
+  const version = /BIRD (\S+)/.exec(lines[0]?.receiver.query("show", "status") ?? "")?.[1] ?? "?"
   const gobgp = execFileSync("gobgpd", ["--version"], { encoding: "utf8" }).trim()
   console.log(`BIRD ${version}, ${gobgp}, Node ${process.version}`)
   for (const count of counts) await table(count)

@@ -163,21 +163,21 @@ protocol bgp receiver {
     control = await BirdControl.open(at("bird.ctl")).catch(() => undefined)
     return control !== undefined
   })
-  const tell = (command: string): void => void control?.ask(command)
+  const tell = (command: string): void => void control?.query(command)
   return {
     name: "BIRD",
     pid: child.pid ?? 0,
     async prepare(routes) {
       configure(routes)
-      await control?.ask("configure")
-      await control?.ask("enable services")
+      await control?.query("configure")
+      await control?.query("enable services")
       await until("BIRD has the routes", async () => (await control?.routes()) === routes, 120_000)
     },
     connect: () => tell("enable receiver"),
     withdraw: () => tell("disable services"),
     announce: () => tell("enable services"),
     disconnect: () => tell("disable receiver"),
-    nudge: async () => control?.ask("show status"),
+    nudge: async () => control?.query("show status"),
     async stop() {
       control?.close()
       await ended(child)

@@ -8,7 +8,7 @@ import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { withParentDeathSignal, killAndWait } from "../../dev-cluster/process.ts"
 import { type RequestResult, hasReusedPort, steadyClient } from "../../dev-cluster/steady-client.ts"
 import { speakersReady } from "../../dev-cluster/troupe.ts"
-import { loseInTurn } from "./turn.ts"
+import { loseExclusively } from "./exclusive.ts"
 
 export interface NodeLoss {
   readonly node: string
@@ -56,7 +56,7 @@ export async function lose(
     const { node, loses } = loss
     const isAnswered = async () => pods.isReady(node) && clients.every(({ results }) => results.length > 10)
     await until("the first answers", 20_000, isAnswered)
-    const lostMs = await loseInTurn(cluster, node, () => {
+    const lostMs = await loseExclusively(cluster, node, () => {
       loss.onLoss?.()
       return loses === "power" ? cluster.powerOff(node) : setLink(cluster, node, "down")
     })

@@ -79,9 +79,9 @@ async function oneByOne(t: ExecutionContext, lab: Lab, web: string, unheard: () 
   const wrong: string[] = []
   const faults = Object.entries(injectedFaults({ lab, web, leader, other }))
   for (const [fault, injected] of faults.filter(([fault]) => only === undefined || fault.includes(only))) {
-    const { service, cause, line, from, inject, mend } = injected
+    const { service, cause, line, from, inject, repair } = injected
     // The last faults end the programs that would notice anything.
-    if (mend === undefined && service === "late")
+    if (repair === undefined && service === "late")
       t.regex(await unheard(), /^default\/unheard does not answer at [\d.]+: the ARP replies of node-\d are /)
     const began = performance.now()
     const known = wrong.length
@@ -92,12 +92,12 @@ async function oneByOne(t: ExecutionContext, lab: Lab, web: string, unheard: () 
     }
     await inject()
     await until(fault, 15_000, isNamed).catch(() => wrong.push(`${fault}: ${found?.cause}, ${found?.line}`))
-    await mend?.()
+    await repair?.()
     const isQuiet = async () => {
       found = (await diagnoseLab(lab, service, from))[0]
       return found?.state === "works"
     }
-    if (mend !== undefined)
+    if (repair !== undefined)
       await until(fault, 20_000, isQuiet).catch(() => wrong.push(`after ${fault}: ${found?.cause}, ${found?.line}`))
     t.log(`${fault}: ${Math.round(performance.now() - began)} ms`, ...wrong.slice(known))
   }

@@ -16,7 +16,7 @@ import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/
 import { labTest } from "../../support/lab/support.ts"
 import { rule } from "./injected-faults.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
-import { listen } from "./scenario.ts"
+import { listen } from "./fixture.ts"
 import { fileURLToPath } from "node:url"
 
 const test = labTest("bird", "birdc")

@@ -7,7 +7,7 @@ import { service, systemNamespace } from "../../../lab/objects.ts"
 import { run } from "../../../lab/run.ts"
 
 /** Faults that concern a whole lab: one after the other, each mended before the next. */
-export interface Injected {
+export interface InjectedFault {
   readonly service: "web" | "shop" | "late"
   readonly cause: Cause
   /** The first line behind the name. */
@@ -16,7 +16,7 @@ export interface Injected {
   readonly from?: string
   readonly inject: () => Promise<void>
   /** Absent: what comes after it does not need it mended. */
-  readonly mend?: () => Promise<void>
+  readonly repair?: () => Promise<void>
 }
 
 interface Where {
@@ -50,10 +50,10 @@ export const rule = (
 nft 'add chain ${family} ${table} drops { type filter hook ${hook} priority 0; }'
 nft 'add rule ${family} ${table} drops ${text}'`,
     ),
-  mend: () => sh(host, `nft delete table ${family} ${table}`),
+  repair: () => sh(host, `nft delete table ${family} ${table}`),
 })
 
-export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Record<string, Injected>> {
+export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Record<string, InjectedFault>> {
   const { switch: bridge, client, router, nodes } = lab.layout
   const birdc = (...words: readonly string[]) =>
     run("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, ...words]).then(() => undefined)
@@ -116,7 +116,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
       cause: "address-used-by-another-host",
       line: /^is unreliable at [\d.]+: another host answers for the address \(MAC [0-9a-f:]{17}\)$/,
       inject: () => sh(client, `ip address add ${web}/32 dev eth0`),
-      mend: () => sh(client, `ip address del ${web}/32 dev eth0`),
+      repair: () => sh(client, `ip address del ${web}/32 dev eth0`),
     },
     "a node whose kernel answers, as with kube-proxy in IPVS mode": {
       service: "web",
@@ -129,7 +129,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
           other,
           `ip address add ${web}/32 dev lo; echo 0 | tee /proc/sys/net/ipv4/conf/all/arp_ignore /proc/sys/net/ipv4/conf/eth0/arp_ignore`,
         ),
-      mend: () =>
+      repair: () =>
         sh(
           other,
           `ip address del ${web}/32 dev lo; echo 1 | tee /proc/sys/net/ipv4/conf/all/arp_ignore /proc/sys/net/ipv4/conf/eth0/arp_ignore`,
@@ -147,7 +147,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
           `ip link add aside type veth peer name away; ip link set aside up; ip link set away up; ip route add table local ${web}/32 dev aside
 echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_arp`,
         ),
-      mend: () => sh(other, "ip link del aside; echo 0 > /proc/sys/net/ipv4/conf/eth0/proxy_arp"),
+      repair: () => sh(other, "ip link del aside; echo 0 > /proc/sys/net/ipv4/conf/eth0/proxy_arp"),
     },
     "a segment that is cut before the node": {
       service: "web",
@@ -178,7 +178,7 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
         await sh(router, "echo 0 > /proc/sys/net/ipv4/icmp_ratelimit")
         await birdc("disable", "kernel4")
       },
-      mend: () => birdc("enable", "kernel4"),
+      repair: () => birdc("enable", "kernel4"),
     },
     "a way back by another interface, with rp_filter": {
       service: "shop",
@@ -193,7 +193,7 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
 ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 > /proc/sys/net/ipv4/conf/eth0/rp_filter`,
           )
       },
-      mend: async () => {
+      repair: async () => {
         for (const node of nodes)
           await sh(
             node,
@@ -208,7 +208,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       inject: async () => {
         for (const name of protocols) await birdc("disable", name)
       },
-      mend: async () => {
+      repair: async () => {
         for (const name of protocols) await birdc("enable", name)
       },
     },
@@ -217,7 +217,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       cause: "bgp-wrong-as",
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers do not match$/,
       inject: peer({ peerASN: 64999 }),
-      mend: async () => {
+      repair: async () => {
         await peer({ peerASN: routerAs })()
         await afresh()
       },
@@ -227,7 +227,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       cause: "bgp-password-unexpected",
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the router expects no password$/,
       inject: peer({ password: "secret" }),
-      mend: async () => {
+      repair: async () => {
         await peer({ password: null })()
         await afresh()
       },
@@ -240,7 +240,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
         await reconfigured((text) => text.replaceAll("  passive on;", '  passive on;\n  password "theirs";'))
         await peer({ password: "ours" })()
       },
-      mend: async () => {
+      repair: async () => {
         await reconfigured((text) => text.replaceAll('  password "theirs";\n', ""))
         await peer({ password: null })()
         await afresh()
@@ -255,8 +255,8 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
         // Another hold time makes a new session.
         await peer({ holdTime: "60s" })()
       },
-      mend: async () => {
-        await rule(router, "inet", "input", "").mend()
+      repair: async () => {
+        await rule(router, "inet", "input", "").repair()
         await peer({ holdTime: null })()
         await afresh()
       },
@@ -266,21 +266,21 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       cause: "node-excluded",
       line: /^does not answer at [\d.]+: node-1, node-2 and node-3 have the label exclude-from-external-load-balancers$/,
       inject: labelled(""),
-      mend: labelled(null),
+      repair: labelled(null),
     },
     "nodes that are out of service": {
       service: "web",
       cause: "node-out-of-service",
       line: /^does not answer at [\d.]+: node-1, node-2 and node-3 have the taint out-of-service$/,
       inject: tainted([{ key: "node.kubernetes.io/out-of-service", value: "", effect: "NoExecute" }]),
-      mend: tainted([]),
+      repair: tainted([]),
     },
     "nodes without a network": {
       service: "web",
       cause: "node-network-unavailable",
       line: /^does not answer at [\d.]+: node-1, node-2 and node-3 have the condition NetworkUnavailable$/,
       inject: conditions([{ type: "NetworkUnavailable", status: "True" }]),
-      mend: conditions([]),
+      repair: conditions([]),
     },
     "no controller": {
       service: "late",

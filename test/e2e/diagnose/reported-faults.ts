@@ -2,7 +2,7 @@ import type { Cause } from "../../../diagnosis/diagnosis.ts"
 import type { Layout } from "../../../lab/layout.ts"
 import { peer, pool, service, slice } from "./broken-services.ts"
 import { sh } from "./injected-faults.ts"
-import { listen, type Scenario } from "./scenario.ts"
+import { listen, type Fixture } from "./fixture.ts"
 
 export interface ReportedFault {
   /** The public report, as a GitHub issue, after which the fault is modelled. */
@@ -11,7 +11,7 @@ export interface ReportedFault {
   readonly verdict: `${"certain" | "probable"} ${Cause}` | "unknown" | "works"
   readonly line?: RegExp
   readonly from?: string
-  readonly build: (scenario: Scenario) => Promise<void>
+  readonly build: (scenario: Fixture) => Promise<void>
 }
 
 const ownEndpoints = { selector: null }
@@ -24,23 +24,23 @@ export function reportedFaults({
   switch: bridge,
   subnets,
 }: Layout): Readonly<Record<string, ReportedFault>> {
-  const others = (s: Scenario) => nodes.filter((node) => node !== s.leader)
-  async function withPeer(s: Scenario, spec: object) {
+  const others = (s: Fixture) => nodes.filter((node) => node !== s.leader)
+  async function withPeer(s: Fixture, spec: object) {
     await s.lab.kube.apply(peer(s.name, spec))
     await s.announceByBgp(s.name)
   }
-  const secondCard = (subnet: number) => async (s: Scenario) => {
+  const secondCard = (subnet: number) => async (s: Fixture) => {
     await s.addSegment()
     await s.plug(s.leader, `${s.link}b`, `10.${s.id}.${subnet}.50/24 metric 200`)
     await sh(s.leader, `sysctl -qw net.ipv4.conf.${s.link}b.rp_filter=1`)
     await s.announceByLayer2()
   }
-  const filtered = (host: (s: Scenario) => Layout["client"], text: string, address?: string) => async (s: Scenario) => {
+  const filtered = (host: (s: Fixture) => Layout["client"], text: string, address?: string) => async (s: Fixture) => {
     s.address = address ?? s.address
     await s.filter(host(s), text.replace("ADDRESS", s.address))
     await s.announceByLayer2()
   }
-  async function guarded(s: Scenario) {
+  async function guarded(s: Fixture) {
     await s.filter(s.leader, `ip daddr ${s.address} ip saddr != ${client.address} drop`)
     await s.announceByLayer2({}, { loadBalancerSourceRanges: [`${client.address}/32`] })
   }

@@ -8,7 +8,7 @@ import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
 import { reportedFaults } from "./reported-faults.ts"
-import { Scenario } from "./scenario.ts"
+import { Fixture } from "./fixture.ts"
 
 const test = labTest("bird", "birdc", "nft")
 
@@ -24,7 +24,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   const faults = Object.entries(reportedFaults(lab.layout))
   t.true(faults.filter(([, { report }]) => report !== undefined).length >= 20)
   for (const [i, [name, { build }]] of faults.entries()) {
-    const scenario = new Scenario(lab, name, i + 1)
+    const scenario = new Fixture(lab, name, i + 1)
     t.teardown(() => scenario.servers.forEach((server) => void server.kill()))
     await build(scenario)
   }

@@ -10,12 +10,12 @@ const port = (number: number, protocol = "TCP") => ({
 export const addressScenarios: readonly Scenario[] = [
   {
     name: "a Service gets the lowest address, and says from where",
-    async run(t, { apply, gets, told, event, ok }) {
+    async run(t, { apply, gets, waitForCondition, event, ok }) {
       await apply(pool("web", ["192.0.2.8-192.0.2.20"]), service("first"), service("second"))
       await gets("first", ["192.0.2.8"])
       const { pool: from } = await gets("second", ["192.0.2.9"])
       t.is(from, "web")
-      await told("first", /^True AutomaticPool: 192\.0\.2\.8 from pool web: /)
+      await waitForCondition("first", /^True AutomaticPool: 192\.0\.2\.8 from pool web: /)
       await event("first", 'Normal IPAllocated: Assigned IP ["192.0.2.8"]')
       t.regex(await ok(["get", "service", "first", "-n", "troupe-apps"]), / 192\.0\.2\.8 /)
       const described = await ok(["describe", "service", "first", "-n", "troupe-apps"])
@@ -48,7 +48,7 @@ export const addressScenarios: readonly Scenario[] = [
   },
   {
     name: "a pool for a namespace, for labelled namespaces, for labelled Services",
-    async run(t, { apply, gets, toldWhyNot, event, ok }) {
+    async run(t, { apply, gets, waitForFailure, event, ok }) {
       const teams = { key: "team", operator: "In", values: ["green", "blue"] }
       const only = (name: string, address: string, serviceAllocation: object) =>
         pool(name, [`${address}/32`], { serviceAllocation: { priority: 1, ...serviceAllocation } })
@@ -62,7 +62,7 @@ export const addressScenarios: readonly Scenario[] = [
       )
       t.is((await gets("there", ["192.0.2.1"], team)).pool, "by-name")
       t.is((await gets("front", ["192.0.2.3"])).pool, "by-service")
-      const { condition } = await toldWhyNot("nobody", /NoAddressAvailable/)
+      const { condition } = await waitForFailure("nobody", /NoAddressAvailable/)
       t.regex(condition, /by-label, by-name: not for namespace troupe-apps; by-service: not for its labels/)
       await event(
         "nobody",
@@ -77,19 +77,22 @@ export const addressScenarios: readonly Scenario[] = [
   },
   {
     name: "an address asked for: by the annotation, the old annotation, the field of the Service",
-    async run(t, { apply, gets, told, event, toldWhyNot }) {
+    async run(t, { apply, gets, waitForCondition, event, waitForFailure }) {
       await apply(
         pool("p", ["192.0.2.0/29"], manual),
-        service("new", { asks: { loadBalancerIPs: "192.0.2.3" } }),
+        service("new", { metallbAnnotations: { loadBalancerIPs: "192.0.2.3" } }),
         service("old", { annotations: { "metallb.universe.tf/loadBalancerIPs": "192.0.2.4" } }),
         service("field", { spec: { loadBalancerIP: "192.0.2.5" } }),
-        service("outside", { asks: { loadBalancerIPs: "192.0.2.99" } }),
-        service("unreadable", { asks: { loadBalancerIPs: "192.0.2.x" } }),
-        service("twice", { asks: { loadBalancerIPs: "192.0.2.6" }, spec: { loadBalancerIP: "192.0.2.6" } }),
-        service("family", { asks: { loadBalancerIPs: "2001:db8::1" } }),
+        service("outside", { metallbAnnotations: { loadBalancerIPs: "192.0.2.99" } }),
+        service("unreadable", { metallbAnnotations: { loadBalancerIPs: "192.0.2.x" } }),
+        service("twice", {
+          metallbAnnotations: { loadBalancerIPs: "192.0.2.6" },
+          spec: { loadBalancerIP: "192.0.2.6" },
+        }),
+        service("family", { metallbAnnotations: { loadBalancerIPs: "2001:db8::1" } }),
       )
       await gets("new", ["192.0.2.3"])
-      await told("new", /^True RequestedAddresses: /)
+      await waitForCondition("new", /^True RequestedAddresses: /)
       await gets("old", ["192.0.2.4"])
       await event(
         "old",
@@ -102,31 +105,31 @@ export const addressScenarios: readonly Scenario[] = [
       await failed("unreadable", 'invalid metallb.io/loadBalancerIPs: "192.0.2.x"')
       await failed("twice", "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP")
       await failed("family", 'requested loadBalancer IP(s) ["2001:db8::1"] does not match the ipFamily of the service')
-      await toldWhyNot("outside", /AddressNotInPool/)
+      await waitForFailure("outside", /AddressNotInPool/)
       // Another wish moves it; an impossible one of a Service that has an address changes nothing.
-      await apply(service("new", { asks: { loadBalancerIPs: "192.0.2.1" } }))
+      await apply(service("new", { metallbAnnotations: { loadBalancerIPs: "192.0.2.1" } }))
       await gets("new", ["192.0.2.1"])
-      await apply(service("new", { asks: { loadBalancerIPs: "nonsense" } }))
+      await apply(service("new", { metallbAnnotations: { loadBalancerIPs: "nonsense" } }))
       await event(
         "new",
         'Warning LoadBalancerFailed: invalid requested loadbalancer IPs: invalid metallb.io/loadBalancerIPs: "nonsense"',
       )
-      t.deepEqual((await toldWhyNot("new", /keeps 192\.0\.2\.1 meanwhile/)).addresses, ["192.0.2.1"])
+      t.deepEqual((await waitForFailure("new", /keeps 192\.0\.2\.1 meanwhile/)).addresses, ["192.0.2.1"])
     },
   },
   {
     name: "a pool asked for",
-    async run(t, { apply, gets, told, event }) {
+    async run(t, { apply, gets, waitForCondition, event }) {
       await apply(
         pool("auto", ["192.0.2.0/29"]),
         pool("manual", ["192.0.2.8/29"], manual),
-        service("new", { asks: { "address-pool": "manual" } }),
+        service("new", { metallbAnnotations: { "address-pool": "manual" } }),
         service("old", { annotations: { "metallb.universe.tf/address-pool": "manual" } }),
-        service("unknown", { asks: { "address-pool": "nowhere" } }),
-        service("torn", { asks: { "address-pool": "auto", loadBalancerIPs: "192.0.2.10" } }),
+        service("unknown", { metallbAnnotations: { "address-pool": "nowhere" } }),
+        service("torn", { metallbAnnotations: { "address-pool": "auto", loadBalancerIPs: "192.0.2.10" } }),
       )
-      t.is((await told("new", /^True RequestedPool: 192\.0\.2\.(8|9) from pool manual/)).pool, "manual")
-      t.is((await told("old", /^True RequestedPool: 192\.0\.2\.(8|9) from pool manual/)).pool, "manual")
+      t.is((await waitForCondition("new", /^True RequestedPool: 192\.0\.2\.(8|9) from pool manual/)).pool, "manual")
+      t.is((await waitForCondition("old", /^True RequestedPool: 192\.0\.2\.(8|9) from pool manual/)).pool, "manual")
       await event(
         "unknown",
         'Warning AllocationFailed: Failed to allocate IP for "troupe-apps/unknown": unknown pool "nowhere"',
@@ -135,15 +138,18 @@ export const addressScenarios: readonly Scenario[] = [
         "torn",
         'Warning AllocationFailed: Failed to allocate IP for "troupe-apps/torn": requested loadBalancer IP(s) ["192.0.2.10"] is not compatible with requested address pool auto',
       )
-      await apply(service("new", { asks: { "address-pool": "auto" } }))
+      await apply(service("new", { metallbAnnotations: { "address-pool": "auto" } }))
       await gets("new", ["192.0.2.0"])
     },
   },
   {
     name: "addresses are shared by key, port and traffic policy",
-    async run(t, { apply, gets, event, toldWhyNot }) {
+    async run(t, { apply, gets, event, waitForFailure }) {
       const at = { loadBalancerIPs: "192.0.2.1" }
-      const shared = (key: string, spec: object) => ({ asks: { ...at, "allow-shared-ip": key }, spec: { ...spec } })
+      const shared = (key: string, spec: object) => ({
+        metallbAnnotations: { ...at, "allow-shared-ip": key },
+        spec: { ...spec },
+      })
       await apply(pool("p", ["192.0.2.0/29"]), service("a", shared("k", port(80))))
       await gets("a", ["192.0.2.1"])
       await apply(
@@ -151,7 +157,7 @@ export const addressScenarios: readonly Scenario[] = [
         service("udp", shared("k", port(80, "UDP"))),
         service("same-port", shared("k", port(80))),
         service("other-key", shared("x", port(8080))),
-        service("no-key", { asks: at, spec: port(8081) }),
+        service("no-key", { metallbAnnotations: at, spec: port(8081) }),
         service("local", shared("k", { ...port(8082), ...local("local") })),
       )
       await gets("b", ["192.0.2.1"])
@@ -160,19 +166,19 @@ export const addressScenarios: readonly Scenario[] = [
         "same-port",
         'Warning AllocationFailed: Failed to allocate IP for "troupe-apps/same-port": port TCP/80 is already in use on "192.0.2.1"',
       )
-      await toldWhyNot("same-port", /PortTaken: .* by troupe-apps\/a/)
-      await toldWhyNot(
+      await waitForFailure("same-port", /PortTaken: .* by troupe-apps\/a/)
+      await waitForFailure(
         "local",
         /SharingConflict: .*the sharing keys are equal, but both need the same externalTrafficPolicy/,
       )
       for (const name of ["other-key", "no-key"])
-        await toldWhyNot(
+        await waitForFailure(
           name,
           /SharingConflict: can't change sharing key for "troupe-apps\/[a-z-]+", address also in use by/,
         )
       // Two with Local and the same Pods behind them may.
       const onSame = (key: number) => ({
-        asks: { loadBalancerIPs: "192.0.2.2", "allow-shared-ip": "l" },
+        metallbAnnotations: { loadBalancerIPs: "192.0.2.2", "allow-shared-ip": "l" },
         spec: { ...port(key), ...local("same") },
       })
       await apply(service("l1", onSame(1001)), service("l2", onSame(1002)))
@@ -189,7 +195,10 @@ export const addressScenarios: readonly Scenario[] = [
       await apply(pool("p", ["192.0.2.255/32", "198.51.100.0/31"], { avoidBuggyIPs: true }), service("web"))
       await gets("web", ["198.51.100.1"])
       // Later, of a pool in use: who has such an address gets another.
-      await apply(pool("q", ["203.0.113.0/30"], manual), service("moved", { asks: { "address-pool": "q" } }))
+      await apply(
+        pool("q", ["203.0.113.0/30"], manual),
+        service("moved", { metallbAnnotations: { "address-pool": "q" } }),
+      )
       await gets("moved", ["203.0.113.0"])
       await apply(pool("q", ["203.0.113.0/30"], { ...manual, avoidBuggyIPs: true }))
       await gets("moved", ["203.0.113.1"])
@@ -198,24 +207,27 @@ export const addressScenarios: readonly Scenario[] = [
   },
   {
     name: "Services of another class are another's",
-    async run(t, world) {
-      const { apply, gets, see } = world
+    async run(t, cluster) {
+      const { apply, gets, see } = cluster
       // Of two controllers neither knows what the other gives: each class has its own pool.
       const ofClass = (name: string, pool: string, loadBalancerClass?: string) =>
-        service(name, { asks: { "address-pool": pool }, spec: loadBalancerClass ? { loadBalancerClass } : {} })
+        service(name, {
+          metallbAnnotations: { "address-pool": pool },
+          spec: loadBalancerClass ? { loadBalancerClass } : {},
+        })
       const other = "example.org/lb"
       await apply(pool("p", ["192.0.2.0/29"]), pool("q", ["198.51.100.0/29"]))
       await apply(ofClass("theirs", "q", other), ofClass("ours", "p"))
       await gets("ours", ["192.0.2.0"])
       t.like(await see("theirs"), { addresses: [], condition: "" })
-      await world.daemons.stopController()
-      const theirs = await world.daemons.start("controller", "--webhook-mode=disabled", `--lb-class=${other}`)
+      await cluster.daemons.stopController()
+      const theirs = await cluster.daemons.start("controller", "--webhook-mode=disabled", `--lb-class=${other}`)
       await gets("theirs", ["198.51.100.0"])
       await apply(ofClass("more", "p"), ofClass("more-theirs", "q", other))
       await gets("more-theirs", ["198.51.100.1"])
       t.deepEqual((await see("more")).addresses, [])
       t.deepEqual((await see("ours")).addresses, ["192.0.2.0"])
-      await world.daemons.end(theirs)
+      await cluster.daemons.end(theirs)
     },
   },
 ]

@@ -8,34 +8,34 @@ const manual = { autoAssign: false }
 export const commandScenarios: readonly Scenario[] = [
   {
     name: "what `troupe plan` says is what happens after the apply",
-    async run(t, world) {
-      const { apply, ok, gets, toldWhyNot, troupe } = world
+    async run(t, cluster) {
+      const { apply, ok, gets, waitForFailure, troupe } = cluster
       await apply(
         pool("p", ["192.0.2.0/30"]),
         pool("q", ["198.51.100.0/30"], { serviceAllocation: { namespaces: [team] } }),
         service("a"),
         service("b"),
-        service("c", { asks: { loadBalancerIPs: "192.0.2.3" } }),
+        service("c", { metallbAnnotations: { loadBalancerIPs: "192.0.2.3" } }),
         service("blue", { namespace: team }),
-        service("wants", { asks: { "address-pool": "r" } }),
+        service("wants", { metallbAnnotations: { "address-pool": "r" } }),
       )
       await gets("blue", ["198.51.100.0"], team)
       await gets("c", ["192.0.2.3"])
-      await toldWhyNot("wants", /UnknownPool/)
-      const change = world.file(
+      await waitForFailure("wants", /UnknownPool/)
+      const change = cluster.file(
         "change.json",
         pool("p", ["192.0.2.1/32", "192.0.2.3/32"]),
         pool("q", ["198.51.100.0/30"]),
         pool("r", ["203.0.113.0/30"], manual),
         service("new"),
       )
-      const before = await world.seeAll()
+      const before = await cluster.seeAll()
       const planned = await troupe("plan", "-f", change, "--output", "json")
       t.is(planned.code, 0, planned.error)
       const { services, valid } = JSON.parse(planned.out) as Plan
       t.true(valid)
       // A plan writes nothing.
-      t.deepEqual(await world.seeAll(), before)
+      t.deepEqual(await cluster.seeAll(), before)
 
       await ok(["apply", "-f", change])
       const expected = new Map([...before].map(([name, { addresses }]) => [name, addresses]))
@@ -74,11 +74,11 @@ export const commandScenarios: readonly Scenario[] = [
   },
   {
     name: "`troupe explain service` gives the reasons that the Service has",
-    async run(t, { apply, gets, toldWhyNot, troupe }) {
+    async run(t, { apply, gets, waitForFailure, troupe }) {
       await apply(pool("full", ["192.0.2.1/32"]), pool("manual", ["192.0.2.2/32"], manual), service("served"))
       await gets("served", ["192.0.2.1"])
       await apply(service("waits"))
-      await toldWhyNot("waits", /full: no free IPv4 address; manual: autoAssign is false$/)
+      await waitForFailure("waits", /full: no free IPv4 address; manual: autoAssign is false$/)
       const explain = async (name: string) => {
         const { code, out, error } = await troupe("explain", "service", `troupe-apps/${name}`, "--output", "json")
         // No speaker runs here, so nobody announces what is assigned either.

@@ -5,8 +5,8 @@ import { isObject, listOf, objectAt, textOf } from "../../../kubernetes/client/j
 import { loadCluster } from "../../../kubernetes/client/load.ts"
 import { until } from "../../../lab/wait.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
-import { patienceMs } from "./daemons.ts"
-import { apps, home, pool, service } from "./objects.ts"
+import { timeoutMs } from "./daemons.ts"
+import { apps, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
 
 const path = `/api/v1/namespaces/${apps}/services/web`
@@ -15,15 +15,15 @@ const assigned = "troupe.dev/AddressAssigned"
 export const conditionScenarios: readonly Scenario[] = [
   {
     name: "a speaker reports a split brain, by its role, and the controller says it in the Service; the speaker may not",
-    async run(t, world) {
-      const { apply, gets, read, ok } = world
-      const cluster = await loadCluster({ kubeconfig: await world.kubeconfigOf("speaker") })
-      if (!cluster.ok) throw new Error(cluster.error)
+    async run(t, cluster) {
+      const { apply, gets, read, ok } = cluster
+      const connection = await loadCluster({ kubeconfig: await cluster.kubeconfigOf("speaker") })
+      if (!connection.ok) throw new Error(connection.error)
       const log = memoryLog()
-      const api = kubernetesClusterApi(cluster.value, { namespace: home, log })
+      const api = kubernetesClusterApi(connection.value, { namespace: installNamespace, log })
       t.teardown(async () => {
         await api.stop()
-        await cluster.value.close()
+        await connection.value.close()
       })
       // Without an address first: then the controller has something to say.
       await apply(service("web"))
@@ -39,12 +39,12 @@ export const conditionScenarios: readonly Scenario[] = [
       }
       await until(
         "the controller's condition",
-        patienceMs,
+        timeoutMs,
         async () => (await now()).of(assigned)?.["status"] === "False",
       )
       const report = (...findings: readonly ServiceFinding[]) => api.reportServices({ nodeName: "node-1", findings })
       const { uid } = await now()
-      if (world.server.users) {
+      if (cluster.server.users) {
         const body = { status: { loadBalancer: { ingress: [{ ip: "192.0.2.66" }] } } }
         const contentType = "application/merge-patch+json"
         const stolen = {
@@ -54,7 +54,7 @@ export const conditionScenarios: readonly Scenario[] = [
           contentType,
           body,
         } as const
-        t.like(await cluster.value.request(stolen), { error: { status: 403 } })
+        t.like(await connection.value.request(stolen), { error: { status: 403 } })
       }
       report({ service: `${apps}/web`, uid, reason: "GossipSplit", message: "two have it" })
       await ok(["wait", "-n", apps, `--for=condition=${splitBrain.type}`, "service/web", "--timeout=60s"])

@@ -1,9 +1,9 @@
 import { until } from "../../../lab/wait.ts"
 import { type Daemon, startDaemon } from "../../support/controller/daemon.ts"
-import { home } from "./objects.ts"
+import { installNamespace } from "./objects.ts"
 
 /** Generous: the machine may be slow. What takes as long has failed. */
-export const patienceMs = 60_000
+export const timeoutMs = 60_000
 
 export type Account = "controller" | "speaker"
 
@@ -43,16 +43,16 @@ export class Daemons {
       name: `${program}-${++this.#started}`,
       program,
       ...(networkNamespace !== undefined && { networkNamespace }),
-      args: [`--namespace=${home}`, ...args],
+      args: [`--namespace=${installNamespace}`, ...args],
     })
     this.#running.add(daemon)
     return daemon
   }
 
   readonly ready = (daemon: Daemon, how: "ok" | "standby" = "ok"): Promise<true> =>
-    until(`a daemon to be ${how}`, patienceMs, async () => {
+    until(`a daemon to be ${how}`, timeoutMs, async () => {
       if (daemon.child.exitCode !== null) throw new Error(`it ended: ${JSON.stringify(daemon.lines().slice(-5))}`)
-      return (await daemon.ask("/readyz")) === `${how}\n`
+      return (await daemon.debugGet("/readyz")) === `${how}\n`
     })
 
   /** The one at work: without webhooks, and ready. */

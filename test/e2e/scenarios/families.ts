@@ -4,17 +4,20 @@ import type { Scenario } from "./scenario.ts"
 export const familyScenarios: readonly Scenario[] = [
   {
     name: "dual stack: required, preferred, and single",
-    async run(t, { apply, gets, told, event, toldWhyNot }) {
+    async run(t, { apply, gets, waitForCondition, event, waitForFailure }) {
       await apply(
         pool("both", ["192.0.2.0/31", "2001:db8::/127"]),
         service("required", dualStack("RequireDualStack")),
         service("preferred", dualStack("PreferDualStack")),
       )
-      const [required, preferred] = await Promise.all([told("required", /^True/), told("preferred", /^True/)])
+      const [required, preferred] = await Promise.all([
+        waitForCondition("required", /^True/),
+        waitForCondition("preferred", /^True/),
+      ])
       // Always IPv4 first.
       for (const { addresses } of [required, preferred]) t.regex(addresses.join(), /^192\.0\.2\.[01],2001:db8::1?$/)
       await apply(service("third", dualStack("RequireDualStack")))
-      await toldWhyNot("third", /NoAddressAvailable/)
+      await waitForFailure("third", /NoAddressAvailable/)
       // One family in one pool, the other in another: who requires both gets none, who prefers both gets one.
       await apply(
         pool("four", ["198.51.100.0/31"]),
@@ -24,7 +27,7 @@ export const familyScenarios: readonly Scenario[] = [
       )
       await gets("one", ["198.51.100.0"])
       await gets("six-only", ["2001:db8:6::"])
-      await toldWhyNot("third", /four: no IPv6 range; six: no IPv4 range/)
+      await waitForFailure("third", /four: no IPv6 range; six: no IPv4 range/)
       // The pool learns the other family: who prefers both gets it as well.
       await apply(pool("four", ["198.51.100.0/31", "2001:db8:4::/127"]))
       await event("one", 'Normal IPAllocated: Assigned additional IP "2001:db8:4::"')

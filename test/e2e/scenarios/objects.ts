@@ -1,7 +1,7 @@
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
 /** Where our own resources live, and where the Services of the scenarios do. */
-export const home = "metallb-system"
+export const installNamespace = "metallb-system"
 export const apps = "troupe-apps"
 /** A second namespace, with the label `team: blue`. */
 export const team = "troupe-team"
@@ -9,7 +9,7 @@ export const team = "troupe-team"
 const custom = (kind: string, name: string, spec: JsonObject, version = "v1beta1"): JsonObject => ({
   apiVersion: `metallb.io/${version}`,
   kind,
-  metadata: { name, namespace: home },
+  metadata: { name, namespace: installNamespace },
   spec,
 })
 
@@ -26,14 +26,16 @@ export interface ServiceOptions {
   readonly namespace?: string
   readonly labels?: Readonly<Record<string, string>>
   /** Without their prefix, `metallb.io/`. */
-  readonly asks?: Readonly<Record<string, string>>
+  readonly metallbAnnotations?: Readonly<Record<string, string>>
   readonly annotations?: Readonly<Record<string, string>>
   readonly spec?: JsonObject
 }
 
 export function service(name: string, options: ServiceOptions = {}): JsonObject {
-  const { namespace = apps, labels = {}, asks = {}, annotations = {}, spec = {} } = options
-  const asked = Object.fromEntries(Object.entries(asks).map(([key, value]) => [`metallb.io/${key}`, value]))
+  const { namespace = apps, labels = {}, metallbAnnotations = {}, annotations = {}, spec = {} } = options
+  const asked = Object.fromEntries(
+    Object.entries(metallbAnnotations).map(([key, value]) => [`metallb.io/${key}`, value]),
+  )
   return {
     apiVersion: "v1",
     kind: "Service",

@@ -1,23 +1,23 @@
 import https from "node:https"
 import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
 import { until } from "../../../lab/wait.ts"
-import { patienceMs } from "./daemons.ts"
-import { apps, home, pool, service } from "./objects.ts"
+import { timeoutMs } from "./daemons.ts"
+import { apps, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
-import type { World } from "./world.ts"
+import type { ScenarioCluster } from "./cluster.ts"
 
 const containers = [{ name: "controller", image: "troupe" }]
 const labels = { app: "troupe" }
 const pod: JsonObject = {
   apiVersion: "v1",
   kind: "Pod",
-  metadata: { name: "controller-1", namespace: home },
+  metadata: { name: "controller-1", namespace: installNamespace },
   spec: { containers, serviceAccountName: "controller", automountServiceAccountToken: false },
 }
 const deployment: JsonObject = {
   apiVersion: "apps/v1",
   kind: "Deployment",
-  metadata: { name: "controller", namespace: home },
+  metadata: { name: "controller", namespace: installNamespace },
   spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } },
 }
 
@@ -29,9 +29,9 @@ const owners = (object: JsonObject | undefined): readonly string[] =>
 /** Below the range that the kernel gives out by itself, so that nobody gets it in between. */
 const metricsPort = 20_000 + (process.pid % 10_000)
 
-const subject = { kind: "ServiceAccount", name: "metrics-reader", namespace: home }
+const subject = { kind: "ServiceAccount", name: "metrics-reader", namespace: installNamespace }
 const metricsReader: readonly JsonObject[] = [
-  { apiVersion: "v1", kind: "ServiceAccount", metadata: { name: subject.name, namespace: home } },
+  { apiVersion: "v1", kind: "ServiceAccount", metadata: { name: subject.name, namespace: installNamespace } },
   {
     apiVersion: "rbac.authorization.k8s.io/v1",
     kind: "ClusterRole",
@@ -67,33 +67,41 @@ function metrics(token: string | undefined): Promise<{ readonly status: number; 
 export const operatorScenarios: readonly Scenario[] = [
   {
     name: "what the controller makes belongs to its Pod and its Deployment; the memberlist Secret is made once",
-    async run(t, world) {
-      const { apply, read, custom, ok } = world
-      await world.daemons.stopController()
-      await ok(["delete", "configurationstate", "--all", "-n", home])
+    async run(t, cluster) {
+      const { apply, read, custom, ok } = cluster
+      await cluster.daemons.stopController()
+      await ok(["delete", "configurationstate", "--all", "-n", installNamespace])
       await apply(pod, deployment)
       const flags = ["--webhook-mode=disabled", "--pod-name=controller-1", "--ml-secret-name=memberlist"]
-      const start = () => world.daemons.start("controller", ...flags, "--deployment=controller")
+      const start = () => cluster.daemons.start("controller", ...flags, "--deployment=controller")
       const first = await start()
-      await world.daemons.ready(first)
-      const state = await until("the ConfigurationState", patienceMs, async () => {
+      await cluster.daemons.ready(first)
+      const state = await until("the ConfigurationState", timeoutMs, async () => {
         const now = await custom("configurationstates", "controller")
         return objectAt(now, "status")["result"] === "Valid" ? now : undefined
       })
       t.deepEqual(owners(state), ["Pod/controller-1"])
-      const secret = () => read(`/api/v1/namespaces/${home}/secrets/memberlist`)
+      const secret = () => read(`/api/v1/namespaces/${installNamespace}/secrets/memberlist`)
       const made = await secret()
       t.deepEqual(owners(made), ["Deployment/controller"])
       t.regex(Buffer.from(textOf(objectAt(made, "data")["secretkey"]), "base64").toString(), /^[A-Za-z0-9+/]{22}$/)
-      await world.daemons.end(first)
-      await world.daemons.ready(await start())
+      await cluster.daemons.end(first)
+      await cluster.daemons.ready(await start())
       t.deepEqual(await secret(), made)
-      await ok(["delete", "secret/memberlist", "pod/controller-1", "deployment/controller", "-n", home, "--wait=false"])
+      await ok([
+        "delete",
+        "secret/memberlist",
+        "pod/controller-1",
+        "deployment/controller",
+        "-n",
+        installNamespace,
+        "--wait=false",
+      ])
     },
   },
   {
     name: "what others write into a Service's status stays",
-    async run(t, { apply, gets, ok, read, told }) {
+    async run(t, { apply, gets, ok, read, waitForCondition }) {
       await apply(pool("p", ["192.0.2.0/29"]), service("web"))
       await gets("web", ["192.0.2.0"])
       const path = `/api/v1/namespaces/${apps}/services/web`
@@ -105,9 +113,9 @@ export const operatorScenarios: readonly Scenario[] = [
         ["replace", "--raw", `${path}/status`, "-f", "-"],
         JSON.stringify({ ...body, status: { ...objectAt(body, "status"), conditions } }),
       )
-      await apply(service("web", { asks: { loadBalancerIPs: "192.0.2.3" } }))
+      await apply(service("web", { metallbAnnotations: { loadBalancerIPs: "192.0.2.3" } }))
       await gets("web", ["192.0.2.3"])
-      await told("web", /RequestedAddresses/)
+      await waitForCondition("web", /RequestedAddresses/)
       const now = listOf(objectAt(await read(path), "status")["conditions"])
       t.true(now.some((condition) => objectAt(condition)["type"] === theirs.type))
     },
@@ -116,15 +124,15 @@ export const operatorScenarios: readonly Scenario[] = [
     name: "a ConfigurationState that somebody changes or deletes is there again",
     async run(t, { custom, ok }) {
       const uid = async () => objectAt(await custom("configurationstates", "controller"), "metadata")["uid"]
-      const before = await until("the ConfigurationState", patienceMs, uid)
+      const before = await until("the ConfigurationState", timeoutMs, uid)
       const label = "metallb.io/component-type"
-      await ok(["label", "configurationstate", "controller", "-n", home, `${label}-`])
-      await until("the label", patienceMs, async () => {
+      await ok(["label", "configurationstate", "controller", "-n", installNamespace, `${label}-`])
+      await until("the label", timeoutMs, async () => {
         const { labels } = objectAt(await custom("configurationstates", "controller"), "metadata")
         return objectAt(labels)[label] === "controller"
       })
-      await ok(["delete", "configurationstate", "controller", "-n", home])
-      const again = await until("a new one", patienceMs, async () => {
+      await ok(["delete", "configurationstate", "controller", "-n", installNamespace])
+      const again = await until("a new one", timeoutMs, async () => {
         const state = await custom("configurationstates", "controller")
         return objectAt(state, "status")["result"] === "Valid" && objectAt(state, "metadata")["uid"]
       })
@@ -134,14 +142,14 @@ export const operatorScenarios: readonly Scenario[] = [
   {
     name: "/metrics answers whom the API server lets read it",
     needs: "users",
-    async run(t, world) {
-      const { apply, tokenOf, ok } = world
+    async run(t, cluster) {
+      const { apply, tokenOf, ok } = cluster
       await apply(...metricsReader)
-      await world.daemons.stopController()
-      const daemon = await world.daemons.start("controller", "--webhook-mode=disabled", `--port=${metricsPort}`)
-      await world.daemons.ready(daemon)
+      await cluster.daemons.stopController()
+      const daemon = await cluster.daemons.start("controller", "--webhook-mode=disabled", `--port=${metricsPort}`)
+      await cluster.daemons.ready(daemon)
       // The controller does not wait for the certificate of this port.
-      await until("the metrics port", patienceMs, () => metrics(undefined).catch(() => undefined))
+      await until("the metrics port", timeoutMs, () => metrics(undefined).catch(() => undefined))
       t.is((await metrics(undefined)).status, 401)
       t.is((await metrics("nonsense")).status, 401)
       t.is((await metrics(await tokenOf("speaker"))).status, 403)
@@ -149,19 +157,21 @@ export const operatorScenarios: readonly Scenario[] = [
       t.is(status, 200)
       t.regex(text, /^metallb_k8s_client_config_loaded_bool \d$/m)
       await ok("delete clusterrole,clusterrolebinding troupe-test-metrics-reader")
-      await ok(["delete", "serviceaccount", subject.name, "-n", home])
+      await ok(["delete", "serviceaccount", subject.name, "-n", installNamespace])
     },
   },
   {
     name: "with the rights that MetalLB's roles give the controller works alone, says so, and does all else",
     needs: "users",
-    async run(t, world) {
-      const { apply, gets, custom } = world
-      await world.daemons.stopController()
+    async run(t, cluster) {
+      const { apply, gets, custom } = cluster
+      await cluster.daemons.stopController()
       // MetalLB's have no leases, and of nodes the list alone.
       const giveBack = [
-        await withRules(world, `namespaces/${home}/roles/controller`, (rule) => (names(rule, "leases") ? [] : [rule])),
-        await withRules(world, "clusterroles/metallb-system:controller", (rule) =>
+        await withRules(cluster, `namespaces/${installNamespace}/roles/controller`, (rule) =>
+          names(rule, "leases") ? [] : [rule],
+        ),
+        await withRules(cluster, "clusterroles/metallb-system:controller", (rule) =>
           names(rule, "nodes")
             ? [
                 { ...rule, resources: ["services", "namespaces"] },
@@ -174,24 +184,24 @@ export const operatorScenarios: readonly Scenario[] = [
         for (const back of giveBack) await back()
       })
       await apply(pool("p", ["192.0.2.0/29"]), service("web"))
-      const daemon = await world.daemons.start("controller", "--webhook-mode=disabled")
-      await world.daemons.ready(daemon)
+      const daemon = await cluster.daemons.start("controller", "--webhook-mode=disabled")
+      await cluster.daemons.ready(daemon)
       await gets("web", ["192.0.2.0"])
-      await until("the status of the pool", patienceMs, async () => {
+      await until("the status of the pool", timeoutMs, async () => {
         return objectAt(await custom("ipaddresspools", "p"), "status")["assignedIPv4"] === 1
       })
-      const alone = `may not use the Lease ${home}/troupe-controller`
+      const alone = `may not use the Lease ${installNamespace}/troupe-controller`
       const line = daemon.lines().find(({ msg }) => String(msg).startsWith(alone))
       t.is(line?.["level"], "warn")
-      t.regex((await daemon.ask("/metrics")) ?? "", /^troupe_leader 1$/m)
-      const lacking = world.daemons
+      t.regex((await daemon.debugGet("/metrics")) ?? "", /^troupe_leader 1$/m)
+      const lacking = cluster.daemons
         .forbidden()
         .map(({ reason }) => /cannot \w+ resource "(\w+)"/.exec(String(reason))?.[1])
       t.deepEqual(
         [...new Set(lacking)].filter((resource) => resource !== "leases"),
         ["nodes"],
       )
-      await world.daemons.end(daemon)
+      await cluster.daemons.end(daemon)
     },
   },
 ]
@@ -200,7 +210,7 @@ const names = (rule: JsonObject, resource: string): boolean => listOf(rule["reso
 
 /** Changes the rules of a role, one by one; gives what brings them back. */
 async function withRules(
-  { read, ok }: World,
+  { read, ok }: ScenarioCluster,
   role: string,
   change: (rule: JsonObject) => readonly JsonObject[],
 ): Promise<() => Promise<unknown>> {

@@ -1,5 +1,5 @@
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import type { Asked } from "./side.ts"
+import type { RawRequest } from "./raw-client.ts"
 
 // What a real kube-apiserver and ours are asked alike. Left out is what is known to differ: kubernetes/embedded/README.md.
 
@@ -24,17 +24,17 @@ const condition = (type: string, status: string): JsonObject => ({
   message: "m",
   lastTransitionTime: "2026-01-01T00:00:00Z",
 })
-const post = (path: string, body: unknown): Asked => ({ method: "POST", path, body })
-const put = (path: string, body: unknown): Asked => ({ method: "PUT", path, body })
-const patch = (path: string, contentType: string, body: unknown): Asked => ({
+const post = (path: string, body: unknown): RawRequest => ({ method: "POST", path, body })
+const put = (path: string, body: unknown): RawRequest => ({ method: "PUT", path, body })
+const patch = (path: string, contentType: string, body: unknown): RawRequest => ({
   method: "PATCH",
   path,
   body,
   contentType,
 })
-const get = (path: string, accept = "application/json"): Asked => ({ method: "GET", path, accept })
+const get = (path: string, accept = "application/json"): RawRequest => ({ method: "GET", path, accept })
 
-export const requests: readonly Asked[] = [
+export const requests: readonly RawRequest[] = [
   post("/api/v1/namespaces", { apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } }),
   post("/api/v1/namespaces", { apiVersion: "v1", kind: "Namespace", metadata: { name: "Bad_Name" } }),
   post(S, svc("a")),

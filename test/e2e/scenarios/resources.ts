@@ -6,18 +6,18 @@ import {
   bgpPeer,
   community,
   dualStack,
-  home,
+  installNamespace,
   layer2Advertisement,
   pool,
   service,
 } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
-import { patienceMs } from "./daemons.ts"
+import { timeoutMs } from "./daemons.ts"
 
 const statusObject = (kind: string, name: string) => ({
   apiVersion: "metallb.io/v1beta1",
   kind,
-  metadata: { name, namespace: home },
+  metadata: { name, namespace: installNamespace },
 })
 
 const oneOfEach = [
@@ -85,7 +85,13 @@ export const resourceScenarios: readonly Scenario[] = [
       t.is(applied.match(/ serverside-applied\n/g)?.length, oneOfEach.length)
       for (const [plural, header] of Object.entries(columns))
         t.regex(
-          await ok(["get", plural, "-n", home, ...(header.source.includes("NODE SELECTORS") ? ["-o", "wide"] : [])]),
+          await ok([
+            "get",
+            plural,
+            "-n",
+            installNamespace,
+            ...(header.source.includes("NODE SELECTORS") ? ["-o", "wide"] : []),
+          ]),
           header,
         )
       const before = await custom("ipaddresspools", "p")
@@ -97,13 +103,13 @@ export const resourceScenarios: readonly Scenario[] = [
       const explained = await ok("explain ipaddresspool.spec.serviceAllocation")
       t.regex(explained, /priority\s+<integer>/)
       t.regex(explained, /namespaceSelectors\s+<\[\]Object>/)
-      await ok(["delete", "configurationstate", "somebody", "-n", home])
+      await ok(["delete", "configurationstate", "somebody", "-n", installNamespace])
     },
   },
   {
     name: "fields that are left out have MetalLB's defaults",
     async run(t, { apply, custom, read }) {
-      const metadata = (name: string) => ({ name, namespace: home })
+      const metadata = (name: string) => ({ name, namespace: installNamespace })
       await apply(
         pool("p", ["192.0.2.0/24"]),
         bgpPeer("router", { myASN: 64_500, peerASN: 64_501, peerAddress: "192.0.2.254" }),
@@ -115,7 +121,7 @@ export const resourceScenarios: readonly Scenario[] = [
         autoAssign: true,
         avoidBuggyIPs: false,
       })
-      const peer = await read(`/apis/metallb.io/v1beta2/namespaces/${home}/bgppeers/router`)
+      const peer = await read(`/apis/metallb.io/v1beta2/namespaces/${installNamespace}/bgppeers/router`)
       t.like(peer?.["spec"], { peerPort: 179, disableMP: false, dualStackAddressFamily: false })
       t.deepEqual((await custom("bgpadvertisements", "all"))?.["spec"], {
         aggregationLength: 32,
@@ -134,7 +140,7 @@ export const resourceScenarios: readonly Scenario[] = [
         bgpPeer("router", { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", enableGracefulRestart })
       await apply(graceful(true))
       t.regex(await refused(graceful(false)), /EnableGracefulRestart cannot be changed after creation/)
-      t.is(await ok(["get", "bgppeers", "-n", home, "-o", "name"]), "bgppeer.metallb.io/router\n")
+      t.is(await ok(["get", "bgppeers", "-n", installNamespace, "-o", "name"]), "bgppeer.metallb.io/router\n")
     },
   },
   {
@@ -144,7 +150,7 @@ export const resourceScenarios: readonly Scenario[] = [
       const write = (node: string) =>
         request({
           verb: "patch",
-          path: `/apis/metallb.io/v1beta1/namespaces/${home}/servicel2statuses/l2-once/status`,
+          path: `/apis/metallb.io/v1beta1/namespaces/${installNamespace}/servicel2statuses/l2-once/status`,
           resource: "servicel2statuses/status",
           contentType: "application/merge-patch+json",
           body: { status: { node, serviceName: "web", serviceNamespace: "default" } },
@@ -160,14 +166,14 @@ export const resourceScenarios: readonly Scenario[] = [
     async run(t, { apply, gets, custom, ok }) {
       await apply(pool("large", ["192.0.2.0/28", "2001:db8::/64"]), service("web", dualStack("RequireDualStack")))
       await gets("web", ["192.0.2.0", "2001:db8::"])
-      const status = await until("the counters", patienceMs, async () => {
+      const status = await until("the counters", timeoutMs, async () => {
         const now = objectAt(await custom("ipaddresspools", "large"), "status")
         return now["assignedIPv4"] === 1 ? now : undefined
       })
       const available = 9223372036854775806n
       t.deepEqual(status, { assignedIPv4: 1, assignedIPv6: 1, availableIPv4: 15, availableIPv6: available })
       const path = "jsonpath={.status.availableIPv6}"
-      t.is(await ok(["get", "ipaddresspool", "large", "-n", home, "-o", path]), String(available))
+      t.is(await ok(["get", "ipaddresspool", "large", "-n", installNamespace, "-o", path]), String(available))
     },
   },
 ]

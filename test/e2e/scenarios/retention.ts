@@ -2,13 +2,13 @@ import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { ExecutionContext } from "ava"
 import { until } from "../../../lab/wait.ts"
-import { patienceMs } from "./daemons.ts"
-import { apps, home, pool, service } from "./objects.ts"
+import { timeoutMs } from "./daemons.ts"
+import { apps, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
-import { deployed, type World } from "./world.ts"
+import { deployed, type ScenarioCluster } from "./cluster.ts"
 
 /** Replaces the scenarios' controller with one that retains addresses. Returns a function that restarts it. */
-async function enableRetention({ daemons }: World) {
+async function enableRetention({ daemons }: ScenarioCluster) {
   await daemons.stopController()
   const start = async () => {
     const started = await daemons.start("controller", "--webhook-mode=disabled", "--address-retention=7d")
@@ -24,8 +24,8 @@ async function enableRetention({ daemons }: World) {
 }
 
 /** Waits until `count` Services have addresses, and returns the addresses by name. */
-const assignments = ({ seeAll }: World, count: number) =>
-  until(`${count} Services with an address`, patienceMs, async () => {
+const assignments = ({ seeAll }: ScenarioCluster, count: number) =>
+  until(`${count} Services with an address`, timeoutMs, async () => {
     const assigned = [...(await seeAll())].filter(([, { addresses }]) => addresses.length > 0)
     return (
       assigned.length === count && Object.fromEntries(assigned.map(([name, { addresses }]) => [name, addresses.join()]))
@@ -34,50 +34,50 @@ const assignments = ({ seeAll }: World, count: number) =>
 
 const collection = { path: `/api/v1/namespaces/${apps}/services`, resource: "services" }
 
-async function createShuffled({ request }: World, names: readonly string[]): Promise<void> {
+async function createShuffled({ request }: ScenarioCluster, names: readonly string[]): Promise<void> {
   const ranked = names.map((name) => ({ name, rank: Math.random() })).sort((a, b) => a.rank - b.rank)
   for (const { name } of ranked) await request({ ...collection, verb: "create", body: service(name) })
 }
 
-const deleteAll = ({ request }: World, names: readonly string[]) =>
+const deleteAll = ({ request }: ScenarioCluster, names: readonly string[]) =>
   Promise.all(names.map((name) => request({ ...collection, verb: "delete", path: `${collection.path}/${name}` })))
 
 /** The simulation tier always runs 20 rounds. */
 const rounds = Number(process.env["TROUPE_TEST_RETENTION_ROUNDS"] ?? 1)
 
-async function restoreAddresses(t: ExecutionContext, world: World): Promise<void> {
-  const { apply, ok, troupe } = world
-  const restart = await enableRetention(world)
+async function restoreAddresses(t: ExecutionContext, cluster: ScenarioCluster): Promise<void> {
+  const { apply, ok, troupe } = cluster
+  const restart = await enableRetention(cluster)
   const names = Array.from({ length: 50 }, (_, i) => `s${i}`)
   const pools = [pool("a", ["192.0.2.0/28"]), pool("b", ["198.51.100.0/25"])]
   await apply(...pools)
-  await createShuffled(world, names)
-  const expected = await assignments(world, 50)
+  await createShuffled(cluster, names)
+  const expected = await assignments(cluster, 50)
   for (let round = 0; round < rounds; round++) {
-    await deleteAll(world, names)
+    await deleteAll(cluster, names)
     await restart()
-    await createShuffled(world, names)
-    t.deepEqual(await assignments(world, 50), expected, `round ${round}`)
+    await createShuffled(cluster, names)
+    t.deepEqual(await assignments(cluster, 50), expected, `round ${round}`)
   }
 
   await ok("delete crd ipaddresspools.metallb.io")
-  await assignments(world, 0)
+  await assignments(cluster, 0)
   await restart(async () => {
     await ok("apply --server-side -f -", deployed("crds/ipaddresspools.yaml"))
     await ok("wait --for=condition=established crd/ipaddresspools.metallb.io")
   })
   await apply(...pools.toReversed())
-  t.deepEqual(await assignments(world, 50), expected, "after the CRD was recreated")
+  t.deepEqual(await assignments(cluster, 50), expected, "after the CRD was recreated")
 
-  const backup = path.join(world.directory, "addresses.txt")
+  const backup = path.join(cluster.directory, "addresses.txt")
   writeFileSync(backup, (await troupe("addresses", "export")).out)
-  await deleteAll(world, names)
-  await restart(() => ok(`delete configmap troupe-address-retention -n ${home}`))
+  await deleteAll(cluster, names)
+  await restart(() => ok(`delete configmap troupe-address-retention -n ${installNamespace}`))
   t.like(await troupe("addresses", "import", "-f", backup), { code: 0, out: "Imported 50 of 50 assignments.\n" })
-  const planned = await troupe("plan", "-f", world.file("s7.json", service("s7")))
+  const planned = await troupe("plan", "-f", cluster.file("s7.json", service("s7")))
   t.regex(planned.out, new RegExp(`${expected["s7"]}\\b.*retained`))
-  await createShuffled(world, names)
-  t.deepEqual(await assignments(world, 50), expected, "after the import")
+  await createShuffled(cluster, names)
+  t.deepEqual(await assignments(cluster, 50), expected, "after the import")
 
   writeFileSync(backup, `${apps}/s1 203.0.113.1\n${apps}/other ${expected["s2"]}\n`)
   const skipped = await troupe("addresses", "import", "-f", backup)

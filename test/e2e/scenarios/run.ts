@@ -10,12 +10,12 @@ import { familyScenarios } from "./families.ts"
 import { operatorScenarios } from "./operators.ts"
 import { poolScenarios } from "./pools.ts"
 import { resourceScenarios } from "./resources.ts"
-import { compareRights } from "./rights.ts"
+import { comparePermissions } from "./permissions.ts"
 import type { Scenario } from "./scenario.ts"
 import type { Server } from "./servers.ts"
 import { speakerScenarios } from "./speaker.ts"
 import { webhookScenarios } from "./webhooks.ts"
-import { World } from "./world.ts"
+import { ScenarioCluster } from "./cluster.ts"
 import { retentionScenarios } from "./retention.ts"
 
 const scenarios: readonly Scenario[] = [
@@ -42,19 +42,19 @@ export function runScenarios(
   start: () => Promise<Server>,
   { recordsCalls }: { readonly recordsCalls: boolean },
 ): void {
-  let world: World | undefined
+  let cluster: ScenarioCluster | undefined
   ava.before("the cluster starts", async (t) => {
     t.timeout(startWithinMs)
-    world = await World.begin(await start())
+    cluster = await ScenarioCluster.start(await start())
   })
-  ava.after.always("the cluster ends", () => world?.end())
+  ava.after.always("the cluster ends", () => cluster?.end())
   const withWire = requires(namespaces, "arping", "curl")
   for (const scenario of scenarios.filter(allowed)) {
     const test = scenario.needs === "wire" ? withWire : ava
     test.serial(scenario.name, async (t: ExecutionContext) => {
       t.timeout(scenarioWithinMs)
-      if (world === undefined) throw new Error("there is no cluster")
-      const there = world
+      if (cluster === undefined) throw new Error("there is no cluster")
+      const there = cluster
       t.teardown(() => there.clean())
       await scenario.run(t, there)
       t.deepEqual(there.daemons.forbidden(), [], "the roles lack a right")
@@ -62,7 +62,7 @@ export function runScenarios(
   }
   if (recordsCalls) {
     ava.serial("the scenarios need each right in deploy/rbac.yaml, and no other", (t) => {
-      compareRights(t, world?.server.calls?.() ?? [])
+      comparePermissions(t, cluster?.server.calls?.() ?? [])
     })
   }
 }

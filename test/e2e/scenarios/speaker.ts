@@ -6,17 +6,26 @@ import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/c
 import { until } from "../../../lab/wait.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
 import { Wire } from "../../support/io/namespaces.ts"
-import { apps, bgpAdvertisement, bgpPeer, home, layer2Advertisement, pool, service, dualStack } from "./objects.ts"
+import {
+  apps,
+  bgpAdvertisement,
+  bgpPeer,
+  installNamespace,
+  layer2Advertisement,
+  pool,
+  service,
+  dualStack,
+} from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
-import { patienceMs } from "./daemons.ts"
-import type { World } from "./world.ts"
+import { timeoutMs } from "./daemons.ts"
+import type { ScenarioCluster } from "./cluster.ts"
 
 const nodeName = "troupe-node-1"
 const node: JsonObject = { apiVersion: "v1", kind: "Node", metadata: { name: nodeName, labels: { zone: "a" } } }
 const pod = (name: string): JsonObject => ({
   apiVersion: "v1",
   kind: "Pod",
-  metadata: { name, namespace: home, labels: { component: "speaker" } },
+  metadata: { name, namespace: installNamespace, labels: { component: "speaker" } },
   spec: {
     nodeName,
     serviceAccountName: "speaker",
@@ -34,7 +43,10 @@ const endpoints = (name: string): JsonObject => ({
 })
 
 /** The API server is on this machine's loopback; a network namespace has its own. */
-async function relayInto(wire: Wire, { directory, apiServer }: World): Promise<{ url: string; stop: () => void }> {
+async function relayInto(
+  wire: Wire,
+  { directory, apiServer }: ScenarioCluster,
+): Promise<{ url: string; stop: () => void }> {
   const socket = path.join(directory, "api.sock")
   const { hostname, port, protocol } = new URL(apiServer)
   const relay = net.createServer((client) => {
@@ -57,24 +69,28 @@ interface SpeakerHost {
 }
 
 /** A node with these Pods, in a network namespace of its own; it is taken down after the scenario. */
-async function speakerHost(t: ExecutionContext, world: World, ...pods: readonly string[]): Promise<SpeakerHost> {
+async function speakerHost(
+  t: ExecutionContext,
+  cluster: ScenarioCluster,
+  ...pods: readonly string[]
+): Promise<SpeakerHost> {
   const wire = new Wire("scenario")
   wire.up()
-  const relay = await relayInto(wire, world)
+  const relay = await relayInto(wire, cluster)
   t.teardown(async () => {
     await wire.down()
     relay.stop()
-    await world.ok(["delete", "pod", ...pods, "-n", home, "--wait=false", "--grace-period=0", "--force"])
-    await world.ok(["delete", "node", nodeName])
+    await cluster.ok(["delete", "pod", ...pods, "-n", installNamespace, "--wait=false", "--grace-period=0", "--force"])
+    await cluster.ok(["delete", "node", nodeName])
   })
-  await world.apply(node, ...pods.map(pod))
+  await cluster.apply(node, ...pods.map(pod))
   return {
     wire,
     start: async (name, ...flags) =>
-      world.daemons.startInside(
+      cluster.daemons.startInside(
         wire.host,
         "speaker",
-        `--kubeconfig=${await world.kubeconfigOf("speaker", relay.url)}`,
+        `--kubeconfig=${await cluster.kubeconfigOf("speaker", relay.url)}`,
         `--node-name=${nodeName}`,
         `--pod-name=${name}`,
         ...flags,
@@ -86,35 +102,40 @@ export const speakerScenarios: readonly Scenario[] = [
   {
     name: "a speaker announces what the controller assigns, and says so, by its role",
     needs: "wire",
-    async run(t, world) {
-      const { apply, gets, read, event, ok, custom } = world
-      const { wire, start } = await speakerHost(t, world, "speaker-1")
+    async run(t, cluster) {
+      const { apply, gets, read, event, ok, custom } = cluster
+      const { wire, start } = await speakerHost(t, cluster, "speaker-1")
       const speaker = await start("speaker-1")
       await apply(pool("p", ["192.0.2.100/30"]), layer2Advertisement("all"), service("web"), endpoints("web"))
       const { addresses } = await gets("web", ["192.0.2.100"])
       const [address = ""] = addresses
       const answered = async () =>
         (await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", address)).includes(Wire.hostMac)
-      await until("an ARP answer", patienceMs, answered)
+      await until("an ARP answer", timeoutMs, answered)
       await event("web", `Normal nodeAssigned: announcing from node "${nodeName}" with protocol "layer2"`)
       const statuses = async () =>
-        listOf((await read(`/apis/metallb.io/v1beta1/namespaces/${home}/servicel2statuses`))?.["items"]).map((one) => ({
+        listOf(
+          (await read(`/apis/metallb.io/v1beta1/namespaces/${installNamespace}/servicel2statuses`))?.["items"],
+        ).map((one) => ({
           status: objectAt(one, "status"),
           owners: listOf(objectAt(one, "metadata")["ownerReferences"]).map((owner) => objectAt(owner)["name"]),
         }))
-      const [told] = await until("a ServiceL2Status", patienceMs, async () => {
+      const [told] = await until("a ServiceL2Status", timeoutMs, async () => {
         const now = await statuses()
         return now.some(({ status }) => status["node"] !== undefined) && now
       })
       t.like(told?.status, { node: nodeName, serviceName: "web", serviceNamespace: apps })
       t.deepEqual(told?.owners, ["speaker-1"])
-      t.regex(await ok(["get", "servicel2statuses", "-n", home]), new RegExp(`l2-\\S+ +${nodeName} +web +${apps}`))
+      t.regex(
+        await ok(["get", "servicel2statuses", "-n", installNamespace]),
+        new RegExp(`l2-\\S+ +${nodeName} +web +${apps}`),
+      )
 
       // What is wrong with its configuration is told by the speaker, which alone reads peers and their Secrets.
       const peer = { myASN: 64_500, peerASN: 64_501, peerAddress: "192.0.2.1" }
       await apply(bgpPeer("locked", { ...peer, passwordSecret: { name: "key" } }))
       const result = (wanted: string) =>
-        until(`the speaker's configuration to be ${wanted}`, patienceMs, async () => {
+        until(`the speaker's configuration to be ${wanted}`, timeoutMs, async () => {
           const status = objectAt(await custom("configurationstates", `speaker-${nodeName}`), "status")
           return status["result"] === wanted && status
         })
@@ -127,37 +148,44 @@ export const speakerScenarios: readonly Scenario[] = [
         apiVersion: "v1",
         kind: "Secret",
         type: "kubernetes.io/basic-auth",
-        metadata: { name: "key", namespace: home },
+        metadata: { name: "key", namespace: installNamespace },
         data: { password },
       })
       await result("Valid")
       t.true(await answered())
 
       await ok(["delete", "service", "web", "-n", apps])
-      await until("no ServiceL2Status", patienceMs, async () => (await statuses()).length === 0)
+      await until("no ServiceL2Status", timeoutMs, async () => (await statuses()).length === 0)
       t.false(await answered())
-      t.deepEqual(world.daemons.forbidden(), [])
-      await ok(["delete", "secret", "key", "-n", home])
-      await world.daemons.end(speaker)
+      t.deepEqual(cluster.daemons.forbidden(), [])
+      await ok(["delete", "secret", "key", "-n", installNamespace])
+      await cluster.daemons.end(speaker)
     },
   },
   {
     name: "a speaker probes addresses before they are assigned, and those that answer ARP or NDP are skipped",
     needs: "wire",
-    async run(t, world) {
-      const { apply, gets, event, events, troupe } = world
-      const { wire, start } = await speakerHost(t, world, "speaker-1")
+    async run(t, cluster) {
+      const { apply, gets, event, events, troupe } = cluster
+      const { wire, start } = await speakerHost(t, cluster, "speaker-1")
       await wire.onClient("ip", "address", "add", "192.0.2.100/24", "dev", "eth0")
       await wire.onClient("ip", "address", "add", "2001:db8::100/64", "dev", "eth0", "nodad")
-      const metadata = { name: "p", namespace: home, annotations: { "troupe.dev/probe-before-assign": "true" } }
+      const metadata = {
+        name: "p",
+        namespace: installNamespace,
+        annotations: { "troupe.dev/probe-before-assign": "true" },
+      }
       await apply({ ...pool("p", ["192.0.2.100/30", "2001:db8::100/126"]), metadata })
-      await apply(service("early", { asks: { loadBalancerIPs: "192.0.2.103" } }))
+      await apply(service("early", { metallbAnnotations: { loadBalancerIPs: "192.0.2.103" } }))
       await start("speaker-1")
       await gets("early", ["192.0.2.103"])
-      await until("the speaker's first result", patienceMs, async () => {
+      await until("the speaker's first result", timeoutMs, async () => {
         return (
           "result-0" in
-          objectAt(await world.read(`/api/v1/namespaces/${home}/configmaps/troupe-address-probes`), "data")
+          objectAt(
+            await cluster.read(`/api/v1/namespaces/${installNamespace}/configmaps/troupe-address-probes`),
+            "data",
+          )
         )
       })
       await apply(service("web", dualStack("RequireDualStack")))
@@ -171,12 +199,15 @@ export const speakerScenarios: readonly Scenario[] = [
       const planned = await troupe(
         "plan",
         "-f",
-        world.file("named.json", service("named", { asks: { loadBalancerIPs: "192.0.2.100" } })),
+        cluster.file("named.json", service("named", { metallbAnnotations: { loadBalancerIPs: "192.0.2.100" } })),
       )
       t.true(planned.out.includes(Wire.clientMac), planned.out)
 
       // Of a Service with two pools, only the address whose pool has an L2Advertisement is announced.
-      const pair = service("pair", { ...dualStack("RequireDualStack"), asks: { "address-pool": "four,six" } })
+      const pair = service("pair", {
+        ...dualStack("RequireDualStack"),
+        metallbAnnotations: { "address-pool": "four,six" },
+      })
       await apply(pool("four", ["192.0.2.110/32"]), pool("six", ["2001:db8::110/128"]), pair, endpoints("pair"))
       await apply(layer2Advertisement("l2", { ipAddressPools: ["six"] }))
       await event("pair", `Normal nodeAssigned: announcing from node "${nodeName}" with protocol "layer2"`)
@@ -184,17 +215,17 @@ export const speakerScenarios: readonly Scenario[] = [
         (await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", "192.0.2.110")).includes(Wire.hostMac)
       t.false(await isAnswered())
       await apply(layer2Advertisement("l2", { ipAddressPools: ["four", "six"] }))
-      await until("an ARP reply", patienceMs, isAnswered)
+      await until("an ARP reply", timeoutMs, isAnswered)
     },
   },
   {
     name: "a speaker's role is enough for BGP, for an encrypted ring, for /metrics, and for a Pod that replaces another",
     needs: "wire",
-    async run(t, world) {
-      const { apply, read, ok } = world
-      const { wire, start } = await speakerHost(t, world, "speaker-1", "speaker-2")
+    async run(t, cluster) {
+      const { apply, read, ok } = cluster
+      const { wire, start } = await speakerHost(t, cluster, "speaker-1", "speaker-2")
       const secretkey = Buffer.alloc(16, "key").toString("base64")
-      const metadata = { name: "memberlist", namespace: home }
+      const metadata = { name: "memberlist", namespace: installNamespace }
       await apply({ apiVersion: "v1", kind: "Secret", metadata, data: { secretkey } })
       // No kubelet has mounted the Secret: the speaker reads it from the API server.
       const ring = ["--ml-bindaddr=127.0.0.1", "--ml-labels=component=speaker", "--ml-secret-key-path=/not-mounted"]
@@ -211,45 +242,45 @@ export const speakerScenarios: readonly Scenario[] = [
       /** The Pods that own the objects; undefined while one of the three kinds has none. */
       const owners = async () => {
         const kinds = ["metallb.io/v1beta1/servicel2statuses", "metallb.io/v1beta1/servicebgpstatuses", sessionStates]
-        const lists = await Promise.all(kinds.map((kind) => objectsOf(world, kind)))
+        const lists = await Promise.all(kinds.map((kind) => objectsOf(cluster, kind)))
         if (lists.some((list) => list.length === 0)) return undefined
         return [...new Set(lists.flat().map(ownersOf))].join()
       }
-      await until("what speaker-1 says", patienceMs, async () => (await owners()) === "speaker-1")
+      await until("what speaker-1 says", timeoutMs, async () => (await owners()) === "speaker-1")
 
       // Somebody takes the owner away.
-      const [status] = await objectsOf(world, "metallb.io/v1beta1/servicel2statuses")
+      const [status] = await objectsOf(cluster, "metallb.io/v1beta1/servicel2statuses")
       const name = textOf(objectAt(status, "metadata")["name"])
       const patch = JSON.stringify({ metadata: { ownerReferences: null } })
-      await ok(["patch", "servicel2status", name, "-n", home, "--type=merge", "-p", patch])
-      await until("the owner", patienceMs, async () => (await owners()) === "speaker-1")
+      await ok(["patch", "servicel2status", name, "-n", installNamespace, "--type=merge", "-p", patch])
+      await until("the owner", timeoutMs, async () => (await owners()) === "speaker-1")
 
-      const header = `Authorization: Bearer ${await world.tokenOf("speaker")}`
+      const header = `Authorization: Bearer ${await cluster.tokenOf("speaker")}`
       const url = `https://127.0.0.1:${metricsPort}/metrics`
       const curl = ["curl", "--silent", "--insecure", "--write-out", "%{http_code}", "--output", "/dev/null"]
-      const expected = world.server.users ? "403" : "200"
-      await until("an answer about metrics", patienceMs, async () => {
+      const expected = cluster.server.users ? "403" : "200"
+      await until("an answer about metrics", timeoutMs, async () => {
         return (await wire.onHost(...curl, "--header", header, url).catch(() => undefined)) === expected
       })
 
       // The same Event a second time raises the count of the first.
-      await ok(["delete", "l2advertisement", "all", "-n", home])
-      await until("no ServiceL2Status", patienceMs, async () => (await owners()) === undefined)
+      await ok(["delete", "l2advertisement", "all", "-n", installNamespace])
+      await until("no ServiceL2Status", timeoutMs, async () => (await owners()) === undefined)
       await apply(layer2Advertisement("all"))
-      await until("an Event that counts two", patienceMs, async () => {
+      await until("an Event that counts two", timeoutMs, async () => {
         const events = listOf((await read(`/api/v1/namespaces/${apps}/events`))?.["items"]).map((one) => objectAt(one))
         return events.some(({ reason, count }) => reason === "nodeAssigned" && count === 2)
       })
 
-      await world.daemons.end(first, "SIGKILL")
+      await cluster.daemons.end(first, "SIGKILL")
       const second = await start("speaker-2", ...ring)
-      await until("all objects to be speaker-2's", patienceMs, async () => (await owners()) === "speaker-2")
+      await until("all objects to be speaker-2's", timeoutMs, async () => (await owners()) === "speaker-2")
 
-      await ok(["delete", "bgppeer", "router", "-n", home])
-      await until("no BGPSessionState", patienceMs, async () => (await objectsOf(world, sessionStates)).length === 0)
-      t.deepEqual(world.daemons.forbidden(), [])
-      await world.daemons.end(second)
-      await ok(["delete", "secret", "memberlist", "-n", home])
+      await ok(["delete", "bgppeer", "router", "-n", installNamespace])
+      await until("no BGPSessionState", timeoutMs, async () => (await objectsOf(cluster, sessionStates)).length === 0)
+      t.deepEqual(cluster.daemons.forbidden(), [])
+      await cluster.daemons.end(second)
+      await ok(["delete", "secret", "memberlist", "-n", installNamespace])
     },
   },
 ]
@@ -262,8 +293,8 @@ const ownersOf = (object: JsonObject): string =>
 /** In the network namespace of the scenario nobody else listens. */
 const metricsPort = 9120
 
-async function objectsOf({ read }: World, kind: string): Promise<readonly JsonObject[]> {
+async function objectsOf({ read }: ScenarioCluster, kind: string): Promise<readonly JsonObject[]> {
   const [group, version, plural] = kind.split("/")
-  const list = await read(`/apis/${group}/${version}/namespaces/${home}/${plural}`)
+  const list = await read(`/apis/${group}/${version}/namespaces/${installNamespace}/${plural}`)
   return listOf(list?.["items"]).map((one) => objectAt(one))
 }

@@ -2,10 +2,10 @@ import { parseAllDocuments } from "yaml"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
 import { until } from "../../../lab/wait.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
-import { apps, bfdProfile, bgpPeer, home, pool } from "./objects.ts"
+import { apps, bfdProfile, bgpPeer, installNamespace, pool } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
-import { patienceMs } from "./daemons.ts"
-import { deployed, type World } from "./world.ts"
+import { timeoutMs } from "./daemons.ts"
+import { deployed, type ScenarioCluster } from "./cluster.ts"
 
 const configuration =
   "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/metallb-webhook-configuration"
@@ -25,32 +25,34 @@ function reachable(documents: readonly JsonObject[], port: number): readonly Jso
   })
 }
 
-async function begin(world: World): Promise<{ readonly daemon: Daemon; readonly end: () => Promise<void> }> {
-  const { apply, read, request, ok } = world
-  await world.daemons.stopController()
+async function begin(
+  cluster: ScenarioCluster,
+): Promise<{ readonly daemon: Daemon; readonly end: () => Promise<void> }> {
+  const { apply, read, request, ok } = cluster
+  await cluster.daemons.stopController()
   const documents = parseAllDocuments(deployed("webhooks.yaml")).map((document) => objectAt(document.toJS()))
   const isSecret = ({ kind }: JsonObject) => kind === "Secret"
   // Whoever installs the manifests makes it, and the controller fills it.
   await apply(...documents.filter(isSecret))
-  const daemon = await world.daemons.start("controller", "--webhook-port=0")
-  world.daemons.adopt(daemon)
-  await world.daemons.ready(daemon)
-  const port = await until("the webhook port", patienceMs, async () => {
+  const daemon = await cluster.daemons.start("controller", "--webhook-port=0")
+  cluster.daemons.adopt(daemon)
+  await cluster.daemons.ready(daemon)
+  const port = await until("the webhook port", timeoutMs, async () => {
     const line = daemon.lines().find(({ msg }) => msg === "webhooks enabled")
     return typeof line?.["port"] === "number" ? line["port"] : undefined
   })
   await apply(...reachable(documents, port).filter((document) => !isSecret(document)))
-  await conversionPort(world, port)
+  await conversionPort(cluster, port)
   const trusted = async () => {
     const caOf = (config: unknown) => textOf(objectAt(config)["caBundle"])
     const webhooks = listOf((await read(configuration))?.["webhooks"]).map((one) => objectAt(one, "clientConfig"))
     const conversion = objectAt(await read(definition), "spec", "conversion", "webhook", "clientConfig")
     return [...webhooks, conversion].every((config) => caOf(config) !== "")
   }
-  await until("the CA in every webhook", patienceMs, trusted)
+  await until("the CA in every webhook", timeoutMs, trusted)
   // The API server takes up a changed configuration in its own time: until it asks, everything is let in.
-  await until("the API server to ask", patienceMs, async () => {
-    const { code } = await world.kubectl("apply --dry-run=server -f -", JSON.stringify(pool("probe", [])))
+  await until("the API server to ask", timeoutMs, async () => {
+    const { code } = await cluster.kubectl("apply --dry-run=server -f -", JSON.stringify(pool("probe", [])))
     return code !== 0
   })
   return {
@@ -59,15 +61,15 @@ async function begin(world: World): Promise<{ readonly daemon: Daemon; readonly 
       await ok("delete validatingwebhookconfiguration metallb-webhook-configuration")
       await request({
         verb: "delete",
-        path: `/api/v1/namespaces/${home}/services/metallb-webhook-service`,
+        path: `/api/v1/namespaces/${installNamespace}/services/metallb-webhook-service`,
         resource: "services",
       })
-      await world.daemons.stopController()
+      await cluster.daemons.stopController()
     },
   }
 }
 
-const conversionPort = ({ request }: World, port: number) =>
+const conversionPort = ({ request }: ScenarioCluster, port: number) =>
   request({
     verb: "patch",
     path: definition,
@@ -82,9 +84,9 @@ export const webhookScenarios: readonly Scenario[] = [
   {
     name: "the API server asks our webhooks, and converts BGPPeers by them",
     needs: "webhooks",
-    async run(t, world) {
-      const { apply, refused, ok, kubectl, read } = world
-      const { end } = await begin(world)
+    async run(t, cluster) {
+      const { apply, refused, ok, kubectl, read } = cluster
+      const { end } = await begin(cluster)
       try {
         await apply(pool("p", ["192.0.2.0/24"]))
         t.regex(
@@ -104,10 +106,10 @@ export const webhookScenarios: readonly Scenario[] = [
         t.regex(warned.error, /Warning: disable mp is deprecated and has no effect/)
 
         await apply(bfdProfile("fast"), bgpPeer("watched", { ...peer, peerAddress: "192.0.2.253", bfdProfile: "fast" }))
-        const kept = await kubectl(["delete", "bfdprofile", "fast", "-n", home])
+        const kept = await kubectl(["delete", "bfdprofile", "fast", "-n", installNamespace])
         t.regex(kept.error, /failed to delete BFDProfile fast, used by BGPPeer watched/)
-        await ok(["delete", "bgppeer", "watched", "-n", home])
-        await ok(["delete", "bfdprofile", "fast", "-n", home])
+        await ok(["delete", "bgppeer", "watched", "-n", installNamespace])
+        await ok(["delete", "bfdprofile", "fast", "-n", installNamespace])
 
         // Written in one version, read in the other.
         const selector = { matchLabels: { a: "b" }, matchExpressions: [{ key: "k", operator: "In", values: ["v"] }] }
@@ -118,7 +120,7 @@ export const webhookScenarios: readonly Scenario[] = [
         t.is(old.code, 0, old.error)
         t.regex(old.error, /Warning: v1beta1 is deprecated, please use v1beta2/)
         const at = (version: string, name: string) =>
-          read(`/apis/metallb.io/${version}/namespaces/${home}/bgppeers/${name}`)
+          read(`/apis/metallb.io/${version}/namespaces/${installNamespace}/bgppeers/${name}`)
         t.like((await at("v1beta2", "old"))?.["spec"], {
           ...peer,
           peerAddress: "192.0.2.252",
@@ -126,7 +128,7 @@ export const webhookScenarios: readonly Scenario[] = [
           nodeSelectors: [selector],
         })
         t.like((await at("v1beta1", "new"))?.["spec"], { ...peer, peerPort: 179, holdTime: "0s", keepaliveTime: "0s" })
-        t.regex(await ok(["get", "bgppeers.v1beta1.metallb.io", "-n", home]), /new +192\.0\.2\.254 +64501/)
+        t.regex(await ok(["get", "bgppeers.v1beta1.metallb.io", "-n", installNamespace]), /new +192\.0\.2\.254 +64501/)
       } finally {
         await end()
       }
@@ -135,22 +137,22 @@ export const webhookScenarios: readonly Scenario[] = [
   {
     name: "webhook certificates are made anew when their Secret is gone, and the API server trusts the new ones",
     needs: "webhooks",
-    async run(t, world) {
-      const { ok, read, refused, apply } = world
-      const { end } = await begin(world)
+    async run(t, cluster) {
+      const { ok, read, refused, apply } = cluster
+      const { end } = await begin(cluster)
       try {
         const bundles = async () =>
           listOf((await read(configuration))?.["webhooks"])
             .filter(isObject)
             .map((webhook) => textOf(objectAt(webhook, "clientConfig")["caBundle"]))
         const before = await bundles()
-        await ok(["delete", "secret", "metallb-webhook-cert", "-n", home])
-        await until("a new CA", patienceMs, async () =>
+        await ok(["delete", "secret", "metallb-webhook-cert", "-n", installNamespace])
+        await until("a new CA", timeoutMs, async () =>
           (await bundles()).every((ca) => ca !== "" && !before.includes(ca)),
         )
         const trusted = async () =>
-          (await world.kubectl("apply -f -", JSON.stringify(pool("p", ["192.0.2.0/24"])))).code === 0
-        await until("the API server to trust it", patienceMs, trusted)
+          (await cluster.kubectl("apply -f -", JSON.stringify(pool("p", ["192.0.2.0/24"])))).code === 0
+        await until("the API server to trust it", timeoutMs, trusted)
         t.regex(await refused(pool("q", ["192.0.2.0/25"])), /overlaps with already defined CIDR/)
         await apply(pool("q", ["198.51.100.0/24"]))
       } finally {

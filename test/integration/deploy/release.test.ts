@@ -11,7 +11,7 @@ import { addresses, namespace, pool, service, stage } from "../../support/contro
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { until } from "../../support/supervision/help.ts"
+import { until } from "../../support/supervision/harness.ts"
 
 const project = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "")
 const { version } = packageOf(project)

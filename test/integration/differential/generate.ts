@@ -2,7 +2,7 @@ import fc from "fast-check"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPAdvertisementSpec, BGPPeerSpec } from "../../../config/facts.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { endpoints, home, node, pool, resource, service } from "../../support/cli/small-cluster.ts"
+import { endpoints, installNamespace, node, pool, resource, service } from "../../support/cli/small-cluster.ts"
 
 /** One BGPPeer with its own link to the router. The link, the peer and its other objects share `name`. */
 export interface PeerCase {
@@ -106,7 +106,7 @@ export function generateCases(seed: number): readonly PeerCase[] {
 export function clusterObjects(cases: readonly PeerCase[]): readonly JsonObject[] {
   const addresses = ["198.51.100.1", "198.51.100.200", "2001:db8::1", "2001:db8::1:1"]
   return [
-    { apiVersion: "v1", kind: "Namespace", metadata: { name: home } },
+    { apiVersion: "v1", kind: "Namespace", metadata: { name: installNamespace } },
     node("n1", { group: "a" }),
     pool("ipv4", ["198.51.100.0/24"]),
     pool("ipv6", ["2001:db8::/64"]),
@@ -119,7 +119,7 @@ export function clusterObjects(cases: readonly PeerCase[]): readonly JsonObject[
       {
         apiVersion: "v1",
         kind: "Secret",
-        metadata: { name, namespace: home },
+        metadata: { name, namespace: installNamespace },
         type: "kubernetes.io/basic-auth",
         data: { password: btoa(password) },
       },

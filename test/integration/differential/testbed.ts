@@ -6,7 +6,7 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { frrReloader } from "../../../lab/frr.ts"
 import { troupe } from "../../../lab/processes.ts"
-import { home } from "../../support/cli/small-cluster.ts"
+import { installNamespace } from "../../support/cli/small-cluster.ts"
 import { until } from "../../support/session/system.ts"
 import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
 import { routerConfiguration } from "./router.ts"
@@ -56,7 +56,12 @@ export class Testbed {
       `FRR_CONFIG_FILE=${directory}/node/frr.conf`,
       `FRR_VTY_DIRECTORY=${directory}/node`,
     ]
-    const flags = [`--kubeconfig=${directory}/kubeconfig`, `--namespace=${home}`, "--node-name=n1", "--port=0"]
+    const flags = [
+      `--kubeconfig=${directory}/kubeconfig`,
+      `--namespace=${installNamespace}`,
+      "--node-name=n1",
+      "--port=0",
+    ]
     const { command, args } = troupe("speaker", ...flags, "--log-level=warn")
     this.#pod.push(this.#spawn("node", "env", ...variables, command, ...args))
   }

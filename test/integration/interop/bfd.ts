@@ -17,7 +17,7 @@ interface Watched {
 }
 
 /** The BFD thread as the daemon has it; what it says of paths goes on to BGP. */
-export interface Watching {
+export interface BfdMonitor {
   readonly system: System
   session(watched: Watched): BfdSessionReport | undefined
 }
@@ -26,7 +26,7 @@ type Message = BfdReport | { readonly kind: "started"; readonly bfd: ActorRef<Bf
 
 const idFor = ({ peer, local }: Watched) => ({ peer, local, multihop: false })
 
-export function watch(all: readonly Watched[], tell: (paths: BfdPathStates) => void): Watching {
+export function watch(all: readonly Watched[], tell: (paths: BfdPathStates) => void): BfdMonitor {
   const silent = (): void => {}
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
   const system = startSystem({ name: "bfd", environment: realEnvironment(), log })

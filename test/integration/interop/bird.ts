@@ -27,7 +27,7 @@ export function birdRouter(site: Site): Router {
       const table = family === "ipv4" ? "master4" : "master6"
       return Number(/^(\d+) of/m.exec(ask("show", "route", "table", table, "count"))?.[1] ?? -1)
     },
-    askAgain: ({ name }) => void ask("reload", "in", name),
+    requestRefresh: ({ name }) => void ask("reload", "in", name),
     disable: ({ name }, words) => void ask("disable", name, `"${words}"`),
     describe: ({ name }) => ask("show", "protocols", "all", name),
     bfdUp: ({ ourAddress }) => new RegExp(`^${ourAddress}\\s.*\\sUp\\s`, "m").test(ask("show", "bfd", "sessions")),

@@ -3,7 +3,7 @@ import type { NegotiatedReport } from "../../../actors/session/messages.ts"
 import type { Family } from "../../../protocols/ip.ts"
 import type { SeenRoute } from "./router.ts"
 import { prefixesOf } from "./variants.ts"
-import type { Session } from "./world.ts"
+import type { Session } from "./testbed.ts"
 
 /** `works`, or what the peer lacks. */
 export type Outcome = { readonly works: true } | { readonly lacks: string }

@@ -1,6 +1,6 @@
 import { addressed, agreed, arrives, established, lacksIn, type Outcome, works } from "./checks.ts"
-import { lasting } from "./lasting.ts"
-import type { Session, World } from "./world.ts"
+import { lifecycleFeatures } from "./lifecycle.ts"
+import type { Session, Testbed } from "./testbed.ts"
 import { prefixesOf, routesOf, type VariantName } from "./variants.ts"
 
 /** A row of the matrix. */
@@ -11,7 +11,7 @@ export interface Feature {
   /** Which sessions show it. */
   readonly variant: VariantName
   /** Throws when it does not work; says why where the peer cannot. */
-  readonly check: (session: Session, world: World) => Promise<Outcome>
+  readonly check: (session: Session, testbed: Testbed) => Promise<Outcome>
 }
 
 const capability = { extendedMessage: 6, enhancedRefresh: 70, extendedNextHop: 5, gracefulRestart: 64 } as const
@@ -190,9 +190,9 @@ const routes: readonly Feature[] = [
       const before = session.report()
       const asked = before?.messages?.received.routeRefreshes ?? 0
       const { router, neighbour } = session
-      if (router.askAgain === undefined)
+      if (router.requestRefresh === undefined)
         return { lacks: "peer has no command that sends a ROUTE-REFRESH: it keeps all routes as they came" }
-      router.askAgain(neighbour)
+      router.requestRefresh(neighbour)
       await session.until("asked", () => (session.report()?.messages?.received.routeRefreshes ?? 0) > asked)
       await session.until("said again", () => (session.report()?.updatesSent ?? 0) > (before?.updatesSent ?? 0))
       if (session.report()?.state !== "established") throw new Error("the session is gone")
@@ -209,7 +209,7 @@ const routes: readonly Feature[] = [
       if (lack !== undefined) return lack
       const marks = (): number => session.report()?.messages?.sent.routeRefreshes ?? 0
       const before = marks()
-      session.router.askAgain?.(session.neighbour)
+      session.router.requestRefresh?.(session.neighbour)
       await session.until("begin and end for both families", () => marks() >= before + 4)
       return arrives(session, "ipv6", () => true)
     },
@@ -230,4 +230,4 @@ const routes: readonly Feature[] = [
 ]
 
 /** In this order: what ends sessions comes last. */
-export const features: readonly Feature[] = [...routes, ...lasting]
+export const features: readonly Feature[] = [...routes, ...lifecycleFeatures]

@@ -65,7 +65,7 @@ export function frrRouter(site: Site): Router {
       Object.keys(
         (json(`show bgp ${family} unicast`) as { routes?: Record<string, unknown> } | undefined)?.routes ?? {},
       ).length,
-    askAgain(neighbour) {
+    requestRefresh(neighbour) {
       for (const family of neighbour.families) ask(`clear bgp ${family} unicast ${nameOf(neighbour, site)} soft in`)
     },
     disable: (neighbour, words) =>

@@ -5,29 +5,29 @@ import { requires } from "../../support/requires.ts"
 import { features } from "./features.ts"
 import { cellsOf, type Cells, markdown } from "./matrix.ts"
 import { cleanUp } from "./network.ts"
-import { World } from "./world.ts"
+import { Testbed } from "./testbed.ts"
 
 const test = requires(birdRouter, frrRouter, gobgpRouter).serial
 anyTest.after.always(async () => {
   try {
-    await world?.stop()
+    await testbed?.stop()
   } finally {
     cleanUp()
   }
 })
 
 const measured = new Map<string, Cells>()
-let world: World | undefined
+let testbed: Testbed | undefined
 
 anyTest.before("routers and speakers", async () => {
-  world = new World()
-  await world.start()
+  testbed = new Testbed()
+  await testbed.start()
 })
 
 for (const feature of features)
   test(`${feature.title}: BIRD, FRR and GoBGP, external and internal`, async (t) => {
-    if (world === undefined) return t.fail("there are no routers")
-    const cells = await cellsOf(feature, world)
+    if (testbed === undefined) return t.fail("there are no routers")
+    const cells = await cellsOf(feature, testbed)
     measured.set(feature.title, cells)
     t.deepEqual(
       Object.entries(cells).flatMap(([at, cell]) => ("failed" in cell ? [`${at}: ${cell.failed}`] : [])),

@@ -1,7 +1,7 @@
 import type { Feature } from "./features.ts"
 import type { Outcome } from "./checks.ts"
 import type { RouterName } from "./router.ts"
-import type { World } from "./world.ts"
+import type { Testbed } from "./testbed.ts"
 
 const routers: readonly RouterName[] = ["BIRD", "FRR", "GoBGP"]
 
@@ -11,14 +11,14 @@ const columnName = ({ router, internal }: (typeof columns)[number]): string =>
   `${router} ${internal ? "internal" : "external"}`
 
 /** One feature with every router, both ways, all at the same time. */
-export async function cellsOf({ variant, check }: Feature, world: World): Promise<Cells> {
+export async function cellsOf({ variant, check }: Feature, testbed: Testbed): Promise<Cells> {
   const cells = await Promise.all(
     columns.map(async (column) => {
-      const session = world.session(column.router, variant, column.internal)
+      const session = testbed.session(column.router, variant, column.internal)
       const outcome =
         typeof session === "string"
           ? { lacks: session }
-          : await check(session, world).catch((error: unknown) => ({ failed: String(error) }))
+          : await check(session, testbed).catch((error: unknown) => ({ failed: String(error) }))
       return [columnName(column), outcome] as const
     }),
   )

@@ -72,7 +72,7 @@ export interface Router {
   route(prefix: string): SeenRoute | undefined
   count(family: Family): number
   /** Asks for this neighbour's routes again. Absent: it has no command that sends a ROUTE-REFRESH. */
-  askAgain?(neighbour: Neighbour): void
+  requestRefresh?(neighbour: Neighbour): void
   /** Ends the session with the operator's words (RFC 8203). */
   disable(neighbour: Neighbour, words: string): void
   /** Everything it tells of this neighbour, as text. */

@@ -19,7 +19,7 @@ interface Line {
   readonly hex?: string
   readonly outcome?: { readonly ok: boolean; readonly value?: unknown; readonly error?: { readonly code: string } }
 }
-const tell = (program: Program, command: PortCommand) => program.tell(command)
+const tell = (program: Program, command: PortCommand) => program.send(command)
 
 async function interfaces(program: Program): Promise<readonly NetworkInterface[]> {
   program.lines.length = 0

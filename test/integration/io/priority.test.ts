@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url"
 import { until } from "../../support/io/namespaces.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import type { Said } from "./programs/priority-worker.ts"
+import type { PriorityReport } from "./programs/priority-worker.ts"
 
 const live = requires(namespaces, "taskset").serial
 const roundRobin = 2
@@ -16,7 +16,7 @@ const onOne = (command: string, ...args: string[]) =>
 
 interface Program {
   readonly child: ChildProcess
-  readonly said: Said[]
+  readonly said: PriorityReport[]
 }
 
 /** The program of that kind on a node that is short of processors: one, which three others keep busy. */
@@ -24,8 +24,8 @@ function onBusyNode(t: ExecutionContext, what: "collect" | "spin" | "hang" | "no
   const script = fileURLToPath(new URL("./programs/priority-process.ts", import.meta.url))
   const hogs = Array.from({ length: busy }, () => onOne("timeout", "60", "sh", "-c", "while :; do :; done"))
   const child = onOne("timeout", "--signal=KILL", "60", process.execPath, script, what)
-  const said: Said[] = []
-  createInterface({ input: child.stdout }).on("line", (line) => said.push(JSON.parse(line) as Said))
+  const said: PriorityReport[] = []
+  createInterface({ input: child.stdout }).on("line", (line) => said.push(JSON.parse(line) as PriorityReport))
   t.teardown(() => {
     for (const hog of hogs) hog.kill()
     child.stdin.end()
@@ -33,8 +33,8 @@ function onBusyNode(t: ExecutionContext, what: "collect" | "spin" | "hang" | "no
   return { child, said }
 }
 
-const find = <Kind extends Said["kind"]>({ said }: Program, kind: Kind) =>
-  said.filter((one): one is Extract<Said, { kind: Kind }> => one.kind === kind)
+const find = <Kind extends PriorityReport["kind"]>({ said }: Program, kind: Kind) =>
+  said.filter((one): one is Extract<PriorityReport, { kind: Kind }> => one.kind === kind)
 
 live("real-time priority is the asking thread's alone", async (t) => {
   const program = onBusyNode(t, "nothing", 0)

@@ -15,7 +15,7 @@ let program: Program | undefined
 let asked = 0
 
 async function ask<T>(command: RoutingCommand): Promise<T> {
-  program?.tell(command)
+  program?.send(command)
   const id = ++asked
   const line = await program?.line<{ id: number; answer: T }>((one) => one.id === id)
   if (line === undefined) throw new Error("no program")

@@ -1,65 +1,65 @@
 // Many simulated clusters, each by its seed: `node bin/with-node.mjs test/simulation/fleet/nightly.ts`
 //   --seeds 1-10000   which; --jobs N: processes at once, as many as there are processors unless given
 //   --seed 4711       one of them, with what happened in it
-//   --story JSON      one that was printed by a failure
-// Ends with 1 when an invariant broke, and prints the smallest story in which it still does.
+//   --scenario JSON   one that was printed by a failure
+// Ends with 1 when an invariant broke, and prints the smallest scenario in which it still does.
 import { type ChildProcess, fork } from "node:child_process"
 import { availableParallelism } from "node:os"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
-import { type Outcome, play } from "../../support/simulated/play.ts"
+import { type Outcome, runScenario } from "../../support/simulated/run.ts"
 import { shrink } from "./shrink.ts"
-import { type Story, storyOf } from "../../support/simulated/story.ts"
-import { spread, told } from "./told.ts"
+import { type Scenario, generateScenario } from "../../support/simulated/scenario.ts"
+import { formatPercentiles, formatFailure } from "./report.ts"
 
 const { values } = parseArgs({
   options: {
     seeds: { type: "string", default: "1-10000" },
     jobs: { type: "string", default: `${availableParallelism()}` },
     seed: { type: "string" },
-    story: { type: "string" },
+    scenario: { type: "string" },
     worker: { type: "boolean", default: false },
   },
 })
 
-/** The actor systems of a story are never stopped, so their memory goes with the process. */
+/** The actor systems of a scenario are never stopped, so their memory goes with the process. */
 const seedsPerProcess = 40
 
-interface Played {
+interface SeedResult {
   readonly seed: number
   readonly outcome: Pick<Outcome, "observed" | "healedMs" | "virtualMs">
-  /** Of the smallest story; absent: nothing broke. */
+  /** Of the smallest scenario; absent: nothing broke. */
   readonly failure?: string
 }
 
-async function one(story: Story): Promise<number> {
-  const outcome = await play(story)
+async function one(scenario: Scenario): Promise<number> {
+  const outcome = await runScenario(scenario)
   if (outcome.violation === undefined) {
     const { observed, healedMs, virtualMs } = outcome
-    console.log(told(outcome))
+    console.log(formatFailure(outcome))
     console.log(`nothing broke in ${Math.round(virtualMs / 1000)} s; healed after ${healedMs} ms`, observed)
     return 0
   }
-  console.log(told(await shrink(outcome, (text) => console.log(`  smaller: ${text}`))))
+  console.log(formatFailure(await shrink(outcome, (text) => console.log(`  smaller: ${text}`))))
   return 1
 }
 
 /** Plays the seeds that it is sent, one after the other. */
 function work(): void {
-  process.on("message", (seed: number) => void playAndSend(seed))
+  process.on("message", (seed: number) => void runAndSend(seed))
 }
 
-async function playAndSend(seed: number): Promise<void> {
-  const outcome = await play(storyOf(seed))
+async function runAndSend(seed: number): Promise<void> {
+  const outcome = await runScenario(generateScenario(seed))
   const { observed, healedMs, virtualMs, violation } = outcome
-  const failure = violation === undefined ? {} : { failure: told(await shrink(outcome)) }
-  const played: Played = { seed, outcome: { observed, healedMs, virtualMs }, ...failure }
-  process.send?.(played)
+  const failure = violation === undefined ? {} : { failure: formatFailure(await shrink(outcome)) }
+  const result: SeedResult = { seed, outcome: { observed, healedMs, virtualMs }, ...failure }
+  process.send?.(result)
 }
 
 async function many(range: string, jobs: number): Promise<number> {
   const [first = 1, last = first] = range.split("-").map(Number)
-  const all = { two: [] as number[], nobody: [] as number[], healed: [] as number[], moves: 0, virtualMs: 0 }
+  const all = { two: [] as number[], unanswered: [] as number[], healed: [] as number[], moves: 0, virtualMs: 0 }
   const failed: number[] = []
   let [next, done] = [first, 0]
   const beganMs = performance.now()
@@ -78,10 +78,10 @@ async function many(range: string, jobs: number): Promise<number> {
         if (next > last || given++ === seedsPerProcess) worker.disconnect()
         else worker.send(next++)
       }
-      worker.on("message", ({ seed, outcome, failure }: Played) => {
+      worker.on("message", ({ seed, outcome, failure }: SeedResult) => {
         done++
         all.two.push(...outcome.observed.twoMs)
-        all.nobody.push(...outcome.observed.nobodyMs)
+        all.unanswered.push(...outcome.observed.unansweredMs)
         all.healed.push(outcome.healedMs)
         all.moves += outcome.observed.moves
         all.virtualMs += outcome.virtualMs
@@ -104,14 +104,14 @@ async function many(range: string, jobs: number): Promise<number> {
   clearInterval(timer)
   progress()
   console.log(`${all.moves} moves of addresses`)
-  console.log(`two that heard each other answered: ${spread(all.two)} (p50 / p95 / max)`)
-  console.log(`nobody answered though one could:   ${spread(all.nobody)}`)
-  console.log(`from the last fault until all was as it should be: ${spread(all.healed)}`)
+  console.log(`two that heard each other answered: ${formatPercentiles(all.two)} (p50 / p95 / max)`)
+  console.log(`nobody answered though one could:   ${formatPercentiles(all.unanswered)}`)
+  console.log(`from the last fault until all was as it should be: ${formatPercentiles(all.healed)}`)
   if (failed.length > 0) console.log(`failed: ${failed.sort((a, b) => a - b).join(", ")}`)
   return failed.length === 0 ? 0 : 1
 }
 
 if (values.worker) work()
-else if (values.story !== undefined) process.exitCode = await one(JSON.parse(values.story) as Story)
-else if (values.seed !== undefined) process.exitCode = await one(storyOf(Number(values.seed)))
+else if (values.scenario !== undefined) process.exitCode = await one(JSON.parse(values.scenario) as Scenario)
+else if (values.seed !== undefined) process.exitCode = await one(generateScenario(Number(values.seed)))
 else process.exitCode = await many(values.seeds, Number(values.jobs))

@@ -1,46 +1,46 @@
-import { type Outcome, play } from "../../support/simulated/play.ts"
-import type { Story, Timed } from "../../support/simulated/story.ts"
+import { type Outcome, runScenario } from "../../support/simulated/run.ts"
+import type { Scenario, TimedFault } from "../../support/simulated/scenario.ts"
 
 /** Plays so often at most. */
-const mostPlays = 60
-const leastMs = 400
+const maxRuns = 60
+const minMs = 400
 
 /** Leaves out whatever can be left out, and halves what can be shorter, as long as the same invariant breaks. */
 export async function shrink(outcome: Outcome, said: (text: string) => void = () => undefined): Promise<Outcome> {
   let smallest = outcome
-  let plays = 0
-  const breaks = async (story: Story): Promise<boolean> => {
-    if (++plays > mostPlays) return false
-    const tried = await play(story)
+  let runs = 0
+  const breaks = async (scenario: Scenario): Promise<boolean> => {
+    if (++runs > maxRuns) return false
+    const tried = await runScenario(scenario)
     if (tried.violation?.invariant !== outcome.violation?.invariant) return false
     smallest = tried
-    said(`${smallest.story.faults.length} faults, ${story.hosts} hosts after ${plays} plays`)
+    said(`${smallest.scenario.faults.length} faults, ${scenario.hosts} hosts after ${runs} plays`)
     return true
   }
   /** True: something could be left out, so more may be. */
   const pass = async (): Promise<boolean> => {
     let found = false
-    for (const fault of [...smallest.story.faults].reverse())
-      found = (await breaks(without(smallest.story, fault))) || found
-    for (const fault of smallest.story.faults)
-      if (fault.forMs > leastMs) found = (await breaks(shorter(smallest.story, fault))) || found
-    for (const address of smallest.story.addresses) {
-      const addresses = smallest.story.addresses.filter((each) => each !== address)
-      if (addresses.length > 0) found = (await breaks({ ...smallest.story, addresses })) || found
+    for (const fault of [...smallest.scenario.faults].reverse())
+      found = (await breaks(without(smallest.scenario, fault))) || found
+    for (const fault of smallest.scenario.faults)
+      if (fault.forMs > minMs) found = (await breaks(shorter(smallest.scenario, fault))) || found
+    for (const address of smallest.scenario.addresses) {
+      const addresses = smallest.scenario.addresses.filter((each) => each !== address)
+      if (addresses.length > 0) found = (await breaks({ ...smallest.scenario, addresses })) || found
     }
-    if (smallest.story.loss > 0) found = (await breaks({ ...smallest.story, loss: 0 })) || found
+    if (smallest.scenario.loss > 0) found = (await breaks({ ...smallest.scenario, loss: 0 })) || found
     return found
   }
   while (await pass());
   return smallest
 }
 
-const without = (story: Story, fault: Timed): Story => ({
-  ...story,
-  faults: story.faults.filter((each) => each !== fault),
+const without = (scenario: Scenario, fault: TimedFault): Scenario => ({
+  ...scenario,
+  faults: scenario.faults.filter((each) => each !== fault),
 })
 
-const shorter = (story: Story, fault: Timed): Story => ({
-  ...story,
-  faults: story.faults.map((each) => (each === fault ? { ...fault, forMs: Math.round(fault.forMs / 2) } : each)),
+const shorter = (scenario: Scenario, fault: TimedFault): Scenario => ({
+  ...scenario,
+  faults: scenario.faults.map((each) => (each === fault ? { ...fault, forMs: Math.round(fault.forMs / 2) } : each)),
 })

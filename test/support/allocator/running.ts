@@ -6,7 +6,7 @@ import { realEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { refTo, startSystem, type System } from "../../../supervision/system.ts"
 import type { Environment } from "../../../supervision/environment.ts"
-import { recordingLog } from "../supervision/help.ts"
+import { recordingLog } from "../supervision/harness.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 import { poolFactsOf, type PoolSpecs } from "../pools.ts"
 

@@ -53,8 +53,8 @@ export class Network {
     this.speaker = this.wire.start(program)
   }
 
-  tell(command: SpeakerCommand): void {
-    this.speaker.tell(command)
+  send(command: SpeakerCommand): void {
+    this.speaker.send(command)
   }
 
   link(state: "up" | "down"): void {
@@ -98,13 +98,13 @@ export class Network {
     const program = this.#router(where, "bird", "-f", "-c", at("bird.conf"), "-s", at("ctl"), "-P", at("pid"))
     const bird: Bird = {
       program,
-      ask: (...command) => spawnSync("birdc", ["-s", at("ctl"), ...command], { encoding: "utf8" }).stdout,
+      query: (...command) => spawnSync("birdc", ["-s", at("ctl"), ...command], { encoding: "utf8" }).stdout,
       configure(changed) {
         writeFileSync(at("bird.conf"), configurationOf(changed) + beside)
-        bird.ask("configure")
+        bird.query("configure")
       },
     }
-    if (!(await until(() => bird.ask("show", "status").includes("up and running")))) throw new Error("no BIRD")
+    if (!(await until(() => bird.query("show", "status").includes("up and running")))) throw new Error("no BIRD")
     return bird
   }
 
@@ -170,7 +170,7 @@ export class Network {
 
 export interface Bird {
   readonly program: Program
-  ask(...command: readonly string[]): string
+  query(...command: readonly string[]): string
   configure(protocol: string): void
 }
 export interface Frr {

@@ -1,6 +1,6 @@
 import { gzipSync } from "node:zlib"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { home, machines, pool, resource, service } from "./small-cluster.ts"
+import { installNamespace, machines, pool, resource, service } from "./small-cluster.ts"
 
 /** The objects of an installed MetalLB, with only the fields that are read. */
 
@@ -26,7 +26,7 @@ interface Ways {
 const workload = (kind: string, container: JsonObject, metadata: JsonObject, pod: JsonObject = {}): JsonObject => ({
   apiVersion: "apps/v1",
   kind,
-  metadata: { name: `metallb-${String(container["name"])}`, namespace: home, ...metadata },
+  metadata: { name: `metallb-${String(container["name"])}`, namespace: installNamespace, ...metadata },
   spec: {
     selector: { matchLabels: { component: container["name"] } },
     template: { metadata: { labels: { component: container["name"] } }, spec: { containers: [container], ...pod } },
@@ -43,7 +43,7 @@ function helmRelease(name: string, version: number, status: string, record: Json
     type: "helm.sh/release.v1",
     metadata: {
       name: `sh.helm.release.v1.${name}.v${version}`,
-      namespace: home,
+      namespace: installNamespace,
       labels: { owner: "helm", name, status, version: String(version) },
     },
     data: { release: Buffer.from(text).toString("base64") },
@@ -118,6 +118,6 @@ export const frrDefinition = (plural: string, annotations: JsonObject = {}): Jso
 export const frrConfiguration = (name: string): JsonObject => ({
   apiVersion: "frrk8s.metallb.io/v1beta1",
   kind: "FRRConfiguration",
-  metadata: { name, namespace: home },
+  metadata: { name, namespace: installNamespace },
   spec: {},
 })

@@ -9,10 +9,10 @@ import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import { realEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { refTo, startSystem } from "../../../supervision/system.ts"
-import { recordingLog } from "../supervision/help.ts"
-import { connectTo, hurried } from "../kubernetes/client/fake-api.ts"
+import { recordingLog } from "../supervision/harness.ts"
+import { connectTo, accelerated } from "../kubernetes/client/fake-api.ts"
 
-export const home = "metallb-system"
+export const installNamespace = "metallb-system"
 
 /** The embedded API server as a dual-stack cluster, optionally with a real controller. */
 export interface PlannedCluster {
@@ -51,13 +51,14 @@ export async function plannedCluster(): Promise<PlannedCluster> {
     conversions,
     serviceCidrs: ["10.96.0.0/16", "fd00:96::/108"],
   })
-  for (const name of [home, "x", "y"]) server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name } })
+  for (const name of [installNamespace, "x", "y"])
+    server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name } })
   const podCIDRs = ["10.244.0.0/24", "fd00:244::/64"]
   server.objects.put({ apiVersion: "v1", kind: "Node", metadata: { name: "n1" }, spec: { podCIDRs } })
-  const time = hurried(20)
+  const time = accelerated(20)
   const cluster = await connectTo(server, { time })
   const log = recordingLog()
-  const api = kubernetesClusterApi(cluster, { namespace: home, log, time })
+  const api = kubernetesClusterApi(cluster, { namespace: installNamespace, log, time })
   const system = startSystem({ name: "controller", environment: realEnvironment(), log })
   const allocator = refTo<AllocatorMessage>("/controller/allocator")
   const ask = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
@@ -75,11 +76,11 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   /** Once the controller has this marker pool, it has seen all earlier configuration changes. */
   async function configurationSeen(): Promise<void> {
     const name = `zz-${round++}`
-    if (round > 1) server.objects.delete("metallb.io/v1beta1", "IPAddressPool", `zz-${round - 2}`, home)
+    if (round > 1) server.objects.delete("metallb.io/v1beta1", "IPAddressPool", `zz-${round - 2}`, installNamespace)
     server.objects.put({
       apiVersion: "metallb.io/v1beta1",
       kind: "IPAddressPool",
-      metadata: { name, namespace: home },
+      metadata: { name, namespace: installNamespace },
       spec: { addresses: [`198.51.100.${round}/32`], autoAssign: false },
     })
     await until(async () => {
@@ -108,7 +109,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
     objects: () =>
       objectSet(
         kinds.flatMap(([apiVersion = "", kind = ""]) => server.objects.list(apiVersion, kind)),
-        home,
+        installNamespace,
       ),
     async apply(object) {
       const describeAll = {
@@ -130,7 +131,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
       return answer.ok ? undefined : answer.error.message
     },
     startController: () =>
-      void system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace: home } }),
+      void system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace: installNamespace } }),
     async settled() {
       await configurationSeen()
       let before: string | undefined

@@ -8,7 +8,7 @@ import type { Duplex } from "node:stream"
 export interface PodGateway {
   readonly url: string
   /** Every request, as `METHOD path?query`. */
-  readonly asked: string[]
+  readonly requests: string[]
   /** `POD/CONTAINER`, with `/previous` for the one before → its log. */
   readonly logs: Map<string, string | Buffer>
   /** Pod → the Unix socket of what runs in it, for ports forwarded to it. */
@@ -19,7 +19,7 @@ export interface PodGateway {
 }
 
 export async function podGateway(apiUrl: string, token: string): Promise<PodGateway> {
-  const asked: string[] = []
+  const requests: string[] = []
   const logs = new Map<string, string | Buffer>()
   const forwards = new Map<string, string>()
   const proxied = new Map<string, string>()
@@ -27,7 +27,7 @@ export async function podGateway(apiUrl: string, token: string): Promise<PodGate
 
   const server = http.createServer((request, response) => {
     const url = new URL(request.url ?? "/", "http://gateway")
-    asked.push(`${request.method} ${url.pathname}${url.search}`)
+    requests.push(`${request.method} ${url.pathname}${url.search}`)
     if (request.headers.authorization !== `Bearer ${token}`) return void response.writeHead(401).end()
     // Forwarded ports lead to debug sockets, which do not review the token.
     if (url.pathname.endsWith("/serviceaccounts/default/token"))
@@ -66,7 +66,7 @@ export async function podGateway(apiUrl: string, token: string): Promise<PodGate
   })
 
   server.on("upgrade", (request: http.IncomingMessage, socket: Duplex) => {
-    asked.push(`UPGRADE ${request.url}`)
+    requests.push(`UPGRADE ${request.url}`)
     sockets.add(socket)
     socket.on("error", () => undefined)
     const pod = /\/pods\/([^/]+)\/portforward\?ports=\d+$/.exec(request.url ?? "")?.[1] ?? ""
@@ -79,7 +79,7 @@ export async function podGateway(apiUrl: string, token: string): Promise<PodGate
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    asked,
+    requests,
     logs,
     forwards,
     proxied,

@@ -5,16 +5,16 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 /** Objects as an API server shows them, for plans and explanations. */
 
-export const home = "metallb-system"
-export const options = { installNamespace: home, loadBalancerClass: "" }
+export const installNamespace = "metallb-system"
+export const options = { installNamespace, loadBalancerClass: "" }
 
 export const manifest = (object: JsonObject): Manifest => ({ file: "test", object, lineOf: () => 1 })
-export const set = (...objects: JsonObject[]): ObjectSet => objectSet(objects, home)
+export const set = (...objects: JsonObject[]): ObjectSet => objectSet(objects, installNamespace)
 
 export const resource = (kind: string, name: string, spec: JsonObject = {}, version = "v1beta1"): JsonObject => ({
   apiVersion: `metallb.io/${version}`,
   kind,
-  metadata: { name, namespace: home },
+  metadata: { name, namespace: installNamespace },
   spec,
 })
 export const pool = (name: string, addresses: string[], more: JsonObject = {}) =>
@@ -32,7 +32,7 @@ export const node = (name: string, labels: JsonObject = {}): JsonObject => ({
 export const speaker = (nodeName: string): JsonObject => ({
   apiVersion: "v1",
   kind: "Pod",
-  metadata: { name: `speaker-${nodeName}`, namespace: home, labels: { component: "speaker" } },
+  metadata: { name: `speaker-${nodeName}`, namespace: installNamespace, labels: { component: "speaker" } },
   spec: { nodeName },
   status: { podIP: "192.0.2.9" },
 })

@@ -11,7 +11,7 @@ export interface Daemon {
   readonly ended: Promise<number | null>
   readonly lines: () => readonly Readonly<Record<string, unknown>>[]
   /** What it answers on its debug socket; undefined while it does not. */
-  readonly ask: (path: string) => Promise<string | undefined>
+  readonly debugGet: (path: string) => Promise<string | undefined>
 }
 
 export interface DaemonOptions {
@@ -46,7 +46,7 @@ export function startDaemon({ directory, name, program, networkNamespace, args }
         .split("\n")
         .slice(0, -1)
         .map((text) => JSON.parse(text) as Record<string, unknown>),
-    async ask(path) {
+    async debugGet(path) {
       const answer = await get({ socketPath }, path).catch(() => undefined)
       return answer?.body
     },

@@ -4,7 +4,7 @@ import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 
 /** Not the default, so that commands have to find it. */
-export const home = "load-balancer"
+export const installNamespace = "load-balancer"
 
 const nodes = Array.from({ length: 12 }, (_, i) => `worker-${String(i + 1).padStart(2, "0")}`)
 const deadNode = "worker-07"
@@ -22,7 +22,7 @@ const daysAgo = (days: number) => new Date(Date.now() - days * 86_400_000).toISO
 const resource = (apiVersion: string, kind: string, name: string, rest: JsonObject): JsonObject => ({
   apiVersion,
   kind,
-  metadata: { name, namespace: home },
+  metadata: { name, namespace: installNamespace },
   ...rest,
 })
 const metallb = (kind: string, name: string, rest: JsonObject) => resource("metallb.io/v1beta1", kind, name, rest)
@@ -30,7 +30,7 @@ const metallb = (kind: string, name: string, rest: JsonObject) => resource("meta
 const pod = (component: string, nodeName: string): JsonObject => ({
   apiVersion: "v1",
   kind: "Pod",
-  metadata: { name: `${component}-${nodeName}`, namespace: home, labels: { component } },
+  metadata: { name: `${component}-${nodeName}`, namespace: installNamespace, labels: { component } },
   spec: { nodeName, containers: [{ name: component, image: "troupe" }] },
   status: {
     phase: "Running",
@@ -44,7 +44,7 @@ const pod = (component: string, nodeName: string): JsonObject => ({
  * down, two Services wait for the full pool `dmz`, and one has no endpoints. Only the first range of the pool `office` is full.
  */
 export function* productionObjects(): Iterable<JsonObject> {
-  for (const name of [home, ...teams]) yield { apiVersion: "v1", kind: "Namespace", metadata: { name } }
+  for (const name of [installNamespace, ...teams]) yield { apiVersion: "v1", kind: "Namespace", metadata: { name } }
   const labels = { component: "speaker" }
   const template = { metadata: { labels }, spec: { containers: [{ name: "speaker", image: "troupe" }] } }
   yield resource("apps/v1", "DaemonSet", "speaker", { spec: { selector: { matchLabels: labels }, template } })
@@ -121,9 +121,9 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
 
 /** Builds the view model of that cluster. */
 export const productionModel = (objects: Iterable<JsonObject> = productionObjects()) =>
-  buildViewModel(objectSet(objects, home), {
+  buildViewModel(objectSet(objects, installNamespace), {
     cluster: "production",
-    home,
+    home: installNamespace,
     loadBalancerClass: "",
     atMs: Date.now(),
     answering: new Map(),

@@ -15,7 +15,7 @@ export interface Peer {
   /** Who is a member in its eyes, alive or suspect. */
   members(): string[]
   /** When it saw that one go for the last time, as Date.now() has it; undefined: never. */
-  sawGo(name: string): number | undefined
+  departureMs(name: string): number | undefined
   join(other: Peer): void
   leave(): void
   kill(): void
@@ -104,7 +104,7 @@ export async function startOurs(config: GossipConfig, thread = false): Promise<O
     },
     members: () => seen.filter(({ state }) => state === "alive" || state === "suspect").map(({ name }) => name),
     states: () => Object.fromEntries(seen.map(({ name, state }) => [name, state])),
-    sawGo: (name) => gone.get(name),
+    departureMs: (name) => gone.get(name),
     join: (other) => child.stdin.write(`peers ${at(other)}\n`),
     leave: () => child.stdin.write("leave\n"),
     counters: () =>
@@ -150,7 +150,7 @@ export async function startReal(
     port,
     log,
     members: () => [...members],
-    sawGo: (other) => gone.get(other),
+    departureMs: (other) => gone.get(other),
     join: (other) => child.stdin.write(`join ${at(other)}\n`),
     leave: () => child.stdin.write("leave\n"),
     ...ending(child),

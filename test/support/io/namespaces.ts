@@ -10,7 +10,7 @@ export interface Program {
   /** One JSON value a line, as the program wrote them so far. */
   readonly lines: unknown[]
   readonly pid: number
-  tell(command: unknown): void
+  send(command: unknown): void
   /** The first line so far or to come that fits. */
   line<T>(fits: (line: T) => boolean, withinMs?: number): Promise<T>
   stop(): Promise<void>
@@ -111,7 +111,7 @@ function startInside(namespace: string, command: readonly string[]): Program {
   return {
     lines,
     pid: child.pid ?? 0,
-    tell: (command) => child.stdin.write(`${JSON.stringify(command)}\n`),
+    send: (command) => child.stdin.write(`${JSON.stringify(command)}\n`),
     async line<T>(fits: (line: T) => boolean, withinMs = 15_000) {
       const found = await until(() => lines.find((line) => fits(line as T)), withinMs)
       if (found === undefined) throw new Error(`not seen within ${withinMs} ms; lines: ${JSON.stringify(lines)}`)

@@ -54,7 +54,7 @@ export interface Options {
   /** The hosts have link-local addresses, and there is a pool of IPv6. */
   readonly ipv6?: boolean
   /** What a host's environment is, where it is not the simulator's alone. */
-  readonly worldOf?: (host: string, environment: Environment) => Environment
+  readonly environmentOf?: (host: string, environment: Environment) => Environment
   /** Of `troupe.dev/election-policy` on the one L2Advertisement. */
   readonly policy?: string
   /** Further addresses of a host's interface. */
@@ -99,7 +99,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const first = { name: "eth0", segment: "lan", addresses: addressesOf(host) }
     const second = options.secondInterface?.(hosts.indexOf(host) + 1)
     const bare = sim.environment(host, { addresses: first.addresses, interfaces: second ? [first, second] : [first] })
-    const environment = options.worldOf?.(host, bare) ?? bare
+    const environment = options.environmentOf?.(host, bare) ?? bare
     const links = environment.packets.interfaces()
     const mac = links.ok ? formatMac(links.value[0]?.mac ?? new Uint8Array()) : ""
     macs.set(mac, host)
@@ -231,7 +231,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     /** Gossip of that host reaches nobody, in neither direction; frames do. */
     cutGossip: (host: string) => void cut.add(host),
     mendGossip: () => cut.clear(),
-    said: (event: string) => lines.filter(({ fields }) => fields["event"] === event),
+    logged: (event: string) => lines.filter(({ fields }) => fields["event"] === event),
     /** All are up, know each other and listen. */
     async settled() {
       for (const host of hosts) start(host)
@@ -241,7 +241,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     async answeredBy(host: string, withinMs: number, address = web): Promise<number> {
       const fromMs = sim.nowMs()
       while (sim.nowMs() - fromMs < withinMs) {
-        const answers = await client.ask(address, sim)
+        const answers = await client.resolve(address, sim)
         if (answers.length === 1 && answers[0] === host) return sim.nowMs() - fromMs
       }
       throw new Error(`seed ${seed}: ${host} did not answer for ${address} within ${withinMs} ms`)
@@ -304,7 +304,7 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
   return {
     mac: link.mac,
     /** Everybody who answers one question, within 10 ms. */
-    async ask(address: Ip, sim: { runFor(ms: number): Promise<void> }): Promise<readonly string[]> {
+    async resolve(address: Ip, sim: { runFor(ms: number): Promise<void> }): Promise<readonly string[]> {
       answers = []
       asked = address
       socket.send(arpRequestFrame({ mac: link.mac, senderIp: ip("10.0.0.100"), target: address, to: undefined }))

@@ -119,7 +119,7 @@ function isChosenByHeartbeats(model: Model, index: number, ip: Ip): boolean {
 }
 
 /** Returns the total outage of each address, for a router with a neighbour cache and for clients that have no entry yet. */
-export function play(scenario: Scenario, liveness: boolean) {
+export function runScenario(scenario: Scenario, liveness: boolean) {
   const model = new Model({ ...scenario, liveness })
   const advanceGossip = gossipOf(model)
   const outages = [...scenario.rankings.keys()].map((ip) => ({ ip, cached: 0, uncached: 0, hasSecondFailure: false }))
@@ -149,7 +149,7 @@ export function play(scenario: Scenario, liveness: boolean) {
  * listed in `secondFailures` instead if a later fault hit the very node that heartbeats had chosen.
  */
 export function comparePair(scenario: Scenario) {
-  const [{ model, outages }, baseline] = [play(scenario, true), play(scenario, false)]
+  const [{ model, outages }, baseline] = [runScenario(scenario, true), runScenario(scenario, false)]
   const result = { violations: [] as string[], secondFailures: [] as string[], outageMs: 0, baselineMs: 0 }
   for (const [i, outage] of outages.entries()) {
     const { ip } = outage

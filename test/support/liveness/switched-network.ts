@@ -80,7 +80,7 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
       ? { addresses: [`fe80::${n}`], parent: "eth0" }
       : { addresses: [`fe80::1:${n}`, `192.0.2.${240 + n}`, `2001:db8::1:${n}`] }),
   })
-  const speakers = cluster(seed, { ipv6: true, worldOf: attach, ...(second && { secondInterface }), ...options })
+  const speakers = cluster(seed, { ipv6: true, environmentOf: attach, ...(second && { secondInterface }), ...options })
   const interfaces = [{ name: "eth0", segment: second ? "clients" : "lan", addresses: [] }]
   const { packets } = attach("router", speakers.sim.environment("router", { addresses: ["10.0.0.101"], interfaces }))
   const mac = parseMac([...hostsByMac.keys()][0] ?? "") ?? new Uint8Array(6)

@@ -29,7 +29,7 @@ export class BirdControl {
     return control
   }
 
-  ask(command: string): Promise<string> {
+  query(command: string): Promise<string> {
     return new Promise((resolve) => {
       this.#answered = resolve
       this.#socket.write(`${command}\n`)
@@ -37,12 +37,12 @@ export class BirdControl {
   }
 
   async routes(): Promise<number> {
-    return Number(/(\d+) of \d+ routes/.exec(await this.ask("show route count"))?.[1] ?? 0)
+    return Number(/(\d+) of \d+ routes/.exec(await this.query("show route count"))?.[1] ?? 0)
   }
 
   /** How many routes the protocol has brought: unlike `routes`, BIRD does not count them for the answer. */
   async imported(protocol: string): Promise<number> {
-    return Number(/Routes: +(\d+) imported/.exec(await this.ask(`show protocols all ${protocol}`))?.[1] ?? 0)
+    return Number(/Routes: +(\d+) imported/.exec(await this.query(`show protocols all ${protocol}`))?.[1] ?? 0)
   }
 
   close(): void {

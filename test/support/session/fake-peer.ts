@@ -10,13 +10,13 @@ import { until } from "./system.ts"
 export interface FakePeer {
   readonly port: number
   /** One for each connection, in order. */
-  readonly connections: Heard[]
+  readonly connections: FakeConnection[]
   /** Returns the routes received on the last connection. */
   routes(): string[]
   close(): void
 }
 
-export interface Heard {
+export interface FakeConnection {
   readonly socket: net.Socket
   readonly messages: ReceivedMessage[]
   readonly routes: Set<string>
@@ -32,19 +32,19 @@ export interface FakeOptions {
   readonly address?: string
   readonly offer?: CapabilityOffer
   /** Called for each message instead of the usual answers to OPEN and KEEPALIVE. */
-  readonly answer?: (message: ReceivedMessage, heard: Heard) => void
+  readonly answer?: (message: ReceivedMessage, heard: FakeConnection) => void
 }
 
 export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer> {
   const { asn = 64513, holdSeconds = 90, offer = plainOffer, address: at = "127.0.0.1" } = options
-  const connections: Heard[] = []
-  const usual = (message: ReceivedMessage, heard: Heard): void => {
+  const connections: FakeConnection[] = []
+  const usual = (message: ReceivedMessage, heard: FakeConnection): void => {
     if (message.kind !== "open") return
     heard.send(buildOpen(asn, holdSeconds, "192.0.2.200" as Ip, offer))
     heard.send({ kind: "keepalive" })
   }
   const server = net.createServer((socket) => {
-    const heard: Heard = {
+    const heard: FakeConnection = {
       socket,
       messages: [],
       routes: new Set(),

@@ -84,7 +84,7 @@ export interface BirdOptions {
   /** Lines inside the `protocol bgp`. */
   readonly extra?: string
   /** Protocols beside it. */
-  readonly beside?: string
+  readonly extraProtocols?: string
   /** Lines inside its channels. */
   readonly channel?: string
   readonly families?: readonly Family[]
@@ -101,7 +101,16 @@ export class Bird {
 
   constructor(link: Link, options: BirdOptions) {
     this.link = link
-    const { asn, peerAsn, holdSeconds = 90, port = 179, extra = "", channel = "", beside = "", over = "ipv4" } = options
+    const {
+      asn,
+      peerAsn,
+      holdSeconds = 90,
+      port = 179,
+      extra = "",
+      channel = "",
+      extraProtocols = "",
+      over = "ipv4",
+    } = options
     const channels = (options.families ?? ["ipv4"]).map(
       (family) =>
         `${family} { table ${family === "ipv4" ? "master4" : "master6"}; import all; export none; ${channel} };`,
@@ -121,7 +130,7 @@ protocol bgp speaker {
   ${extra}
   ${channels.join("\n  ")}
 }
-${beside}
+${extraProtocols}
 `,
     )
   }
@@ -129,7 +138,7 @@ ${beside}
   async start(): Promise<void> {
     const at = (name: string): string => path.join(this.#directory, name)
     this.#child = start(this.link, "bird", ["-f", "-c", at("bird.conf"), "-s", at("ctl"), "-P", at("pid")])
-    await until("BIRD answers", () => this.ask("show", "status").includes("up and running"))
+    await until("BIRD answers", () => this.query("show", "status").includes("up and running"))
   }
 
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
@@ -147,23 +156,23 @@ ${beside}
     return path.join(this.#directory, "ctl")
   }
 
-  ask(...command: string[]): string {
+  query(...command: string[]): string {
     return spawnSync("birdc", ["-s", this.control, ...command], { encoding: "utf8" }).stdout
   }
 
   /** Everything BIRD knows of one route: next hop, AS path, communities. Empty when it is not there. */
   route(prefix: string): string {
-    const shown = this.ask("show", "route", "all", prefix)
+    const shown = this.query("show", "route", "all", prefix)
     return shown.includes(prefix) ? shown : ""
   }
 
   /** `3 of 3 routes for 3 networks in table master4` */
   count(): number {
-    return Number(/^(\d+) of/m.exec(this.ask("show", "route", "count"))?.[1] ?? -1)
+    return Number(/^(\d+) of/m.exec(this.query("show", "route", "count"))?.[1] ?? -1)
   }
 
   established(): boolean {
-    return this.ask("show", "protocols", "all", "speaker").includes("Established")
+    return this.query("show", "protocols", "all", "speaker").includes("Established")
   }
 }
 
@@ -226,7 +235,7 @@ ${activated.join("\n")}
     await until("zebra answers", () => existsSync(at("zserv")))
     const own = ["-P", "0", "-n", "-S", "-f", at("bgpd.conf"), "-i", at("bgpd.pid")]
     this.#child = start(this.link, `${frr}/bgpd`, [...common, ...own])
-    await until("FRR answers", () => this.ask("show bgp summary").includes("router identifier"))
+    await until("FRR answers", () => this.query("show bgp summary").includes("router identifier"))
   }
 
   async stop(): Promise<void> {
@@ -236,13 +245,13 @@ ${activated.join("\n")}
     this.#zebra?.kill("SIGTERM")
   }
 
-  ask(command: string): string {
+  query(command: string): string {
     return spawnSync("vtysh", ["--vty_socket", this.#directory, "-c", command], { encoding: "utf8" }).stdout
   }
 
   /** Everything FRR knows of one route. Empty when it is not there. */
   route(prefix: string): string {
-    const shown = this.ask(`show bgp ${prefix.includes(":") ? "ipv6" : "ipv4"} unicast ${prefix}`)
+    const shown = this.query(`show bgp ${prefix.includes(":") ? "ipv6" : "ipv4"} unicast ${prefix}`)
     return shown.includes("Paths:") ? shown : ""
   }
 }
@@ -294,7 +303,7 @@ ${families.join("")}`,
       "127.0.0.1:50051",
       "--pprof-disable",
     ])
-    await until("GoBGP answers", () => this.ask("global").includes("AS:"))
+    await until("GoBGP answers", () => this.query("global").includes("AS:"))
   }
 
   async stop(): Promise<void> {
@@ -308,7 +317,7 @@ ${families.join("")}`,
   }
 
   /** The fixed port cannot collide, because the namespace has its own loopback. */
-  ask(...command: string[]): string {
+  query(...command: string[]): string {
     return spawnSync("ip", ["netns", "exec", this.link.namespace, "gobgp", "-p", "50051", ...command], {
       encoding: "utf8",
     }).stdout

@@ -11,7 +11,7 @@ export interface SimulatedRouter {
   /** Routes of all living sessions. */
   routes(): string[]
   /** Protocol violations that the router detected. Must stay empty. */
-  readonly complaints: string[]
+  readonly protocolErrors: string[]
   sessions(): number
 }
 
@@ -28,24 +28,24 @@ export async function startRouter(
   identity: RouterIdentity,
 ): Promise<SimulatedRouter> {
   const sessions = new Set<Session>()
-  const complaints: string[] = []
+  const protocolErrors: string[] = []
   const listener = await environment.network.listenTcp(
     { address, port: 179 },
     {
       connection(connection) {
         // One session per neighbor (RFC 4271 §6.8). An older one is half-open.
         for (const old of sessions) old.drop()
-        const session = new Session(environment, connection, identity, complaints, () => sessions.delete(session))
+        const session = new Session(environment, connection, identity, protocolErrors, () => sessions.delete(session))
         sessions.add(session)
         return session.handlers
       },
-      error: (error) => void complaints.push(error.message),
+      error: (error) => void protocolErrors.push(error.message),
     },
   )
   if (!listener.ok) throw new Error(listener.error.message)
   return {
     routes: () => [...sessions].flatMap(({ routes }) => [...routes]).sort(),
-    complaints,
+    protocolErrors,
     sessions: () => sessions.size,
   }
 }
@@ -55,7 +55,7 @@ class Session {
   readonly #environment: Environment
   readonly #connection: TcpConnection
   readonly #identity: RouterIdentity
-  readonly #complaints: string[]
+  readonly #protocolErrors: string[]
   readonly #over: () => void
   #rest: Uint8Array = new Uint8Array(0)
   #negotiated: NegotiatedParameters | undefined
@@ -66,13 +66,13 @@ class Session {
     environment: Environment,
     connection: TcpConnection,
     identity: RouterIdentity,
-    complaints: string[],
+    protocolErrors: string[],
     over: () => void,
   ) {
     this.#environment = environment
     this.#connection = connection
     this.#identity = identity
-    this.#complaints = complaints
+    this.#protocolErrors = protocolErrors
     this.#over = over
     this.#hold(10)
   }
@@ -84,10 +84,10 @@ class Session {
       this.#rest = frames.rest
       for (const frame of frames.messages) {
         const message = decode(frame, { fourOctet: true })
-        if (message.ok) this.#heard(message.value)
-        else this.#complaints.push(message.error.reasons)
+        if (message.ok) this.#receive(message.value)
+        else this.#protocolErrors.push(message.error.reasons)
       }
-      if (frames.fault !== undefined) this.#complaints.push(frames.fault.reasons)
+      if (frames.fault !== undefined) this.#protocolErrors.push(frames.fault.reasons)
     },
     closed: () => this.drop(),
   }
@@ -100,15 +100,15 @@ class Session {
     this.#over()
   }
 
-  #heard(message: ReceivedMessage): void {
+  #receive(message: ReceivedMessage): void {
     if (this.#negotiated !== undefined && this.#negotiated.holdSeconds > 0) this.#hold(this.#negotiated.holdSeconds)
     switch (message.kind) {
       case "open":
         return this.#greet(message)
       case "update":
-        if (message.faults.length > 0) this.#complaints.push(message.faults[0]?.reasons ?? "")
+        if (message.faults.length > 0) this.#protocolErrors.push(message.faults[0]?.reasons ?? "")
         for (const { text } of routesIn(message).withdrawn) {
-          if (!this.routes.delete(text)) this.#complaints.push(`withdrawn, but never said: ${text}`)
+          if (!this.routes.delete(text)) this.#protocolErrors.push(`withdrawn, but never said: ${text}`)
         }
         for (const { text } of routesIn(message).announced) this.routes.add(text)
         return
@@ -122,7 +122,7 @@ class Session {
   #greet(open: Parameters<typeof acceptOpen>[0]): void {
     const { asn, peerAsn, identifier, holdSeconds } = this.#identity
     const verdict = acceptOpen(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
-    if (!verdict.ok) return void this.#complaints.push(verdict.error.reasons)
+    if (!verdict.ok) return void this.#protocolErrors.push(verdict.error.reasons)
     this.#negotiated = verdict.value
     this.#send(buildOpen(asn, holdSeconds, identifier))
     this.#beat()

@@ -9,7 +9,7 @@ import type { PacketHandlers, PacketPort, Environment } from "../../../supervisi
 import { ip } from "../announcer/facts.ts"
 import { cluster } from "../liveness/cluster.ts"
 import { put } from "../speaker/harness.ts"
-import type { Story, Timed } from "./story.ts"
+import type { Scenario, TimedFault } from "./scenario.ts"
 
 /** What a test knows of a machine because it did it to it. */
 export interface Condition {
@@ -25,7 +25,7 @@ export interface Condition {
   /** It is not, and may go on until another is heard. */
   readonly handsOver: boolean
   /** Its speaker has heard of the Services: it may have started while the API server was away. */
-  readonly informed: boolean
+  readonly isInformed: boolean
 }
 const well: Condition = {
   runs: true,
@@ -35,21 +35,21 @@ const well: Condition = {
   cable: true,
   available: true,
   handsOver: false,
-  informed: true,
+  isInformed: true,
 }
 
 const tainted = (key: string): Partial<NodeFacts> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
-const hurtNode = {
+const nodeChanges = {
   unavailable: { networkUnavailable: true },
   "drain-taint": tainted("troupe.dev/drain"),
   "out-of-service": tainted("node.kubernetes.io/out-of-service"),
 } as const
 
-const askerMac = Uint8Array.of(2, 0xff, 0xff, 0xff, 0xff, 0xff)
+const clientMac = Uint8Array.of(2, 0xff, 0xff, 0xff, 0xff, 0xff)
 
 /** Speakers on simulated machines, what was done to them, and who of them answers for what. */
 export class Fleet {
-  readonly story: Story
+  readonly scenario: Scenario
   readonly it: ReturnType<typeof cluster>
   /** Grows with each change of what the machines and the wires are like. */
   version = 0
@@ -60,19 +60,19 @@ export class Fleet {
   readonly #losses = new Map<string, number>()
   readonly #gone = new Set<Ip>()
   /** What speakers that hear nothing from the API server still believe. */
-  #unheard = new Set<string>()
-  readonly #questions = new Map<Ip, Uint8Array>()
+  #blockedPairs = new Set<string>()
+  readonly #requests = new Map<Ip, Uint8Array>()
   readonly #orders = new Map<Ip, readonly string[]>()
   readonly #jumps = new Map<string, number>()
   /** By host, the addresses that it answers for. The fleet asks a host again only after one of its actors has run. */
   readonly #known = new Map<string, Map<Ip, boolean>>()
   /** Set while the test itself asks: the answer is for it alone. */
-  #asked: { answered: boolean } | undefined
+  #pendingRequest: { answered: boolean } | undefined
 
   /** `history`: as in `cluster`. */
-  constructor(story: Story, history?: (host: string) => HistoryFiles) {
-    this.story = story
-    const { seed, hosts, loss, addresses, plainHosts, policy } = story
+  constructor(scenario: Scenario, history?: (host: string) => HistoryFiles) {
+    this.scenario = scenario
+    const { seed, hosts, loss, addresses, plainHosts, policy } = scenario
     this.it = cluster(seed, {
       hosts,
       loss,
@@ -81,7 +81,7 @@ export class Fleet {
       ...(policy && { policy }),
       ...(history && { history }),
       ipv6: addresses.some((address) => familyOf(address) === "ipv6"),
-      worldOf: (host, environment) => this.#watched(host, environment),
+      environmentOf: (host, environment) => this.#watched(host, environment),
     })
     for (const host of this.hosts) {
       this.#conditions.set(host, well)
@@ -92,7 +92,7 @@ export class Fleet {
       policy === "spread" ? addresses.map((address) => ({ ip: address, fit: able, able })) : [],
     )
     for (const address of addresses) {
-      this.#questions.set(address, questionFor(address))
+      this.#requests.set(address, buildRequest(address))
       const ranked = rankCandidates(this.hosts, address, () => 0).map(({ node: name }) => name)
       this.#orders.set(address, [...new Set([...(orders.get(address) ?? []), ...ranked])])
     }
@@ -121,18 +121,18 @@ export class Fleet {
 
   /** All speakers know whether there is such a Service, or whether that host is available. */
   isKnown(subject: string): boolean {
-    return !this.#unheard.has(subject)
+    return !this.#blockedPairs.has(subject)
   }
 
   /** It could answer: it runs and moves, and has a link to answer on. */
-  lives(host: string): boolean {
+  isAlive(host: string): boolean {
     const { runs, moves, link } = this.condition(host)
     return runs && moves && link
   }
 
   /** Frames of each reach the other, or nearly all of them do. */
-  hear(a: string, b: string): boolean {
-    return this.lives(a) && this.lives(b) && this.reach("frames", a, b)
+  canCommunicate(a: string, b: string): boolean {
+    return this.isAlive(a) && this.isAlive(b) && this.reach("frames", a, b)
   }
 
   /** Whether the machines and wires let them talk, whatever their speakers do. */
@@ -149,25 +149,25 @@ export class Fleet {
 
   /** Asked without a wire between: the answer is the one that a client next to it would get. */
   answers(host: string, address: Ip): boolean {
-    if (!this.lives(host)) return false
+    if (!this.isAlive(host)) return false
     const known = this.#known.get(host) ?? new Map<Ip, boolean>()
     this.#known.set(host, known)
-    const answer = known.get(address) ?? this.#ask(host, address)
+    const answer = known.get(address) ?? this.#sendRequest(host, address)
     known.set(address, answer)
     return answer
   }
 
-  #ask(host: string, address: Ip): boolean {
-    const question = this.#questions.get(address)
-    if (question === undefined) throw new Error(`${address} is no address of this story`)
+  #sendRequest(host: string, address: Ip): boolean {
+    const request = this.#requests.get(address)
+    if (request === undefined) throw new Error(`${address} is no address of this story`)
     const asked = { answered: false }
-    this.#asked = asked
-    for (const listener of this.#listeners.get(host) ?? []) listener.frame(question)
-    this.#asked = undefined
+    this.#pendingRequest = asked
+    for (const listener of this.#listeners.get(host) ?? []) listener.frame(request)
+    this.#pendingRequest = undefined
     return asked.answered
   }
 
-  async begin(fault: Timed): Promise<void> {
+  async inject(fault: TimedFault): Promise<void> {
     const { sim, api } = this.it
     this.version++
     switch (fault.kind) {
@@ -192,7 +192,7 @@ export class Fleet {
       case "unavailable":
       case "drain-taint":
       case "out-of-service":
-        api.putNode(this.it.nodeOf(fault.host, hurtNode[fault.kind]))
+        api.putNode(this.it.nodeOf(fault.host, nodeChanges[fault.kind]))
         this.#changed(fault.host)
         return this.#set(fault.host, { available: false, handsOver: fault.kind === "drain-taint" })
       case "drain-command":
@@ -208,7 +208,7 @@ export class Fleet {
         this.apiConnected = false
         return
       case "service-gone":
-        api.deleteService(`default/web-${this.story.addresses.indexOf(fault.ip)}`)
+        api.deleteService(`default/web-${this.scenario.addresses.indexOf(fault.ip)}`)
         this.#changed(fault.ip)
         return void this.#gone.add(fault.ip)
       case "kill-actor":
@@ -220,7 +220,7 @@ export class Fleet {
     }
   }
 
-  end(fault: Timed): void {
+  end(fault: TimedFault): void {
     const { sim, api } = this.it
     this.version++
     switch (fault.kind) {
@@ -228,7 +228,7 @@ export class Fleet {
       case "power-off":
       case "leave":
         this.it.start(fault.host)
-        return this.#set(fault.host, { runs: true, leaving: false, informed: this.apiConnected })
+        return this.#set(fault.host, { runs: true, leaving: false, isInformed: this.apiConnected })
       case "hang":
       case "suspend":
       case "nap":
@@ -237,7 +237,7 @@ export class Fleet {
       case "link-down":
       case "cable-out":
         sim.network.setLink(fault.host, "eth0", true)
-        if (fault.kind === "cable-out") this.#mendCable(fault.host)
+        if (fault.kind === "cable-out") this.#restoreCable(fault.host)
         return this.#set(fault.host, { link: true, cable: true })
       case "unavailable":
       case "drain-taint":
@@ -250,17 +250,17 @@ export class Fleet {
         return this.#set(fault.host, { available: true, handsOver: false })
       case "split":
         for (const plane of fault.planes) this.#groups[plane].clear()
-        return this.#mendSplit(fault)
+        return this.#healSplit(fault)
       case "bad-cable":
         sim.network.lose(fault.from, fault.to, 0)
         return void this.#losses.delete(`${fault.from}>${fault.to}`)
       case "api-gone":
         this.apiConnected = true
-        this.#unheard = new Set()
-        for (const host of this.hosts) this.#set(host, { informed: true })
+        this.#blockedPairs = new Set()
+        for (const host of this.hosts) this.#set(host, { isInformed: true })
         return api.connect()
       case "service-gone":
-        put(api, `web-${this.story.addresses.indexOf(fault.ip)}`, fault.ip)
+        put(api, `web-${this.scenario.addresses.indexOf(fault.ip)}`, fault.ip)
         this.#changed(fault.ip)
         return void this.#gone.delete(fault.ip)
       case "kill-actor":
@@ -272,7 +272,7 @@ export class Fleet {
   }
 
   #changed(subject: string): void {
-    if (!this.apiConnected) this.#unheard.add(subject)
+    if (!this.apiConnected) this.#blockedPairs.add(subject)
   }
 
   #set(host: string, change: Partial<Condition>): void {
@@ -287,7 +287,7 @@ export class Fleet {
     })
   }
 
-  #split({ planes, groups }: Extract<Timed, { kind: "split" }>): void {
+  #split({ planes, groups }: Extract<TimedFault, { kind: "split" }>): void {
     for (const plane of planes) {
       for (const [number, group] of groups.entries()) for (const host of group) this.#groups[plane].set(host, number)
     }
@@ -296,12 +296,12 @@ export class Fleet {
     })
   }
 
-  #mendSplit({ groups }: Extract<Timed, { kind: "split" }>): void {
+  #healSplit({ groups }: Extract<TimedFault, { kind: "split" }>): void {
     this.#acrossGroups(groups, (a, b) => this.it.sim.network.heal(a, b))
   }
 
   /** The simulator forgets all cuts of a host at once: those of a split that goes on are made again. */
-  #mendCable(host: string): void {
+  #restoreCable(host: string): void {
     const { network } = this.it.sim
     network.heal(host)
     for (const other of this.hosts) {
@@ -334,8 +334,8 @@ export class Fleet {
         value: {
           ...value,
           send: (frame) => {
-            if (this.#asked === undefined) return value.send(frame)
-            this.#asked.answered = true
+            if (this.#pendingRequest === undefined) return value.send(frame)
+            this.#pendingRequest.answered = true
             return { ok: true, value: undefined }
           },
           close: () => {
@@ -355,8 +355,8 @@ export class Fleet {
   }
 }
 
-function questionFor(address: Ip): Uint8Array {
-  const ask = { mac: askerMac, target: address, to: undefined }
+function buildRequest(address: Ip): Uint8Array {
+  const ask = { mac: clientMac, target: address, to: undefined }
   return familyOf(address) === "ipv4"
     ? arpRequestFrame({ ...ask, senderIp: ip("10.0.0.250") })
     : solicitationFrame({ ...ask, senderIp: ip("fe80::ffff") })

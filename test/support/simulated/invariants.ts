@@ -1,5 +1,5 @@
 import type { Ip } from "../../../protocols/ip.ts"
-import { settledMs, type Timed } from "./story.ts"
+import { settledMs, type TimedFault } from "./scenario.ts"
 import type { Fleet } from "./fleet.ts"
 
 /**
@@ -14,9 +14,9 @@ export const bounds = {
   /** … and longest where gossip alone decides. */
   twoByGossipMs: 90_000,
   /** Nobody answers though a candidate lives, when one node was hurt … */
-  nobodyMs: 2000,
+  unansweredMs: 2000,
   /** … and when several were, or the network: gossip finds out. */
-  nobodyByGossipMs: 60_000,
+  unansweredByGossipMs: 60_000,
   /** After so long a fault is over for all. */
   calmMs: 20_000,
   /** One answers that is not a candidate any more, or for an address that is nobody's. */
@@ -40,7 +40,7 @@ export interface Violation {
 /** For how long, each time, two answered that heard each other, and nobody did. */
 export interface Observed {
   readonly twoMs: number[]
-  readonly nobodyMs: number[]
+  readonly unansweredMs: number[]
   moves: number
 }
 
@@ -51,12 +51,12 @@ interface Span {
 
 /** Looks at who answers, again and again, and says what must not be. */
 export class Invariants {
-  readonly observed: Observed = { twoMs: [], nobodyMs: [], moves: 0 }
+  readonly observed: Observed = { twoMs: [], unansweredMs: [], moves: 0 }
   readonly #fleet: Fleet
   /** When each host was last hurt in a way that may move addresses, and when that ended. */
-  readonly #hurt = new Map<string, { readonly fromMs: number; readonly untilMs: number }[]>()
+  readonly #faultSpans = new Map<string, { readonly fromMs: number; readonly untilMs: number }[]>()
   readonly #two = new Map<string, Span>()
-  readonly #nobody = new Map<string, Span>()
+  readonly #unanswered = new Map<string, Span>()
   readonly #wrong = new Map<string, number>()
   readonly #holders = new Map<Ip, Map<string, number>>()
   readonly #serviceChangedMs = new Map<Ip, number>()
@@ -67,32 +67,32 @@ export class Invariants {
   }
 
   /** All that will happen, before it does. */
-  recorded(faults: readonly Timed[]): void {
+  recorded(faults: readonly TimedFault[]): void {
     for (const fault of faults) this.#record(fault, faults)
   }
 
-  #record(fault: Timed, faults: readonly Timed[]): void {
-    for (const host of this.#hurtBy(fault, faults)) {
-      const list = this.#hurt.get(host) ?? []
-      this.#hurt.set(host, list)
+  #record(fault: TimedFault, faults: readonly TimedFault[]): void {
+    for (const host of this.#affectedBy(fault, faults)) {
+      const list = this.#faultSpans.get(host) ?? []
+      this.#faultSpans.set(host, list)
       list.push({ fromMs: fault.atMs, untilMs: untilInformed(fault, faults) })
     }
     if (fault.kind === "service-gone") this.#serviceChangedMs.set(fault.ip, fault.atMs + fault.forMs)
   }
 
   /** What moves no address hurts nobody. */
-  #hurtBy(fault: Timed, faults: readonly Timed[]): readonly string[] {
+  #affectedBy(fault: TimedFault, faults: readonly TimedFault[]): readonly string[] {
     if (fault.kind === "split") return fault.groups.flat()
     if (fault.kind === "bad-cable") return [fault.from, fault.to]
     if (fault.kind === "kill-actor") return looksDead(fault, faults) ? [fault.host] : []
-    const isHurt = "host" in fault && fault.kind !== "nap" && fault.kind !== "clock-jump"
-    return isHurt ? [fault.host] : []
+    const isAffected = "host" in fault && fault.kind !== "nap" && fault.kind !== "clock-jump"
+    return isAffected ? [fault.host] : []
   }
 
   /** The first thing that must not be; undefined: all is well. */
-  look(): Violation | undefined {
+  check(): Violation | undefined {
     const nowMs = this.#fleet.nowMs()
-    for (const address of this.#fleet.story.addresses) {
+    for (const address of this.#fleet.scenario.addresses) {
       const answering = this.#fleet.hosts.filter((host) => this.#fleet.answers(host, address))
       const found =
         this.#oneAmong(address, answering, nowMs) ??
@@ -109,7 +109,7 @@ export class Invariants {
     const seen = new Set<string>()
     for (const [i, a] of answering.entries()) {
       for (const b of answering.slice(i + 1)) {
-        if (!fleet.hear(a, b) || !this.#agree(a, b)) continue
+        if (!fleet.canCommunicate(a, b) || !this.#agree(a, b)) continue
         const key = `${address} ${a} ${b}`
         seen.add(key)
         const { fromMs } = this.#span(this.#two, key, nowMs)
@@ -130,24 +130,24 @@ export class Invariants {
   }
 
   #twoBoundMs(): number {
-    const { plainHosts, loss } = this.#fleet.story
+    const { plainHosts, loss } = this.#fleet.scenario
     return plainHosts.length > 0 ? bounds.twoByGossipMs : loss > 0 ? bounds.twoWithLossMs : bounds.twoMs
   }
 
   /** While a plain speaker is there nobody listens on the wire, so gossip has to reach as well. */
   #agree(a: string, b: string): boolean {
-    return this.#fleet.story.plainHosts.length === 0 || this.#fleet.reach("sockets", a, b)
+    return this.#fleet.scenario.plainHosts.length === 0 || this.#fleet.reach("sockets", a, b)
   }
 
   #someIn(address: Ip, answering: readonly string[], nowMs: number): Violation | undefined {
     const seen = new Set<string>()
-    const boundMs = this.#isEasy(address, nowMs) ? bounds.nobodyMs : bounds.nobodyByGossipMs
+    const boundMs = this.#isEasy(address, nowMs) ? bounds.unansweredMs : bounds.unansweredByGossipMs
     for (const group of nowMs < settledMs ? [] : this.#groups()) {
       const candidates = group.filter((host) => this.#isCandidate(host, address))
       if (candidates.length === 0 || group.some((host) => answering.includes(host))) continue
       const key = `${address} ${candidates.join()}`
       seen.add(key)
-      const { fromMs } = this.#span(this.#nobody, key, nowMs)
+      const { fromMs } = this.#span(this.#unanswered, key, nowMs)
       if (nowMs - fromMs > boundMs)
         return {
           invariant: "some",
@@ -155,10 +155,10 @@ export class Invariants {
           text: `nobody answers for ${address} since ${secs(fromMs)}, though ${candidates.join(", ")} could`,
         }
     }
-    for (const [key, { fromMs }] of this.#nobody) {
+    for (const [key, { fromMs }] of this.#unanswered) {
       if (!key.startsWith(`${address} `) || seen.has(key)) continue
-      this.#nobody.delete(key)
-      this.observed.nobodyMs.push(nowMs - fromMs)
+      this.#unanswered.delete(key)
+      this.observed.unansweredMs.push(nowMs - fromMs)
     }
     return undefined
   }
@@ -170,18 +170,18 @@ export class Invariants {
   #isEasy(address: Ip, nowMs: number): boolean {
     const changedMs = this.#serviceChangedMs.get(address) ?? Number.NEGATIVE_INFINITY
     const isNew = nowMs >= changedMs && nowMs - changedMs < bounds.calmMs
-    if (this.#fleet.story.plainHosts.length > 0) return false
-    const hurt = [...this.#hurt.values()].filter((list) =>
+    if (this.#fleet.scenario.plainHosts.length > 0) return false
+    const affected = [...this.#faultSpans.values()].filter((list) =>
       list.some(({ fromMs, untilMs }) => nowMs >= fromMs && nowMs - untilMs <= bounds.calmMs),
     )
-    return hurt.length + (isNew ? 1 : 0) <= 1
+    return affected.length + (isNew ? 1 : 0) <= 1
   }
 
   #isCandidate(host: string, address: Ip): boolean {
     const fleet = this.#fleet
-    const { available, leaving, informed } = fleet.condition(host)
+    const { available, leaving, isInformed } = fleet.condition(host)
     if (!fleet.exists(address) || !fleet.isKnown(address) || !fleet.isKnown(host)) return false
-    return fleet.lives(host) && available && informed && !leaving
+    return fleet.isAlive(host) && available && isInformed && !leaving
   }
 
   /** Those that reach each other, by gossip or by frames, directly or through others. */
@@ -244,12 +244,12 @@ export class Invariants {
     }
     // Who is well and has not answered for a while, while another does, has lost it.
     for (const [host, heardMs] of holders)
-      if (answering.length > 0 && nowMs - heardMs > 1000 && this.#fleet.lives(host)) holders.delete(host)
+      if (answering.length > 0 && nowMs - heardMs > 1000 && this.#fleet.isAlive(host)) holders.delete(host)
     return undefined
   }
 
   #hasCause(address: Ip, to: string, from: readonly string[], nowMs: number): boolean {
-    const { policy, addresses } = this.#fleet.story
+    const { policy, addresses } = this.#fleet.scenario
     // Where addresses are laid out together, what befalls one may move another.
     const involved = policy === "spread" ? addresses : [address]
     if (involved.some((one) => nowMs - (this.#serviceChangedMs.get(one) ?? Number.NEGATIVE_INFINITY) < bounds.causeMs))
@@ -257,18 +257,20 @@ export class Invariants {
     const order = this.#fleet.order(address)
     // Who was cut off may have been told by its own gossip that it leads.
     const suspects = policy === "spread" ? this.#fleet.hosts : [to, ...from]
-    if (suspects.some((host) => this.#wasHurt(host, nowMs, bounds.causeMs))) return true
+    if (suspects.some((host) => this.#wasAffected(host, nowMs, bounds.causeMs))) return true
     if (policy === "sticky") return false
     const comesFirst = from.every((host) => order.indexOf(to) < order.indexOf(host))
-    if (comesFirst && this.#wasHurt(to, nowMs, bounds.returnMs)) return true
+    if (comesFirst && this.#wasAffected(to, nowMs, bounds.returnMs)) return true
     // Two nodes fail at once. The next in line may never have heard the second one, so its silence does not count. Then a later
     // node stands in until gossip knows of the failure.
     const ahead = order.slice(0, order.indexOf(to))
-    return comesFirst && ahead.length > 1 && ahead.every((host) => this.#wasHurt(host, nowMs, bounds.causeMs))
+    return comesFirst && ahead.length > 1 && ahead.every((host) => this.#wasAffected(host, nowMs, bounds.causeMs))
   }
 
-  #wasHurt(host: string, nowMs: number, withinMs: number): boolean {
-    return (this.#hurt.get(host) ?? []).some(({ fromMs, untilMs }) => nowMs >= fromMs && nowMs - untilMs <= withinMs)
+  #wasAffected(host: string, nowMs: number, withinMs: number): boolean {
+    return (this.#faultSpans.get(host) ?? []).some(
+      ({ fromMs, untilMs }) => nowMs >= fromMs && nowMs - untilMs <= withinMs,
+    )
   }
 
   #span(spans: Map<string, Span>, key: string, nowMs: number): Span {
@@ -282,23 +284,23 @@ export class Invariants {
 
   /** Everything has ended: one answers for each address, and where nothing sticks that is the first in the election. */
   healed(): boolean {
-    return this.#fleet.story.addresses.every((address) => this.#isHealed(address))
+    return this.#fleet.scenario.addresses.every((address) => this.#isHealed(address))
   }
 
   #isHealed(address: Ip): boolean {
     const fleet = this.#fleet
     const answering = fleet.hosts.filter((host) => fleet.answers(host, address))
     if (answering.length !== 1) return false
-    return fleet.story.policy === "sticky" || answering[0] === fleet.order(address)[0]
+    return fleet.scenario.policy === "sticky" || answering[0] === fleet.order(address)[0]
   }
 
   notHealed(): Violation {
     const fleet = this.#fleet
-    const wrong = fleet.story.addresses
+    const wrong = fleet.scenario.addresses
       .filter((address) => !this.#isHealed(address))
       .map((address) => {
         const answering = fleet.hosts.filter((host) => fleet.answers(host, address))
-        const leader = fleet.story.policy === "sticky" ? "somebody" : fleet.order(address)[0]
+        const leader = fleet.scenario.policy === "sticky" ? "somebody" : fleet.order(address)[0]
         return `${address} should be ${leader}'s and ${answering.join(", ") || "nobody"} answers`
       })
     return { invariant: "heals", atMs: fleet.nowMs(), text: wrong.join("; ") }
@@ -306,7 +308,7 @@ export class Invariants {
 }
 
 /** A speaker that comes back while the API server is away is only back when that is. */
-function untilInformed({ atMs, forMs }: Timed, faults: readonly Timed[]): number {
+function untilInformed({ atMs, forMs }: TimedFault, faults: readonly TimedFault[]): number {
   const backMs = atMs + forMs
   const away = faults.find((one) => one.kind === "api-gone" && one.atMs <= backMs && backMs <= one.atMs + one.forMs)
   return away === undefined ? backMs : away.atMs + away.forMs
@@ -318,7 +320,7 @@ const secs = (ms: number): string => `${(ms / 1000).toFixed(2)} s`
  * Gossip ends, and its process naps before it can start anew: no packet is answered, and the kernel refuses connections to
  * the gossip port. A dead process looks just like this.
  */
-function looksDead(killed: Timed & { readonly kind: "kill-actor" }, faults: readonly Timed[]): boolean {
+function looksDead(killed: TimedFault & { readonly kind: "kill-actor" }, faults: readonly TimedFault[]): boolean {
   const ends = killed.path === "/speaker" || killed.path === "/speaker/cluster"
   return (
     ends &&

@@ -91,11 +91,11 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
     system,
     root,
     lines,
-    layer2: layer2.heard,
-    bgp: bgp.heard,
-    gossip: gossip.heard,
-    bfd: bfd.heard,
-    observer: observer.heard,
+    layer2: layer2.received,
+    bgp: bgp.received,
+    gossip: gossip.received,
+    bfd: bfd.received,
+    observer: observer.received,
     quiet,
     /** Lets virtual time go by, step by step. */
     async pass(ms: number) {
@@ -127,14 +127,14 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
       if (!(await system.kill(path))) throw new Error(`nobody lives at ${path}`)
       await time.pass(1000, quiet)
     },
-    table: () => tablesAfter(layer2.heard.at(-1) ?? []).at(-1)?.entries,
+    table: () => tablesAfter(layer2.received.at(-1) ?? []).at(-1)?.entries,
     addresses: () =>
-      tablesAfter(layer2.heard.at(-1) ?? [])
+      tablesAfter(layer2.received.at(-1) ?? [])
         .at(-1)
         ?.entries.map(({ ip }) => ip),
-    peers: () => peersAfter(bgp.heard.at(-1) ?? []).at(-1),
-    watched: () => lastOf(bfd.heard, "sessions")?.sessions,
-    paths: () => lastOf(bgp.heard, "paths")?.paths,
+    peers: () => peersAfter(bgp.received.at(-1) ?? []).at(-1),
+    watched: () => lastOf(bfd.received, "sessions")?.sessions,
+    paths: () => lastOf(bgp.received, "paths")?.paths,
     events: () => cluster.events.map(({ reason, message }) => `${reason}: ${message}`),
     logged: (message: string) => lines.filter((line) => line.message === message).map(({ fields }) => fields),
     async status(query: StatusQuery = {}): Promise<SpeakerStatus> {
@@ -215,7 +215,7 @@ export const sessionReport = (name: string, over: Partial<SessionReport>): Sessi
 })
 
 interface Recorder<M, R> {
-  readonly heard: Received<M>
+  readonly received: Received<M>
   readonly entry: ThreadEntry<M>
   loseNext(onLost: () => void): void
   /** The subscriber of the current incarnation. */
@@ -228,7 +228,7 @@ interface Subscribe<R> {
 }
 
 function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
-  const heard: Received<M> = []
+  const received: Received<M> = []
   const state: { subscriber: ActorRef<R> | undefined } = { subscriber: undefined }
   let replica = new Replica()
   let lose: (() => void) | undefined
@@ -237,7 +237,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
     start() {
       state.subscriber = undefined
       replica = new Replica()
-      heard.push([])
+      received.push([])
       return undefined
     },
     receive(_, message, context) {
@@ -249,7 +249,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
         // Asks for the full state after a gap, as the real thread does.
         replica.apply(message.update as StateUpdate<unknown, unknown, unknown>, context)
       }
-      if (!isVersionCheck(message)) heard.at(-1)?.push(message)
+      if (!isVersionCheck(message)) received.at(-1)?.push(message)
       if (message.kind === "subscribe") state.subscriber = (message as M & Subscribe<R>).subscriber
       if ("replyTo" in message) {
         const kind = message.kind === "leave" ? "left" : "shut-down"
@@ -259,7 +259,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
     },
   }
   return {
-    heard,
+    received,
     loseNext: (onLost) => void (lose = onLost),
     entry: { kind: "inline", actor, config: undefined },
     get subscriber() {
@@ -269,8 +269,8 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
 }
 
 /** Returns the last message of a kind in the current incarnation. */
-function lastOf<M extends { readonly kind: string }, K extends M["kind"]>(heard: Received<M>, kind: K) {
-  return heard.at(-1)?.findLast((message): message is Extract<M, { readonly kind: K }> => message.kind === kind)
+function lastOf<M extends { readonly kind: string }, K extends M["kind"]>(received: Received<M>, kind: K) {
+  return received.at(-1)?.findLast((message): message is Extract<M, { readonly kind: K }> => message.kind === kind)
 }
 
 const noReport: Layer2Report = {

@@ -5,7 +5,7 @@ import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
   endpoints,
-  home,
+  installNamespace,
   machines,
   node,
   nodes,
@@ -188,7 +188,7 @@ test("a route without an established session is not announced", (t) => {
   const state = (node: string, bgpStatus: string, lastError = "") => ({
     apiVersion: "troupe.dev/v1beta1",
     kind: "BGPSessionState",
-    metadata: { name: node, namespace: home },
+    metadata: { name: node, namespace: installNamespace },
     status: { node, peerName: "tor", peer: "192.0.2.1", bgpStatus, lastError },
   })
   const { announcements } = explain(

@@ -3,10 +3,10 @@ import fc from "fast-check"
 import { plan } from "../../../admin/planning/plan.ts"
 import type { Manifest } from "../../../admin/manifests/parse.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { home, plannedCluster } from "../../support/cli/planned-cluster.ts"
+import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
 
 const manifest = (object: JsonObject): Manifest => ({ file: "test", object, lineOf: () => 1 })
-const options = { installNamespace: home, loadBalancerClass: "" }
+const options = { installNamespace, loadBalancerClass: "" }
 
 /** Few addresses, so that Services compete for them. */
 const lines = ["10.0.0.0/32", "10.0.0.1/32", "10.0.0.2-10.0.0.3", "fc00::/128", "fc00::1/128"]
@@ -30,7 +30,7 @@ function poolNamed({ name, addresses, ...spec }: { readonly name: string; readon
   return {
     apiVersion: "metallb.io/v1beta1",
     kind: "IPAddressPool",
-    metadata: { name, namespace: home },
+    metadata: { name, namespace: installNamespace },
     spec: { addresses, ...present(spec) },
   }
 }
@@ -187,7 +187,8 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
             t.deepEqual(planned.services, [])
             const { name } = change.metadata
             const old = inForce.get(name)
-            if (old === undefined) cluster.server.objects.delete("metallb.io/v1beta1", "IPAddressPool", name, home)
+            if (old === undefined)
+              cluster.server.objects.delete("metallb.io/v1beta1", "IPAddressPool", name, installNamespace)
             else await cluster.apply(old)
           } else if (change.kind === "IPAddressPool") inForce.set(change.metadata.name, change as Pool)
           await cluster.settled()

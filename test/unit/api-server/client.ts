@@ -128,17 +128,17 @@ export class Client {
   }
 
   /** The lines of a watch, as they come. `stop` lets go of the connection. */
-  async watch(path: string, headers: Record<string, string> = {}): Promise<Watching> {
+  async watch(path: string, headers: Record<string, string> = {}): Promise<WatchStream> {
     const abort = new AbortController()
     const answer = await fetch(`${this.url}${path}${path.includes("?") ? "&" : "?"}watch=true`, {
       headers,
       signal: abort.signal,
     })
-    return new Watching(answer, abort)
+    return new WatchStream(answer, abort)
   }
 }
 
-export class Watching {
+export class WatchStream {
   readonly status: number
   readonly lines: Line[] = []
   ended = false

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { configMap, configMaps, type Line, server, type Watching } from "./client.ts"
+import { configMap, configMaps, type Line, server, type WatchStream } from "./client.ts"
 
 // Several watchers, some filtered, some that come back after being away; random writes. What a watcher has pieced
 // together must equal what a list with the same selector says.
@@ -22,12 +22,12 @@ interface Watcher {
   readonly selector: string
   readonly state: Map<string, string>
   version: string
-  watching: Watching
+  watchStream: WatchStream
   seen: number
 }
 
 function take(watcher: Watcher): void {
-  for (const line of watcher.watching.lines.slice(watcher.seen)) {
+  for (const line of watcher.watchStream.lines.slice(watcher.seen)) {
     watcher.seen++
     note(watcher, line)
   }
@@ -49,7 +49,7 @@ test("every watcher ends with what a list shows", async (t) => {
     fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
       const watchers: Watcher[] = []
       for (const selector of ["", "l%3Dx", "l%21%3Dx"]) {
-        watchers.push({ selector, state: new Map(), version: "0", watching: await open(selector, "0"), seen: 0 })
+        watchers.push({ selector, state: new Map(), version: "0", watchStream: await open(selector, "0"), seen: 0 })
       }
       for (const one of steps) {
         if (one.kind === "put") {
@@ -63,16 +63,16 @@ test("every watcher ends with what a list shows", async (t) => {
         } else {
           const watcher = watchers[one.watcher]
           if (watcher === undefined) continue
-          await watcher.watching.stop()
+          await watcher.watchStream.stop()
           take(watcher)
-          watcher.watching = await open(watcher.selector, watcher.version)
+          watcher.watchStream = await open(watcher.selector, watcher.version)
           watcher.seen = 0
         }
       }
       // A bookmark at the last revision says that everything before it was told.
       const revision = api.revision()
       for (const watcher of watchers) {
-        await watcher.watching.until((lines) =>
+        await watcher.watchStream.until((lines) =>
           lines.some((line) => Number(line.object.metadata.resourceVersion) >= revision),
         )
         take(watcher)
@@ -84,7 +84,7 @@ test("every watcher ends with what a list shows", async (t) => {
         const parsed = (pairs: Iterable<readonly [string, string]>) =>
           Object.fromEntries([...pairs].map(([name, text]): [string, unknown] => [name, JSON.parse(text)]))
         t.deepEqual(parsed(watcher.state), parsed(expected))
-        await watcher.watching.stop()
+        await watcher.watchStream.stop()
       }
       for (const name of names) {
         await http.merge(`${configMaps}/${name}`, { metadata: { finalizers: null } })

@@ -33,12 +33,12 @@ test("thousands of bad frames", async (t) => {
     if (i % 10 === 0) await it.sim.runFor(5)
   }
   await it.sim.runFor(12_000)
-  t.deepEqual(await it.client.ask(web, it.sim), ["charlie"])
+  t.deepEqual(await it.client.resolve(web, it.sim), ["charlie"])
   t.deepEqual(
     it.lines.filter(({ fields }) => fields["message"] === "actor crashed"),
     [],
   )
-  t.deepEqual(it.said("takeOver"), [])
+  t.deepEqual(it.logged("takeOver"), [])
   const dropped: Record<string, number> = {}
   for (const host of it.hosts) Object.assign(dropped, (await it.metrics(host))?.layer2.dropped)
   t.true((dropped["malformed"] ?? 0) > 0, JSON.stringify(dropped))
@@ -64,7 +64,7 @@ test("our own frame come back, and another's in our name, get no answer", async 
 })
 
 test("an interface without an IPv4 address answers ARP, and watches", async (t) => {
-  const it = cluster(1, { worldOf: (_, environment) => withoutIpv4(environment) })
+  const it = cluster(1, { environmentOf: (_, environment) => withoutIpv4(environment) })
   await it.settled()
   await it.answeredBy("charlie", 1000)
   it.sim.network.killProcess("charlie")

@@ -9,7 +9,7 @@ import { stringifyExactJson } from "../../../common/exact-json.ts"
 import { namespace, pool, service, stage } from "../../support/controller/processes.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { until } from "../../support/supervision/help.ts"
+import { until } from "../../support/supervision/harness.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { unpacked } from "../../support/cli/unpack.ts"
 
@@ -89,11 +89,11 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   api.objects.put(pool("p", "10.0.0.0/31", "fc00::/64"))
   for (const name of ["a", "b", "c"]) api.objects.put(service(name))
   const daemon = controller("controller", "--leader-elect-lease-duration=60s")
-  await until(async () => (await daemon.ask("/readyz")) === "ok\n", 60_000)
+  await until(async () => (await daemon.debugGet("/readyz")) === "ok\n", 60_000)
   const stored = () => stringifyExactJson(api.objects.get("metallb.io/v1beta1", "IPAddressPool", "p", namespace))
   await until(() => stored().includes('"assignedIPv4":2'), 60_000)
   // On a busy machine, an early scrape can lack the allocator's metrics.
-  await until(async () => String(await daemon.ask("/metrics")).includes('addresses_total{pool="p"}'), 60_000)
+  await until(async () => String(await daemon.debugGet("/metrics")).includes('addresses_total{pool="p"}'), 60_000)
   pod("controller-1", "controller", 2)
   pod("speaker-1", "speaker")
   api.objects.put({ ...service("other"), metadata: { name: "other", namespace } })
@@ -106,7 +106,7 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   t.like(JSON.parse(files.get("about.json") ?? ""), { namespace, server: gateway.url, context: "x" })
   t.is(files.get("pods/controller-1/controller.log"), "2026-07-16T15:00:00Z newest\n")
   t.is(files.get("pods/controller-1/controller.previous.log"), "2026-07-16T14:00:00Z before the crash\n")
-  t.true(gateway.asked.some((one) => one.includes("/log?container=controller&sinceSeconds=5400&timestamps=true")))
+  t.true(gateway.requests.some((one) => one.includes("/log?container=controller&sinceSeconds=5400&timestamps=true")))
   t.is(files.get("daemons/controller-1/readyz.txt"), "ok\n", files.get("errors.txt"))
   t.regex(
     files.get("daemons/controller-1/metrics.txt") ?? "",
@@ -307,7 +307,7 @@ requires(linux).serial("without a cluster: this host and a daemon's socket, or o
     return set
   })
   const daemon = controller("one")
-  await until(async () => (await daemon.ask("/healthz")) === "ok\n", 60_000)
+  await until(async () => (await daemon.debugGet("/healthz")) === "ok\n", 60_000)
   const gone = kubeconfig(`http://127.0.0.1:${await nobodysPort()}`)
   const socket = path.join(directory, "one.sock")
   const ran = await collected(["--kubeconfig", gone, "--out", "here.tar.gz", "--local", "--socket", socket], directory)

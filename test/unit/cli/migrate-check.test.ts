@@ -9,9 +9,18 @@ import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { frrConfiguration, frrDefinition, installedMetalLB } from "../../support/cli/installed-metallb.ts"
-import { endpoints, home, node, nodes, peer, pool, resource, service } from "../../support/cli/small-cluster.ts"
+import {
+  endpoints,
+  installNamespace,
+  node,
+  nodes,
+  peer,
+  pool,
+  resource,
+  service,
+} from "../../support/cli/small-cluster.ts"
 
-const check = (...objects: readonly JsonObject[]) => checkMigration(objects, home, "1.2.3")
+const check = (...objects: readonly JsonObject[]) => checkMigration(objects, installNamespace, "1.2.3")
 /** Returns the impact and subject of each finding other than `same`. */
 const changes = (...objects: readonly JsonObject[]) =>
   check(...objects).findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`]))
@@ -92,11 +101,11 @@ test("a frr-k8s of people's own stays, with its sessions", (t) => {
 })
 
 test("the FRR sidecar and bgpextras stay if the release enables them", (t) => {
-  const extras = configMap("bgpextras", home, { extras: "router bgp 1" })
+  const extras = configMap("bgpextras", installNamespace, { extras: "router bgp 1" })
   const values = { speaker: { frr: { enabled: true }, bgpDebounceTimeout: 3000 } }
   t.deepEqual(changes(...installedMetalLB({ values, bgp: "frr" }), extras), [])
   t.deepEqual(changes(...installedMetalLB({ values: {}, bgp: "frr" }), extras), [
-    `lost ConfigMap ${home}/bgpextras`,
+    `lost ConfigMap ${installNamespace}/bgpextras`,
     "different speaker variable METALLB_BGP_TYPE",
     "different BGP backend",
   ])
@@ -110,12 +119,12 @@ test("FRR configuration of people's own, and the line that keeps it", (t) => {
     frrDefinition("bgpsessionstates", { "helm.sh/resource-policy": "keep" }),
     frrConfiguration("metallb-n1"),
     frrConfiguration("mine"),
-    configMap("bgpextras", home, { extras: "router bgp 1" }),
+    configMap("bgpextras", installNamespace, { extras: "router bgp 1" }),
   ]
   t.deepEqual(changes(...objects), [
     "first definitions of frrk8s.metallb.io",
-    `lost ConfigMap ${home}/bgpextras`,
-    `lost FRRConfiguration ${home}/mine`,
+    `lost ConfigMap ${installNamespace}/bgpextras`,
+    `lost FRRConfiguration ${installNamespace}/mine`,
     "different speaker variable METALLB_BGP_TYPE",
     "different BGP backend",
   ])
@@ -133,7 +142,7 @@ test("MetalLB by Argo CD, which renders the chart itself: its manifests would be
     found.findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`])),
     [
       "first definitions of frrk8s.metallb.io",
-      `lost FRRConfiguration ${home}/mine`,
+      `lost FRRConfiguration ${installNamespace}/mine`,
       "different BGP backend",
       "unknown Helm values and objects",
       "unknown controller flags and variables",
@@ -183,7 +192,9 @@ test("competing load balancers and obstacles to ARP are reported", (t) => {
 })
 
 test("pools that we refuse, addresses that would change, a class that the manifests do not have", (t) => {
-  t.deepEqual(changes(...installedMetalLB(), pool("b", ["10.0.0.0/30"])).slice(0, 1), [`first IPAddressPool ${home}/b`])
+  t.deepEqual(changes(...installedMetalLB(), pool("b", ["10.0.0.0/30"])).slice(0, 1), [
+    `first IPAddressPool ${installNamespace}/b`,
+  ])
   t.deepEqual(changes(...installedMetalLB(), service("lost", { ip: "192.0.2.77" })), ["different Service default/lost"])
   t.deepEqual(changes(...installedMetalLB({ controllerArgs: ["--lb-class=mine"] })), [
     "first controller flag --lb-class=mine",
@@ -212,7 +223,7 @@ test("a pool in a copy of MetalLB's chart would be deleted, unless Helm is told 
   const installed = installedMetalLB({ values: {}, templates: { "metallb/templates/pool.yaml": pool("b", []) } })
   const live = pool("b", ["10.1.0.0/24"])
   t.deepEqual(changes(...installed, live), ["first Objects of the chart metallb"])
-  const metadata = { name: "b", namespace: home, annotations: { "helm.sh/resource-policy": "keep" } }
+  const metadata = { name: "b", namespace: installNamespace, annotations: { "helm.sh/resource-policy": "keep" } }
   t.deepEqual(changes(...installed, { ...live, metadata }), [])
 })
 
@@ -323,7 +334,7 @@ test("without MetalLB: how to install", (t) => {
 test("from a real API server, with an exit code, and nothing is written", async (t) => {
   const server = await startEmbeddedApi({ listen: [{}], definitions })
   t.teardown(() => server.close())
-  server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: home } })
+  server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: installNamespace } })
   for (const object of installedMetalLB({ values: { configInline: { peers: [] } } }))
     if (object["kind"] !== "Pod" && object["kind"] !== "Service") server.objects.put(object)
   const config = path.join(temporaryDirectory(), "config")

@@ -7,7 +7,7 @@ import { loadGossipSecret } from "../../../daemon/gossip-secret.ts"
 import { startDaemon } from "../../support/controller/daemon.ts"
 import { namespace, type Stage, stage } from "../../support/controller/processes.ts"
 import { connectTo, memoryLog } from "../../support/kubernetes/client/fake-api.ts"
-import { until } from "../../support/supervision/help.ts"
+import { until } from "../../support/supervision/harness.ts"
 
 let at: Stage
 test.before(async () => {
@@ -60,12 +60,12 @@ test("a speaker waits for the gossip key, follows a new one, and refuses capture
     ],
   })
   t.teardown(() => speaker.child.kill("SIGKILL"))
-  await until(async () => /no gossip key/.test((await speaker.ask("/readyz")) ?? ""), 60_000)
+  await until(async () => /no gossip key/.test((await speaker.debugGet("/readyz")) ?? ""), 60_000)
   t.regex(
-    (await speaker.ask("/readyz")) ?? "",
+    (await speaker.debugGet("/readyz")) ?? "",
     /^not ready: no gossip key: \/nowhere\/secretkey cannot be read: ENOENT; the Secret metallb-system\/memberlist cannot be read: .*not found/,
   )
-  t.regex((await speaker.ask("/debug/status")) ?? "", /"gossip":"unknown"/)
+  t.regex((await speaker.debugGet("/debug/status")) ?? "", /"gossip":"unknown"/)
   t.false(await listens())
   const secretkey = Buffer.from("a".repeat(22)).toString("base64")
   at.api.objects.put({
@@ -74,7 +74,7 @@ test("a speaker waits for the gossip key, follows a new one, and refuses capture
     metadata: { name: "memberlist", namespace },
     data: { secretkey },
   })
-  await until(async () => (await speaker.ask("/readyz")) === "ok\n", 30_000)
+  await until(async () => (await speaker.debugGet("/readyz")) === "ok\n", 30_000)
   await until(listens, 30_000)
   t.false(speaker.lines().some(({ msg }) => /will not be encrypted/.test(String(msg))))
 

@@ -3,7 +3,7 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test from "ava"
 import { childEnvironment } from "../../support/child-environment.ts"
-import { until } from "../../support/supervision/help.ts"
+import { until } from "../../support/supervision/harness.ts"
 import { namespace, type Stage, stage } from "../../support/controller/processes.ts"
 
 const program = fileURLToPath(new URL("../../../bin/troupe.mjs", import.meta.url))

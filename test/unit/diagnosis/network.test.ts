@@ -20,7 +20,7 @@ import { type JsonObject, objectAt } from "../../../kubernetes/client/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
   endpoints,
-  home,
+  installNamespace,
   machines,
   nodes,
   peer,
@@ -132,7 +132,7 @@ const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interfa
 function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
   const knowledge = buildDiagnosisIndex({
     objects: set(...objects),
-    home,
+    home: installNamespace,
     loadBalancerClass: "",
     controller: "runs",
     statuses: [],
@@ -496,7 +496,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
     const states = nodes.map((node) => ({
       apiVersion: "troupe.dev/v1beta1",
       kind: "BGPSessionState",
-      metadata: { name: node, namespace: home },
+      metadata: { name: node, namespace: installNamespace },
       status: { node, peerName: "tor", peer: "192.0.2.1", bgpStatus: "Connect" },
     }))
     const found = judge([...routed, ...states], { kind: "probed", observations })

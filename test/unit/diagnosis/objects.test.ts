@@ -7,7 +7,7 @@ import { diagnose } from "../../../diagnosis/judge.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import {
   endpoints,
-  home,
+  installNamespace,
   machines,
   node,
   nodes,
@@ -25,7 +25,7 @@ import {
 const judge = (objects: readonly JsonObject[], more: Partial<ClusterState> = {}) => {
   const knowledge = buildDiagnosisIndex({
     objects: set(...objects),
-    home,
+    home: installNamespace,
     loadBalancerClass: "",
     controller: "runs",
     statuses: [],
@@ -57,7 +57,7 @@ const local = service("web", { ip: "192.0.2.200", pool: "segment", spec: { exter
 const session = (name: string, bgpStatus: string, lastError: string) => ({
   apiVersion: "troupe.dev/v1beta1",
   kind: "BGPSessionState",
-  metadata: { name, namespace: home },
+  metadata: { name, namespace: installNamespace },
   status: { node: name, peerName: "tor", peer: "192.0.2.1", bgpStatus, lastError },
 })
 const routed = [...machines, segment, bgp, pods, web, peer("tor")]
@@ -361,18 +361,20 @@ test("a controller that does not run, and one that does not write", (t) => {
 test("the advice names objects that are there, however Troupe was installed", (t) => {
   const commands = (objects: readonly JsonObject[]) => judge(objects).fix.flatMap(({ run = [] }) => run)
   // The chart calls the Deployment by the name of its release.
-  t.deepEqual(commands([...healthy, service("web")]), [`kubectl -n ${home} logs -l component=controller --tail=50`])
+  t.deepEqual(commands([...healthy, service("web")]), [
+    `kubectl -n ${installNamespace} logs -l component=controller --tail=50`,
+  ])
   const nowhere = { nodeSelectors: [{ matchLabels: { rack: "9" } }] }
   const elsewhere = judge([...routed, resource("BGPAdvertisement", "bgp", nowhere)])
   t.is(elsewhere.cause, "advertisement-for-no-node")
-  t.deepEqual(elsewhere.fix[0]?.run, `kubectl -n ${home} edit bgpadvertisements`)
+  t.deepEqual(elsewhere.fix[0]?.run, `kubectl -n ${installNamespace} edit bgpadvertisements`)
 })
 
 test("a speaker runs on a node whatever other Pods of the namespace do there", (t) => {
   const pod = (name: string, component: string, nodeName: string) => ({
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { name, namespace: home, labels: { component } },
+    metadata: { name, namespace: installNamespace, labels: { component } },
     spec: { nodeName },
     status: { podIP: "192.0.2.8", conditions: [{ type: "Ready", status: "False" }] },
   })

@@ -3,7 +3,7 @@ import test from "ava"
 import { parseAllDocuments } from "yaml"
 import { plan } from "../../../admin/planning/plan.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { home, plannedCluster } from "../../support/cli/planned-cluster.ts"
+import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
 
 const expectedAddresses = {
   "bfd.yaml": { "default/web-bfd": "203.0.113.20" },
@@ -25,7 +25,7 @@ for (const [file, addresses] of Object.entries(expectedAddresses)) {
       (document) => document.toJS() as JsonObject,
     )
     const manifests = objects.map((object) => ({ file, object, lineOf: () => 1 }))
-    t.deepEqual(plan(cluster.objects(), manifests, { installNamespace: home, loadBalancerClass: "" }).errors, [])
+    t.deepEqual(plan(cluster.objects(), manifests, { installNamespace, loadBalancerClass: "" }).errors, [])
     for (const object of objects) t.is(await cluster.apply(object), undefined)
     cluster.startController()
     await cluster.settled()

@@ -5,7 +5,7 @@ import { realEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { refTo, startSystem } from "../../../supervision/system.ts"
 import type { Environment } from "../../../supervision/environment.ts"
-import { type Inside, nodeAt, recordingLog, scripted, simulated, start } from "../../support/supervision/help.ts"
+import { type Inside, nodeAt, recordingLog, scripted, simulated, start } from "../../support/supervision/harness.ts"
 
 const withinMs = 100_000
 const boom: Inside = () => {

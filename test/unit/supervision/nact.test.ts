@@ -3,7 +3,7 @@ import { type ActorContext, dispatch, query, type Ref, spawn, stop } from "nact"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { refTo } from "../../../supervision/system.ts"
-import { nodeAt, scripted, simulated, start, until } from "../../support/supervision/help.ts"
+import { nodeAt, scripted, simulated, start, until } from "../../support/supervision/harness.ts"
 import type { WorkerMessage } from "./threads/worker.ts"
 
 type CounterMessage =

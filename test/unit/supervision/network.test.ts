@@ -4,7 +4,7 @@ import { realEnvironment } from "../../../supervision/real-environment.ts"
 import type { Endpoint, TcpConnection, TcpHandlers, TcpListener, TcpTarget } from "../../../supervision/environment.ts"
 import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { until } from "../../support/supervision/help.ts"
+import { until } from "../../support/supervision/harness.ts"
 
 const { network, timers, random, packets, clock } = realEnvironment()
 

@@ -5,7 +5,7 @@ import type { TreeNode } from "../../../supervision/introspection.ts"
 import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
 import { refTo, startSystem, type System } from "../../../supervision/system.ts"
 import type { PacketSocket, TcpConnection, UdpPort, Environment } from "../../../supervision/environment.ts"
-import { recordingLog } from "../../support/supervision/help.ts"
+import { recordingLog } from "../../support/supervision/harness.ts"
 
 const withinMs = 600_000
 

@@ -4,7 +4,7 @@ import type { ActorRef } from "../../../supervision/reference.ts"
 import { refTo } from "../../../supervision/system.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { nodeAt, type Running, start, until } from "../../support/supervision/help.ts"
+import { nodeAt, type Running, start, until } from "../../support/supervision/harness.ts"
 import type { SleeperMessage } from "./threads/sleeper.ts"
 import type { WorkerConfig, WorkerMessage } from "./threads/worker.ts"
 

@@ -34,7 +34,7 @@ const slackMs = 700
 live("one hop: up, intervals as agreed, loss of the link and of the peer seen in time, up again", async (t) => {
   const net = network("one")
   const bird = await net.bird("client", `${interval} ${neighbour}`)
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   const first = await net.settled(direct)
   t.is(first.transmitIntervalMs, 50)
   t.is(first.detectionTimeMs, 150)
@@ -50,7 +50,7 @@ live("one hop: up, intervals as agreed, loss of the link and of the peer seen in
       echoInterval: 0,
     },
   )
-  t.regex(bird.ask("show", "bfd", "sessions"), /192\.0\.2\.2\s+eth0\s+Up\s+\S+\s+0\.050\s+0\.150/)
+  t.regex(bird.query("show", "bfd", "sessions"), /192\.0\.2\.2\s+eth0\s+Up\s+\S+\s+0\.050\s+0\.150/)
 
   const cutMs = Date.now()
   net.link("down")
@@ -76,13 +76,13 @@ live("one hop: up, intervals as agreed, loss of the link and of the peer seen in
 live("ten seconds at 50 ms × 3 with the main thread blocked: no flap", async (t) => {
   const net = network("block")
   await net.bird("client", `${interval} ${neighbour}`)
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   await net.settled(direct)
   // A virtual machine may be stopped for longer than three intervals, which no thread can help: a second and third try.
   for (let tries = 1; ; tries++) {
     const before = await net.settled(direct)
     const unblocked = net.speaker.lines.filter(isUnblocked).length
-    net.tell({ kind: "block", ms: 10_000 })
+    net.send({ kind: "block", ms: 10_000 })
     t.truthy(await until(() => net.speaker.lines.filter(isUnblocked).length > unblocked, 30_000))
     const after = await net.reached(direct, ({ counters }) => {
       return counters.controlPacketOutput - before.counters.controlPacketOutput >= 200
@@ -99,7 +99,7 @@ live("10 ms: up and steady", async (t) => {
   const net = network("fast")
   await net.bird("client", `interface "eth0" { interval 10 ms; multiplier 50; }; ${neighbour}`)
   const fast = { transmitInterval: 10, receiveInterval: 10, detectMultiplier: 50 }
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile: fast }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile: fast }] })
   const before = await net.settled(direct, 300)
   t.is(before.transmitIntervalMs, 10)
   const after = await net.reached(direct, (it) => it.counters.controlPacketInput >= 1000)
@@ -110,15 +110,15 @@ live("a Poll Sequence changes the local and remote intervals without a flap", as
   const net = network("poll")
   const bird = await net.bird("client", `interface "eth0" { interval 50 ms; multiplier 10; }; ${neighbour}`)
   const patient = { ...profile, detectMultiplier: 10 }
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
   const before = await net.settled(direct)
   const slower = { transmitInterval: 200, receiveInterval: 120, detectMultiplier: 20 }
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile: slower }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile: slower }] })
   await net.reached(direct, (it) => it.transmitIntervalMs === 200 && it.detectionTimeMs === 10 * 120)
-  t.truthy(await until(() => /\s0\.120\s+4\.000/.test(bird.ask("show", "bfd", "sessions"))))
+  t.truthy(await until(() => /\s0\.120\s+4\.000/.test(bird.query("show", "bfd", "sessions"))))
   bird.configure(`interface "eth0" { interval 300 ms; multiplier 15; }; ${neighbour}`)
   await net.reached(direct, (it) => it.transmitIntervalMs === 300 && it.detectionTimeMs === 15 * 300)
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
   const last = await net.reached(direct, (it) => it.remote?.transmitInterval === 300)
   t.is(last.sinceMs, before.sinceMs)
 })
@@ -128,17 +128,17 @@ live("removal and shutdown send AdminDown, and a restored session comes up", asy
   const bird = await net.bird("client", `${interval} ${neighbour} neighbor ${address.host6} dev "eth0";`)
   const six: BfdSessionId = { peer: address.client6, multihop: false }
   const both = [direct, six].map((id) => ({ ...id, profile }))
-  const shows = (pattern: RegExp) => until(() => pattern.test(bird.ask("show", "bfd", "sessions")))
-  net.tell({ kind: "sessions", sessions: both })
+  const shows = (pattern: RegExp) => until(() => pattern.test(bird.query("show", "bfd", "sessions")))
+  net.send({ kind: "sessions", sessions: both })
   await net.reached(direct, isUp)
   await net.reached(six, isUp)
-  net.tell({ kind: "sessions", sessions: both.slice(1) })
+  net.send({ kind: "sessions", sessions: both.slice(1) })
   t.truthy(await shows(/192\.0\.2\.2\s+eth0\s+Down/))
   t.truthy(await until(() => net.session(direct) === undefined))
-  net.tell({ kind: "sessions", sessions: both })
+  net.send({ kind: "sessions", sessions: both })
   await net.reached(direct, isUp)
   t.truthy(await shows(/192\.0\.2\.2\s+eth0\s+Up/))
-  net.tell({ kind: "shutdown" })
+  net.send({ kind: "shutdown" })
   await net.speaker.line(
     ({ kind, ok }: { readonly kind?: string; readonly ok?: boolean }) => kind === "shut-down" && ok === true,
   )
@@ -148,10 +148,10 @@ live("removal and shutdown send AdminDown, and a restored session comes up", asy
 live("after a local pause, the diagnostic is that the peer signaled Down", async (t) => {
   const net = network("pause")
   const bird = await net.bird("client", `${interval} ${neighbour}`)
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   const before = await net.settled(direct)
   process.kill(net.speaker.pid, "SIGSTOP")
-  t.truthy(await until(() => /192\.0\.2\.2\s+eth0\s+Down/.test(bird.ask("show", "bfd", "sessions"))))
+  t.truthy(await until(() => /192\.0\.2\.2\s+eth0\s+Down/.test(bird.query("show", "bfd", "sessions"))))
   process.kill(net.speaker.pid, "SIGCONT")
   const down = await net.reached(direct, ({ counters }) => counters.pathLosses > before.counters.pathLosses)
   t.regex(down.lastDown?.diagnostic ?? "", /^neighbor signaled session down/)
@@ -166,7 +166,7 @@ live("IPv6: global, and link-local through its interface", async (t) => {
     { peer: address.client6, multihop: false },
     { peer: linkLocal.client, interface: "eth0", multihop: false },
   ]
-  net.tell({ kind: "sessions", sessions: sessions.map((id) => ({ ...id, profile })) })
+  net.send({ kind: "sessions", sessions: sessions.map((id) => ({ ...id, profile })) })
   for (const id of sessions) await net.reached(id, (it) => isUp(it) && it.detectionTimeMs === 150)
   net.link("down")
   for (const id of sessions) await net.reached(id, isDown)
@@ -183,13 +183,13 @@ live("several hops: port 4784, TTL below the minimum refused, at the minimum up"
   const slow = { transmitInterval: 100, receiveInterval: 100 }
   const wanting = (minimumTtl: number) => [{ ...far, profile: { ...slow, minimumTtl } }]
   // BIRD sends over several hops with the system's TTL, 64, and the client has forwarded it once.
-  net.tell({ kind: "sessions", sessions: wanting(64) })
+  net.send({ kind: "sessions", sessions: wanting(64) })
   t.truthy(await until(() => (net.report()?.dropped["ttl"] ?? 0) > 1))
   t.is(net.session(far)?.state, "down")
   t.is(net.session(far)?.counters.controlPacketInput, 0)
-  net.tell({ kind: "sessions", sessions: wanting(63) })
+  net.send({ kind: "sessions", sessions: wanting(63) })
   await net.reached(far, (it) => isUp(it) && it.detectionTimeMs === 300)
-  t.regex(bird.ask("show", "bfd", "sessions"), /192\.0\.2\.2\s+---\s+Up/)
+  t.regex(bird.query("show", "bfd", "sessions"), /192\.0\.2\.2\s+---\s+Up/)
   process.kill(bird.program.pid, "SIGSTOP")
   await net.reached(far, isDown)
   process.kill(bird.program.pid, "SIGCONT")
@@ -199,22 +199,22 @@ live("several hops: port 4784, TTL below the minimum refused, at the minimum up"
 live("killed: the thread and a session's actor come back and the session with them; no socket is lost", async (t) => {
   const net = network("kill")
   await net.bird("client", `${interval} ${neighbour}`)
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   const { counters } = await net.settled(direct)
   const snapshots = () => net.speaker.lines.filter((line) => (line as Snapshot).kind === "snapshot") as Snapshot[]
   const descriptors = async (): Promise<number | undefined> => {
     const count = snapshots().length
-    net.tell({ kind: "snapshot" })
+    net.send({ kind: "snapshot" })
     await until(() => snapshots().length > count)
     return snapshots().at(-1)?.descriptors
   }
   const before = await descriptors()
-  net.tell({ kind: "kill", path: `/speaker/bfd/${address.client}` })
+  net.send({ kind: "kill", path: `/speaker/bfd/${address.client}` })
   const told = await net.reached(direct, (it) => it.counters.sessionDownEvents > counters.sessionDownEvents)
   t.is(told.counters.sessionUpEvents, counters.sessionUpEvents, "counters outlive the actor")
   t.is(told.counters.pathLosses, counters.pathLosses, "a fault of ours says nothing about the path")
   await net.reached(direct, (it) => it.counters.sessionUpEvents > counters.sessionUpEvents)
-  net.tell({ kind: "kill", path: "/speaker/bfd" })
+  net.send({ kind: "kill", path: "/speaker/bfd" })
   await net.reached(direct, (it) => isDown(it) && it.counters.sessionUpEvents === 0)
   await net.reached(direct, isUp)
   t.truthy(await until(async () => (await descriptors()) === before))
@@ -239,7 +239,7 @@ live("a flood of unmatched packets is dropped and counted, and the session stays
   const net = network("flood")
   await net.bird("client", `interface "eth0" { interval 300 ms; multiplier 10; }; ${neighbour}`)
   const patient = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 10 }
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
   const before = await net.settled(direct, 5)
   await net.wire.watch(process.execPath, "-e", flood).line((line) => line === "done", 30_000)
   await net.reached(direct, ({ counters }) => counters.controlPacketInput > before.counters.controlPacketInput + 5)

@@ -41,7 +41,7 @@ const shows = (frr: Frr, pattern: RegExp): Promise<true | undefined | false> =>
 live("single-hop: the session comes up, detects a paused FRR, and reports its AdminDown", async (t) => {
   const net = network("frr")
   const frr = await net.frr("client", peer())
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   t.is((await net.settled(direct)).detectionTimeMs, 150)
   t.truthy(await shows(frr, /Status: up/))
   const stoppedMs = Date.now()
@@ -68,7 +68,7 @@ live("10 ms: up and steady", async (t) => {
   const net = network("frrfast")
   const fast = ["transmit-interval 10", "receive-interval 10", "detect-multiplier 50"]
   const frr = await net.frr("client", peer(...fast))
-  net.tell({
+  net.send({
     kind: "sessions",
     sessions: [{ ...direct, profile: { transmitInterval: 10, receiveInterval: 10, detectMultiplier: 50 } }],
   })
@@ -83,7 +83,7 @@ live("10 ms: up and steady", async (t) => {
 live("passive on our side: FRR begins", async (t) => {
   const net = network("passive")
   const sessions = [{ ...direct, profile: { ...profile, passiveMode: true } }]
-  net.tell({ kind: "sessions", sessions })
+  net.send({ kind: "sessions", sessions })
   const silent = await net.reached(direct, (it) => it.diagnostic.startsWith("passive"))
   t.is(silent.counters.controlPacketOutput, 0)
   await net.frr("client", peer())
@@ -99,7 +99,7 @@ live("several hops: the minimum TTL of 254 that both have by default allows one 
     "exit",
   ])
   const far: BfdSessionId = { peer: address.far, local: address.host, multihop: true }
-  net.tell({ kind: "sessions", sessions: [{ ...far, profile }] })
+  net.send({ kind: "sessions", sessions: [{ ...far, profile }] })
   await net.reached(far, isUp)
   t.truthy(await shows(frr, /Status: up/))
   t.deepEqual(net.report()?.dropped, {})
@@ -111,7 +111,7 @@ live("echo both ways through the other's kernel; when FRR's no longer forwards, 
   const patient = { ...profile, echoMode: true, detectMultiplier: 20 }
   const echoing = ["detect-multiplier 20", "echo-mode", "echo transmit-interval 50", "echo receive-interval 50"]
   const frr = await net.frr("client", peer(...echoing))
-  net.tell({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
   const before = await net.reached(direct, ({ echo, counters }) => echo === "active" && counters.echoPacketInput > 60)
   const after = await net.reached(direct, ({ counters }) => counters.echoPacketInput > 120)
   t.is(after.sinceMs, before.sinceMs)

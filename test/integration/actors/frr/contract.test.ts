@@ -8,7 +8,7 @@ import { frrSidecar, unmet } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { type Backend, testBackendContract } from "../../../support/session/contract.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
-import { startFrrSidecar } from "../../../support/frr/beside.ts"
+import { startFrrSidecar } from "../../../support/frr/sidecar.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 import { frrAndRouter, routesAt } from "../../../support/frr/network.ts"
 

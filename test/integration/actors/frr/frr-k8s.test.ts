@@ -37,7 +37,7 @@ test("frr-k8s itself: routes at the router, sessions and refusals back, nothing 
 
   const prefix = "198.51.100.7/32"
   speaker.want({ ...exampleRouter, session: { ...exampleRouter.session, connectSeconds: 1 } })
-  await until("the route is at the router", () => routesAt(site).includes(prefix), 60_000, frrK8s.said)
+  await until("the route is at the router", () => routesAt(site).includes(prefix), 60_000, frrK8s.output)
   t.regex(routeAt(site, prefix), /BGP\.community: \(64512,10\)/)
   await speaker.reached("router", "established", 60_000)
 
@@ -51,5 +51,5 @@ test("frr-k8s itself: routes at the router, sessions and refusals back, nothing 
   await until("nothing is wrong any more", () => problem() === "", 60_000, problem)
 
   speaker.want()
-  await until("the router has nothing left", () => routesAt(site).length === 0, 60_000, frrK8s.said)
+  await until("the router has nothing left", () => routesAt(site).length === 0, 60_000, frrK8s.output)
 })

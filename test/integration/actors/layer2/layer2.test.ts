@@ -25,7 +25,7 @@ interface Line {
   readonly msg?: string
   readonly interface?: string
 }
-const tell = (speaker: Program, command: SpeakerCommand) => speaker.tell(command)
+const tell = (speaker: Program, command: SpeakerCommand) => speaker.send(command)
 const table = (speaker: Program, entries: readonly Layer2Entry[]) => tell(speaker, { kind: "table", entries })
 
 async function start(

@@ -63,7 +63,7 @@ live("10,000 IPv6 routes arrive whole", async (t) => {
   const prefixes = Array.from({ length: 10_000 }, (_, i) => `2001:db8:${(i + 1).toString(16)}::1/128`)
   speaker.want(peer(link, "ipv6", { families: ["ipv6"] }, [{ localPref: 0, communities: [], prefixes }]))
   await until("all", () =>
-    bird.ask("show", "route", "count").includes("10000 of 10000 routes for 10000 networks in table master6"),
+    bird.query("show", "route", "count").includes("10000 of 10000 routes for 10000 networks in table master6"),
   )
   await until("report", () => speaker.session("router")?.prefixesSent === 10_000)
   t.true((speaker.session("router")?.updatesSent ?? 0) <= 45)

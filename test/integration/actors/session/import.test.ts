@@ -147,7 +147,7 @@ const router = (link: Link, asn: number, prefixes: readonly string[], channel = 
     peerAsn: 64512,
     families: both,
     channel: `export all; ${channel}`,
-    beside: statics(...prefixes),
+    extraProtocols: statics(...prefixes),
   })
 /** Started, and no longer there for the next test, whatever comes of this one. */
 async function begin(t: ExecutionContext, ...routers: readonly { start(): Promise<void>; stop(): Promise<void> }[]) {
@@ -204,9 +204,9 @@ test("a default and a /24 from BIRD: in the table, with a rule; answers leave th
   await until("rules again", () => rules().includes("17900"))
 
   // Withdrawn routes are removed too.
-  bird.ask("disable", "static1")
+  bird.query("disable", "static1")
   await until("withdrawn", () => !/default/.test(table()) && /default/.test(table("-6")), 30_000, seen)
-  bird.ask("enable", "static1")
+  bird.query("enable", "static1")
   await until("again", () => /default/.test(table()))
   await speaker.shutDown()
   t.notRegex(seen(), /179/)
@@ -328,7 +328,7 @@ test("more than the maximum, shutdown: Cease/Maximum Number of Prefixes Reached,
   await until("ended", () => speaker.session("r1")?.lastError === want)
   t.is(speaker.session("r1")?.state, "idle")
   t.is(speaker.session("r1")?.lastNotification?.text, "Cease/Maximum Number of Prefixes Reached")
-  t.regex(bird.ask("show", "protocols", "all", "speaker"), /Received: Maximum number of prefixes reached/i)
+  t.regex(bird.query("show", "protocols", "all", "speaker"), /Received: Maximum number of prefixes reached/i)
   t.is(table(), "")
   speaker.want(peer("r1", links[0], 64513, { maximum: 30, beyondMaximum: "shutdown" }))
   await until("all of them", () => speaker.session("r1")?.imported?.accepted === 20, 60_000)
@@ -376,7 +376,7 @@ test("an unnumbered peer of a node that forwards: IPv6 and IPv4 by its link-loca
       families: both,
       extra: `interface "to-node";`,
       channel: "extended next hop on; export all;",
-      beside: `${statics("0.0.0.0/0", "::/0")}
+      extraProtocols: `${statics("0.0.0.0/0", "::/0")}
 protocol radv { interface "to-node" { min ra interval 3; max ra interval 4; }; }`,
     },
   )
@@ -424,9 +424,9 @@ test("GoBGP announces, internal: its LOCAL_PREF decides against another internal
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64512), peer("r2", links[1], 64512))
   await until("the only one", () => /^default via 100\.64\.1\.2/m.test(table()), 30_000, seen)
-  gobgp.ask("global", "rib", "add", "0.0.0.0/0", "nexthop", "100.64.2.2", "local-pref", "200")
+  gobgp.query("global", "rib", "add", "0.0.0.0/0", "nexthop", "100.64.2.2", "local-pref", "200")
   await until("the better one", () => /^default via 100\.64\.2\.2/m.test(table()), 30_000, seen)
-  gobgp.ask("global", "rib", "del", "0.0.0.0/0")
+  gobgp.query("global", "rib", "del", "0.0.0.0/0")
   await until("the other again", () => /^default via 100\.64\.1\.2/m.test(table()), 30_000, seen)
   t.pass()
   await speaker.shutDown()

@@ -47,7 +47,7 @@ class Watch {
   async #run(): Promise<void> {
     while (!this.#stopped) {
       for (const prefix of kept) {
-        const shown = await this.#control.ask(`show route ${prefix}`)
+        const shown = await this.#control.query(`show route ${prefix}`)
         this.asked++
         if (!shown.includes(prefix)) this.missing++
       }
@@ -125,7 +125,7 @@ live("BIRD: the whole process is killed and started again; the routes never leav
   const first = start([...kept, ...leaving])
   await until("routes", () => [...kept, ...leaving].every(there))
   // The peer may keep routes of a session whose End-of-RIB it has seen.
-  await until("settled", () => /Established/.test(bird.ask("show", "protocols", "all", "speaker")))
+  await until("settled", () => /Established/.test(bird.query("show", "protocols", "all", "speaker")))
   const watch = new Watch(await BirdControl.open(bird.control))
   first.kill("SIGKILL")
   await once(first, "exit")

@@ -265,7 +265,7 @@ test("unnumbered: the router is found by its Router Advertisement; IPv4 and IPv6
       families: ["ipv4", "ipv6"],
       extra: `interface "up0";`,
       channel: "extended next hop on;",
-      beside: `protocol radv { interface "up0" { min ra interval 3; max ra interval 4; }; }`,
+      extraProtocols: `protocol radv { interface "up0" { min ra interval 3; max ra interval 4; }; }`,
     },
   )
   await bird.start()

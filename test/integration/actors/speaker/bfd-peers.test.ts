@@ -6,7 +6,7 @@ import { address, type Bird, type Frr, Network } from "../../../support/bfd/netw
 import { until } from "../../../support/io/namespaces.ts"
 import { birdRouter, frrRouter, vrfDevices } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
-import type { Seen, Told } from "./programs/watching.ts"
+import type { SessionStates, PeerCommand } from "./programs/bfd-speaker.ts"
 
 const live = requires(birdRouter).serial
 const liveFrr = requires(frrRouter).serial
@@ -20,7 +20,7 @@ test.after.always(async () => {
 const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 10 }
 const linkLocal = { host: "fe80::ff:fe00:a", client: "fe80::ff:fe00:b" }
 const prefix = "203.0.113.10/32"
-const program = new URL("./programs/watching.ts", import.meta.url)
+const program = new URL("./programs/bfd-speaker.ts", import.meta.url)
 
 function network(title: string): Network {
   const net = new Network(title, program)
@@ -28,14 +28,14 @@ function network(title: string): Network {
   return net
 }
 
-function tell(net: Network, peer: Partial<BGPPeerSpec>, more: Told["profile"] = {}): void {
-  const told: Told = { peer: { myASN: 64500, peerASN: 64501, ...peer }, profile: { ...profile, ...more } }
-  net.speaker.tell(told)
+function tell(net: Network, peer: Partial<BGPPeerSpec>, more: PeerCommand["profile"] = {}): void {
+  const told: PeerCommand = { peer: { myASN: 64500, peerASN: 64501, ...peer }, profile: { ...profile, ...more } }
+  net.speaker.send(told)
 }
 
-const seenBy = (net: Network): Seen | undefined => net.speaker.lines.at(-1) as Seen | undefined
+const seenBy = (net: Network): SessionStates | undefined => net.speaker.lines.at(-1) as SessionStates | undefined
 
-async function sees(net: Network, what: string, so: (seen: Seen) => boolean): Promise<Seen> {
+async function sees(net: Network, what: string, so: (seen: SessionStates) => boolean): Promise<SessionStates> {
   const found = await until(() => {
     const seen = seenBy(net)
     return seen !== undefined && so(seen) ? seen : undefined
@@ -44,13 +44,13 @@ async function sees(net: Network, what: string, so: (seen: Seen) => boolean): Pr
   return found
 }
 
-const isUp = ({ bgp, bfd }: Seen): boolean => bgp === "established" && bfd === "up"
+const isUp = ({ bgp, bfd }: SessionStates): boolean => bgp === "established" && bfd === "up"
 /** Once both are up, and the intervals are those of the profile: until then BFD keeps to one second (RFC 5880 §6.8.3). */
 const watchedBy = async (net: Network): Promise<string | undefined> =>
   (await sees(net, "both up", (seen) => isUp(seen) && seen.watches?.includes("1000 ms") === false)).watches
-const lostByBfd = ({ bgp, lastError = "" }: Seen): boolean =>
+const lostByBfd = ({ bgp, lastError = "" }: SessionStates): boolean =>
   bgp !== "established" && /BFD lost the path to the peer/.test(lastError)
-const hasRoute = (bird: Bird): boolean => bird.ask("show", "route", prefix).includes(prefix)
+const hasRoute = (bird: Bird): boolean => bird.query("show", "route", prefix).includes(prefix)
 const frrUp = (frr: Frr): Promise<unknown> => until(() => /Status: up/.test(frr.vtysh("show bfd peers")), 60_000)
 
 const interval = 'interface "eth0" { interval 50 ms; multiplier 10; };'
@@ -145,7 +145,7 @@ live("BIRD, internal and off the link: several hops, down by BFD when the way is
   // BIRD sends over several hops with the system's TTL.
   tell(net, { peerASN: 64500, peerAddress: address.far }, { minimumTtl: 60 })
   t.is(await watchedBy(net), `${address.far} multihop 50 ms`)
-  t.regex(bird.ask("show", "bfd", "sessions"), /192\.0\.2\.2\s+---\s+Up/)
+  t.regex(bird.query("show", "bfd", "sessions"), /192\.0\.2\.2\s+---\s+Up/)
   net.link("down")
   await sees(net, "BGP down by BFD", lostByBfd)
 })
@@ -180,7 +180,7 @@ live("another profile: BFD agrees on it with the peer, and the BGP session does 
   const before = await sees(net, "both up", isUp)
   tell(net, { peerAddress: address.client }, { transmitInterval: 200, receiveInterval: 120, detectMultiplier: 20 })
   await sees(net, "agreed", ({ watches }) => watches === `${address.client} 200 ms`)
-  t.true(await until(() => /\s0\.120\s+4\.000/.test(bird.ask("show", "bfd", "sessions"))))
+  t.true(await until(() => /\s0\.120\s+4\.000/.test(bird.query("show", "bfd", "sessions"))))
   const after = seenBy(net)
   t.deepEqual([after?.bgp, after?.sinceMs, after?.bfd, after?.losses], ["established", before.sinceMs, "up", 0])
 })
@@ -198,7 +198,7 @@ for (const [bfd, kept] of [
     t.true(await until(() => hasRoute(bird)))
     process.kill(net.speaker.pid, "SIGKILL")
     const down = /192\.0\.2\.2\s+eth0\s+Down/
-    t.true(await until(() => down.test(bird.ask("show", "bfd", "sessions"))), "BFD has seen it")
+    t.true(await until(() => down.test(bird.query("show", "bfd", "sessions"))), "BFD has seen it")
     if (kept) t.true(hasRoute(bird))
     else t.true(await until(() => !hasRoute(bird)))
   })

@@ -3,7 +3,7 @@ import { address, type Bird, Network } from "../../../support/bfd/network.ts"
 import { until } from "../../../support/io/namespaces.ts"
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
-import type { Seen, Told } from "./programs/watching.ts"
+import type { SessionStates, PeerCommand } from "./programs/bfd-speaker.ts"
 
 const live = requires(birdRouter).serial
 
@@ -18,10 +18,10 @@ const detectionMs = 150
 const slackMs = 3_000
 const prefix = "203.0.113.10/32"
 
-const seenBy = (net: Network): Seen | undefined => net.speaker.lines.at(-1) as Seen | undefined
-const hasRoute = (bird: Bird): boolean => bird.ask("show", "route", prefix).includes(prefix)
+const seenBy = (net: Network): SessionStates | undefined => net.speaker.lines.at(-1) as SessionStates | undefined
+const hasRoute = (bird: Bird): boolean => bird.query("show", "route", prefix).includes(prefix)
 
-async function sees(net: Network, what: string, so: (seen: Seen) => boolean): Promise<Seen> {
+async function sees(net: Network, what: string, so: (seen: SessionStates) => boolean): Promise<SessionStates> {
   const found = await until(() => {
     const seen = seenBy(net)
     return seen !== undefined && so(seen) ? seen : undefined
@@ -31,7 +31,7 @@ async function sees(net: Network, what: string, so: (seen: Seen) => boolean): Pr
 }
 
 async function watched(name: string): Promise<{ readonly net: Network; readonly bird: Bird }> {
-  const net = new Network(name, new URL("./programs/watching.ts", import.meta.url))
+  const net = new Network(name, new URL("./programs/bfd-speaker.ts", import.meta.url))
   networks.push(net)
   const bird = await net.bird(
     "client",
@@ -44,20 +44,22 @@ async function watched(name: string): Promise<{ readonly net: Network; readonly 
 }
 `,
   )
-  const told: Told = { peer: { myASN: 64500, peerASN: 64501, peerAddress: address.client }, profile }
-  net.speaker.tell(told)
+  const told: PeerCommand = { peer: { myASN: 64500, peerASN: 64501, peerAddress: address.client }, profile }
+  net.speaker.send(told)
   await sees(net, "both up", isUp)
   if (!(await until(() => hasRoute(bird)))) throw new Error("BIRD has no route")
   return { net, bird }
 }
 
-const isUp = ({ bgp, bfd, settled }: Seen): boolean => bgp === "established" && bfd === "up" && settled
+const isUp = ({ bgp, bfd, settled }: SessionStates): boolean => bgp === "established" && bfd === "up" && settled
 
 /** How long after `fromMs` the BGP session was taken down. */
 async function downAfterMs(net: Network, fromMs: number): Promise<number> {
   await sees(net, "BGP down", ({ bgp, losses }) => bgp !== "established" && losses === 1)
   // The first change after `fromMs`: tries to connect follow at once.
-  const first = (net.speaker.lines as Seen[]).find(({ bgp, sinceMs = 0 }) => bgp !== "established" && sinceMs >= fromMs)
+  const first = (net.speaker.lines as SessionStates[]).find(
+    ({ bgp, sinceMs = 0 }) => bgp !== "established" && sinceMs >= fromMs,
+  )
   return (first?.sinceMs ?? Number.NaN) - fromMs
 }
 

@@ -92,7 +92,7 @@ async function mixed(encrypted: boolean): Promise<{ us: OurPeer[]; them: Peer[];
 
 /** memberlist's own bounds for a ring of up to ten: up to two rounds of probing, the probe, suspicion of 4 to 24 s. */
 function within(t: ExecutionContext, what: string, peers: readonly Peer[], gone: Peer, since: number): void {
-  const seconds = peers.map((peer) => ((peer.sawGo(gone.name) ?? Infinity) - since) / 1000)
+  const seconds = peers.map((peer) => ((peer.departureMs(gone.name) ?? Infinity) - since) / 1000)
   t.log(`${what}: ${seconds.map((value) => value.toFixed(2)).join(", ")} s`)
   for (const value of seconds) {
     t.true(value >= 4, `${what}: ${value} s is sooner than suspicion allows`)
@@ -187,7 +187,7 @@ for (const encrypted of [true, false]) {
         () => rest.every((peer) => !peer.members().includes(leaver.name)),
         () => leaver.name,
       )
-      const seconds = rest.map((peer) => ((peer.sawGo(leaver.name) ?? Infinity) - leftAt) / 1000)
+      const seconds = rest.map((peer) => ((peer.departureMs(leaver.name) ?? Infinity) - leftAt) / 1000)
       t.log(`leave of ${leaver.name}, ${how}: ${seconds.map((value) => value.toFixed(2)).join(", ")} s`)
       for (const value of seconds) t.true(value < 4, `${value} s: sooner than any suspicion`)
       t.is(us[0]?.states()[leaver.name], "left")
@@ -217,7 +217,7 @@ live(
     const names = all.map(({ name }) => name).sort()
     const views = () => all.map((peer) => `${peer.name}: ${peer.members().sort().join(" ")}`).join("; ")
     await until(() => all.every((peer) => peer.members().sort().join() === names.join()), views, 200_000)
-    t.is(witness.sawGo(victim.name), undefined)
+    t.is(witness.departureMs(victim.name), undefined)
     t.true(((await victim.counters()).faults["incarnation-too-high"] ?? 0) > 0)
   },
 )

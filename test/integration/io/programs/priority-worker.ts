@@ -14,12 +14,12 @@ function policy(thread: string): number {
 const policies = () =>
   readdirSync("/proc/self/task").map((thread) => ({ main: Number(thread) === process.pid, policy: policy(thread) }))
 
-export type Said =
+export type PriorityReport =
   | { readonly kind: "begun"; readonly ok: boolean; readonly policies: ReturnType<typeof policies> }
   | { readonly kind: "changed"; readonly change: PriorityChange; readonly policies: ReturnType<typeof policies> }
   | { readonly kind: "rested"; readonly usedMs: number }
 
-const say = (said: Said) => parentPort?.postMessage(said, [])
+const say = (said: PriorityReport) => parentPort?.postMessage(said, [])
 const loop = createRawLoop()
 const priority = new ThreadPriority(loop.timers, (change) => say({ kind: "changed", change, policies: policies() }))
 say({ kind: "begun", ok: priority.preferThisThread().ok, policies: policies() })

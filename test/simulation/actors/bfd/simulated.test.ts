@@ -11,7 +11,7 @@ import type { Actor } from "../../../../supervision/actor.ts"
 import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
 import { refTo, startSystem, type System } from "../../../../supervision/system.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
-import { recordingLog } from "../../../support/supervision/help.ts"
+import { recordingLog } from "../../../support/supervision/harness.ts"
 
 const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 3 }
 

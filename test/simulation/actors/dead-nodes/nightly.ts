@@ -5,7 +5,7 @@ import { once } from "node:events"
 import { availableParallelism } from "node:os"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
-import { play } from "./story.ts"
+import { runScenario } from "./scenario.ts"
 
 const { values } = parseArgs({
   options: { seeds: { type: "string", default: "1-10000" }, worker: { type: "boolean", default: false } },
@@ -17,9 +17,9 @@ const seedsPerProcess = 250
 
 async function work(): Promise<void> {
   for (let seed = first; seed <= last; seed++) {
-    const { told, violation } = await play(seed)
+    const { faultLog, violation } = await runScenario(seed)
     if (violation === undefined) continue
-    console.log([`seed ${seed}`, ...told, violation].join("\n  "))
+    console.log([`seed ${seed}`, ...faultLog, violation].join("\n  "))
     process.exitCode = 1
   }
 }

@@ -101,7 +101,7 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
     await sim.runUntil(converged, { withinMs: 120_000 + 60_000 + 9_000 })
     await sim.runFor(60_000)
     t.true(converged(), "and it stays so")
-    for (const { complaints } of running.values()) t.deepEqual(complaints, [])
+    for (const { protocolErrors } of running.values()) t.deepEqual(protocolErrors, [])
     const up = speaker.lines.filter(({ message }) => message === "BGP session established").length
     t.true(up > 5, `it was no quiet time: ${up} sessions`)
     await sim.settle(speaker.system.stop(), { withinMs: 60_000 })

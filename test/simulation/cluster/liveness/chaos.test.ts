@@ -57,7 +57,7 @@ async function watched(it: Cluster, ms: number): Promise<void> {
   let sinceMs: number | undefined
   while (it.sim.nowMs() < endMs) {
     const beganMs = it.sim.nowMs()
-    const twice = (await it.client.ask(web, it.sim)).length > 1
+    const twice = (await it.client.resolve(web, it.sim)).length > 1
     sinceMs = twice ? (sinceMs ?? beganMs) : undefined
     if (sinceMs !== undefined) longest.set(it, Math.max(longest.get(it) ?? 0, it.sim.nowMs() - sinceMs))
     await it.sim.runFor(40)

@@ -22,7 +22,7 @@ async function asking(it: Cluster, ms: number, address = web) {
   let unanswered = 0
   const endMs = it.sim.nowMs() + ms
   while (it.sim.nowMs() < endMs) {
-    const answers = await it.client.ask(address, it.sim)
+    const answers = await it.client.resolve(address, it.sim)
     if (answers.length === 0) unanswered++
     const text = answers.toSorted().join("+")
     if (text !== by.at(-1)) by.push(text)
@@ -48,10 +48,10 @@ test("a stopping speaker answers until its successor has started", async (t) => 
     const tookMs = await left
     t.true(tookMs < 1000, `seed ${seed}: ${tookMs}`)
     t.deepEqual(
-      it.said("handOver").flatMap(({ host, fields }) => (fields["ip"] === web ? [[host, fields["to"]]] : [])),
+      it.logged("handOver").flatMap(({ host, fields }) => (fields["ip"] === web ? [[host, fields["to"]]] : [])),
       [["charlie", "bravo"]],
     )
-    t.deepEqual(it.said("takeOver"), [])
+    t.deepEqual(it.logged("takeOver"), [])
   })
 })
 
@@ -90,7 +90,7 @@ test("a drain by command loses no request and survives actor crashes", async (t)
     it.drain("charlie", false)
     goesTo(t, await asking(it, 3000), "charlie", seed)
     t.deepEqual(
-      it.said("takeOver").map(({ host }) => host),
+      it.logged("takeOver").map(({ host }) => host),
       ["alpha"],
       `seed ${seed}`,
     )
@@ -124,7 +124,7 @@ test("a drain taint hands over without gossip", async (t) => {
   await bySeed({ gossip: false }, async (it, seed) => {
     it.api.putNode(it.nodeOf("charlie", taint("troupe.dev/drain")))
     goesTo(t, await asking(it, 3000), "bravo", seed)
-    t.is(it.said("handOver")[0]?.fields["afterMs"] !== 2000, true)
+    t.is(it.logged("handOver")[0]?.fields["afterMs"] !== 2000, true)
     it.api.putNode(it.nodeOf("charlie"))
     goesTo(t, await asking(it, 3000), "charlie", seed)
   })
@@ -167,7 +167,7 @@ test("MetalLB's speaker is next: one of ours takes it; where there is none, the 
   await it.sim.runFor(1000)
   const status = await it.drainStatus("charlie")
   t.like(layer2Of(status), { state: "stays", alone: true })
-  t.true((await it.client.ask(web, it.sim)).includes("charlie"))
+  t.true((await it.client.resolve(web, it.sim)).includes("charlie"))
 })
 
 test("an unsolicited advertisement ends the hand-over of an IPv6 address", async (t) => {
@@ -179,7 +179,7 @@ test("an unsolicited advertisement ends the hand-over of an IPv6 address", async
   const leader = layer2?.leader ?? ""
   it.drain(leader, true)
   await it.sim.runFor(1500)
-  const handed = it.said("handOver")
+  const handed = it.logged("handOver")
   t.deepEqual(
     handed.map(({ host, fields }) => [host, fields["ip"]]),
     [[leader, address]],
@@ -203,7 +203,7 @@ test("all addresses of a node are handed over at once", async (t) => {
   t.true((await left) < 1000)
   t.deepEqual(
     it
-      .said("handOver")
+      .logged("handOver")
       .flatMap(({ fields }) => (fields["to"] === "alpha" ? [String(fields["ip"])] : []))
       .sort(),
     led.toSorted(),

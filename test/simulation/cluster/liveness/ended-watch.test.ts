@@ -18,7 +18,7 @@ test("an address that was taken over is not named any more when its Service is g
 test("a connection that ends after the watch does not wake it", async (t) => {
   let held: TcpHandlers[] | undefined
   let connections = 0
-  const worldOf = (host: string, environment: Environment): Environment => {
+  const environmentOf = (host: string, environment: Environment): Environment => {
     if (host !== "bravo") return environment
     const { network, packets, timers } = environment
     return {
@@ -58,7 +58,7 @@ test("a connection that ends after the watch does not wake it", async (t) => {
       },
     }
   }
-  const it = cluster(1, { worldOf })
+  const it = cluster(1, { environmentOf })
   await it.settled()
   await it.answeredBy("charlie", 1000)
   it.sim.network.pause("charlie", "process")

@@ -47,7 +47,7 @@ test("forgotten, and pauses for 300 ms every second: it keeps its address", asyn
     await it.sim.runFor(300)
     it.sim.network.resume("charlie")
     await it.sim.runFor(700)
-    t.deepEqual(await it.client.ask(ip("192.0.2.10"), it.sim), ["charlie"])
+    t.deepEqual(await it.client.resolve(ip("192.0.2.10"), it.sim), ["charlie"])
   }
   t.deepEqual(eventsOf(it, fromMs), [])
   t.deepEqual((await it.status("bravo"))?.liveness?.wire?.yielded, ["192.0.2.10"])
@@ -57,7 +57,7 @@ test("with another key, heartbeats prove nothing: both rings answer, as with Met
   const it = cluster(6, { keyOf: (host) => (host === "charlie" ? "one" : "other") })
   await it.settled()
   await it.sim.runFor(20_000)
-  t.deepEqual((await it.client.ask(ip("192.0.2.10"), it.sim)).toSorted(), ["bravo", "charlie"])
+  t.deepEqual((await it.client.resolve(ip("192.0.2.10"), it.sim)).toSorted(), ["bravo", "charlie"])
   t.true(it.api.events.some(({ reason }) => reason === "splitBrain"))
-  t.deepEqual(it.said("conflict"), [])
+  t.deepEqual(it.logged("conflict"), [])
 })

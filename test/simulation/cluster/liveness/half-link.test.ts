@@ -49,7 +49,7 @@ for (const [what, cut] of Object.entries(directions))
     await it.settled()
     await it.sim.runFor(10_000)
     const mac = cache.get(addresses[0] as Ip) ?? ""
-    t.deepEqual(await it.client.ask(addresses[0] as Ip, it.sim), [half])
+    t.deepEqual(await it.client.resolve(addresses[0] as Ip, it.sim), [half])
     for (const other of [...it.hosts, "client", "neighbour"]) if (other !== half) cut(it, other)
     const first = await misled(it, cache, mac, 2_000)
     t.true(Math.max(...first) <= 500, `for ${first.join(", ")} ms`)

@@ -51,7 +51,7 @@ for (const [family, prefix] of [
       t.deepEqual(await it.resolve(address), [it.leader])
       await it.sim.runFor(150)
     }
-    t.deepEqual(it.said("takeOver"), [])
+    t.deepEqual(it.logged("takeOver"), [])
     it.sent.length = 0
     it.sim.network.kill(it.leader)
     await it.sim.runFor(2000)
@@ -97,7 +97,7 @@ for (const [family, prefix] of [
     t.false([...it.cache.values()].includes(it.leader))
     t.deepEqual(
       it
-        .said("takeOver")
+        .logged("takeOver")
         .map(({ fields }) => String(fields["ip"]))
         .sort(),
       led.sort(),
@@ -129,7 +129,7 @@ for (const [family, prefix] of [
     const it = await start()
     it.sim.network.shape({ delayMs: [100, 200], loss: 0.02 })
     await it.sim.runFor(30_000)
-    t.deepEqual(it.said("takeOver"), [])
+    t.deepEqual(it.logged("takeOver"), [])
     it.sim.network.kill(it.leader)
     await it.sim.runFor(3500)
     t.not(it.cache.get(address), it.leader)

@@ -37,7 +37,7 @@ function behindGuard(environment: Environment, guards: () => boolean): Environme
 function cluster(seed: number, options?: Options) {
   let guarded = false
   const it = speakers(seed, {
-    worldOf: (host, environment) => (host === "charlie" ? behindGuard(environment, () => guarded) : environment),
+    environmentOf: (host, environment) => (host === "charlie" ? behindGuard(environment, () => guarded) : environment),
     ...options,
   })
   const environment = it.sim.environment("controller", { addresses: ["10.0.0.200"] })

@@ -21,17 +21,17 @@ test("the leader's speaker is killed: its machine refuses connections, and the n
     const tookMs = await it.answeredBy("bravo", 1000)
     t.true(tookMs < 400, `seed ${seed}: ${tookMs}`)
     t.deepEqual(
-      it.said("takeOver").map(({ host, fields }) => [host, fields["cause"]]),
+      it.logged("takeOver").map(({ host, fields }) => [host, fields["cause"]]),
       [["bravo", "process-dead"]],
       `seed ${seed}`,
     )
     // Gossip reaches the same result, so nothing moves.
     await it.sim.runFor(20_000)
-    t.deepEqual(await it.client.ask(web, it.sim), ["bravo"])
+    t.deepEqual(await it.client.resolve(web, it.sim), ["bravo"])
     const status = await it.status("bravo")
     t.true(status?.services[0]?.layer2.announced)
     t.deepEqual(status?.liveness?.wire?.taken, [])
-    t.is(it.said("takeOver").length, 1)
+    t.is(it.logged("takeOver").length, 1)
     t.deepEqual(
       it.api.events.filter(({ reason }) => reason === "takenOver").map(({ message }) => message),
       [`node "bravo" answers for ${web} on eth0 in place of "charlie": its speaker has died`],
@@ -44,8 +44,8 @@ test("a dead machine is replaced by exactly one node", async (t) => {
     it.sim.network.kill("charlie")
     const tookMs = await it.answeredBy("bravo", 2000)
     t.true(tookMs < 500, `seed ${seed}: ${tookMs}`)
-    t.is(it.said("takeOver")[0]?.fields["cause"], "node-gone")
-    t.is(it.said("takeOver").length, 1, `seed ${seed}: the others kept still`)
+    t.is(it.logged("takeOver")[0]?.fields["cause"], "node-gone")
+    t.is(it.logged("takeOver").length, 1, `seed ${seed}: the others kept still`)
   })
 })
 
@@ -63,13 +63,13 @@ test("a speaker that hangs is replaced, and takes its address back when it moves
     it.sim.network.pause("charlie", "process")
     const tookMs = await it.answeredBy("bravo", 3000)
     t.true(tookMs >= 400 && tookMs < 600, `seed ${seed}: ${tookMs}`)
-    t.is(it.said("takeOver")[0]?.fields["cause"], "heartbeat-timeout")
+    t.is(it.logged("takeOver")[0]?.fields["cause"], "heartbeat-timeout")
     await it.sim.runFor(500)
     it.sim.network.resume("charlie")
     const backMs = await it.answeredBy("charlie", 1000)
     t.true(backMs < 200, `seed ${seed}: ${backMs}`)
     await it.sim.runFor(10_000)
-    t.deepEqual(await it.client.ask(web, it.sim), ["charlie"])
+    t.deepEqual(await it.client.resolve(web, it.sim), ["charlie"])
   })
 })
 
@@ -85,7 +85,7 @@ test("pauses of 300 ms and 5 % loss cause no take-over", async (t) => {
         it.sim.network.resume(host)
         await it.sim.runFor(2500)
       }
-      t.deepEqual(it.said("takeOver"), [], `seed ${seed}, ${size} hosts`)
+      t.deepEqual(it.logged("takeOver"), [], `seed ${seed}, ${size} hosts`)
       await it.sim.runFor(11_000)
       const counts: (LivenessCounts | undefined)[] = []
       for (const host of it.hosts) {
@@ -105,7 +105,7 @@ test("an isolated node takes nothing over", async (t) => {
     it.sim.network.setLink("bravo", "eth0", true)
     it.sim.network.partition("bravo")
     await it.sim.runFor(3000)
-    t.deepEqual(it.said("takeOver"), [])
+    t.deepEqual(it.logged("takeOver"), [])
   })
 })
 
@@ -115,16 +115,16 @@ test("gossip is split while the segment is whole: one answers, and both nodes an
     const fromMs = it.sim.nowMs()
     let twice = 0
     while (it.sim.nowMs() - fromMs < 25_000) {
-      const answers = await it.client.ask(web, it.sim)
+      const answers = await it.client.resolve(web, it.sim)
       if (answers.length > 1) twice++
       await it.sim.runFor(90)
     }
     t.true(twice <= 1, `seed ${seed}: two answered ${twice} times`)
-    t.deepEqual(await it.client.ask(web, it.sim), ["charlie"])
+    t.deepEqual(await it.client.resolve(web, it.sim), ["charlie"])
     const event = it.api.events.find(({ reason }) => reason === "splitBrain")
     t.is(event?.type, "Warning")
     t.regex(event?.message ?? "", /"bravo" \(02:[0-9a-f:]+\) calls "charlie" dead.*192\.0\.2\.10.*02:/)
-    t.true(it.said("splitBrain").length > 0)
+    t.true(it.logged("splitBrain").length > 0)
 
     // Heartbeats still detect the leader's death.
     it.sim.network.killProcess("charlie")
@@ -145,9 +145,9 @@ test("while one member does not take part, gossip alone decides", async (t) => {
   } as never)
   it.sim.network.killProcess("charlie")
   await it.sim.runFor(2000)
-  t.deepEqual(await it.client.ask(web, it.sim), [])
+  t.deepEqual(await it.client.resolve(web, it.sim), [])
   await it.answeredBy("bravo", 15_000)
-  t.deepEqual(it.said("takeOver"), [])
+  t.deepEqual(it.logged("takeOver"), [])
 })
 
 test("an address conflict is defended once in ten seconds, and reported", async (t) => {
@@ -158,7 +158,7 @@ test("an address conflict is defended once in ten seconds, and reported", async 
     it.client.claim(web)
     await it.sim.runFor(500)
   }
-  const told = it.said("conflict")
+  const told = it.logged("conflict")
   t.deepEqual(
     told.map(({ host, fields }) => [host, fields["mac"], fields["answer"]]),
     [
@@ -181,8 +181,8 @@ test("several addresses of one leader move together, each to its own successor",
     it.sim.network.killProcess("charlie")
     await it.answeredBy("bravo", 1000, addresses[0])
     await it.answeredBy("bravo", 1000, addresses[1])
-    t.deepEqual(await it.client.ask(ip("192.0.2.12"), it.sim), ["bravo"])
-    t.deepEqual(await it.client.ask(ip("192.0.2.13"), it.sim), ["alpha"])
+    t.deepEqual(await it.client.resolve(ip("192.0.2.12"), it.sim), ["bravo"])
+    t.deepEqual(await it.client.resolve(ip("192.0.2.13"), it.sim), ["alpha"])
     it.start("charlie")
     await it.answeredBy("charlie", 10_000, addresses[0])
     await it.answeredBy("charlie", 2000, addresses[1])
@@ -204,7 +204,7 @@ test("an IPv6 address fails over and returns", async (t) => {
     it.sim.network.killProcess(leader)
     await it.sim.runFor(400)
     t.deepEqual(
-      it.said("takeOver").map(({ fields }) => [fields["ip"], fields["from"], fields["cause"]]),
+      it.logged("takeOver").map(({ fields }) => [fields["ip"], fields["from"], fields["cause"]]),
       [[address, leader, "process-dead"]],
       `seed ${seed}`,
     )
@@ -212,7 +212,7 @@ test("an IPv6 address fails over and returns", async (t) => {
     it.start(leader)
     await it.sim.runFor(5000)
     t.deepEqual(
-      it.said("yield").map(({ fields }) => [fields["ip"], fields["to"]]),
+      it.logged("yield").map(({ fields }) => [fields["ip"], fields["to"]]),
       [[address, leader]],
       `seed ${seed}`,
     )
@@ -224,7 +224,7 @@ test("a graceful shutdown causes no take-over and no contest", async (t) => {
     await it.shutDown("charlie")
     await it.answeredBy("bravo", 500)
     await it.sim.runFor(5000)
-    t.deepEqual([it.said("yield"), it.said("takeOver"), it.said("contest")], [[], [], []], `seed ${seed}`)
+    t.deepEqual([it.logged("yield"), it.logged("takeOver"), it.logged("contest")], [[], [], []], `seed ${seed}`)
   })
 })
 
@@ -234,7 +234,7 @@ test("a gossip thread that dies on the one who took over changes nothing", async
     await it.answeredBy("bravo", 1000)
     t.true(await it.killActor("bravo", "/speaker/cluster"))
     for (let i = 0; i < 50; i++) {
-      t.deepEqual(await it.client.ask(web, it.sim), ["bravo"])
+      t.deepEqual(await it.client.resolve(web, it.sim), ["bravo"])
       await it.sim.runFor(200)
     }
   })
@@ -246,7 +246,7 @@ test("a watch that crashes takes no address away", async (t) => {
     await it.answeredBy("bravo", 1000)
     t.true(await it.killActor("bravo", "/speaker/layer2/eth0/watch"))
     for (let i = 0; i < 20; i++) {
-      t.deepEqual(await it.client.ask(web, it.sim), ["bravo"], `seed ${seed}`)
+      t.deepEqual(await it.client.resolve(web, it.sim), ["bravo"], `seed ${seed}`)
       await it.sim.runFor(50)
     }
   })

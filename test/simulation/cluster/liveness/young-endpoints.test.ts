@@ -16,7 +16,7 @@ test("the node before answers until kube-proxy has had time for its rules, and n
   const fromMs = it.sim.nowMs()
   const answers: string[] = []
   while (answers.at(-1) !== "charlie" && it.sim.nowMs() - fromMs < 10_000) {
-    answers.push((await it.client.ask(web, it.sim)).join(" and "))
+    answers.push((await it.client.resolve(web, it.sim)).join(" and "))
     await it.sim.runFor(50)
   }
   const tookMs = it.sim.nowMs() - fromMs

@@ -21,7 +21,7 @@ async function bySeed(options: Options, story: (it: Cluster, seed: number) => Pr
 async function stays(it: Cluster, host: string, forMs: number, address = web): Promise<void> {
   const untilMs = it.sim.nowMs() + forMs
   while (it.sim.nowMs() < untilMs) {
-    const answers = await it.client.ask(address, it.sim)
+    const answers = await it.client.resolve(address, it.sim)
     if (answers.join() !== host) throw new Error(`seed ${it.sim.seed}: ${answers.join()} at ${it.sim.nowMs()} ms`)
     await it.sim.runFor(50)
   }
@@ -108,7 +108,7 @@ test("sticky: parted from the others in every way, both sides answer; healed, on
     await it.sim.runFor(claimedMs)
     for (const other of ["alpha", "bravo"]) it.sim.network.partition("charlie", other)
     await it.sim.runFor(15_000)
-    t.deepEqual((await it.client.ask(web, it.sim)).toSorted(), ["bravo", "charlie"], `seed ${seed}`)
+    t.deepEqual((await it.client.resolve(web, it.sim)).toSorted(), ["bravo", "charlie"], `seed ${seed}`)
     it.sim.network.heal()
     // On the wire, before gossip is whole: bravo knows of charlie's claim, charlie of none but its own.
     await it.answeredBy("charlie", 5000)
@@ -160,12 +160,12 @@ test("sticky: a node that was drained does not get its address back", async (t) 
     await it.sim.runFor(claimedMs)
     it.api.putNode(node("charlie"))
     await stays(it, "bravo", 10_000)
-    const announced = it.said("serviceAnnounced").findLast(({ host }) => host === "bravo")
+    const announced = it.logged("serviceAnnounced").findLast(({ host }) => host === "bravo")
     t.deepEqual(announced?.fields["reasons"], undefined, "the hash has moved it, and the claim came later")
     it.sim.network.killProcess("bravo")
     await it.answeredBy("charlie", 1000)
     await it.sim.runFor(1000)
-    const taken = it.said("serviceAnnounced").findLast(({ host }) => host === "charlie")
+    const taken = it.logged("serviceAnnounced").findLast(({ host }) => host === "charlie")
     t.deepEqual(taken?.fields["reasons"], [`kept: sticky, charlie has claimed ${web} in epoch 2`])
   })
 })
@@ -184,13 +184,13 @@ test("a speaker that is not ours in the ring: policies are off and the hash deci
   await it.sim.runFor(20_000)
   t.deepEqual(
     it
-      .said("electionPolicies")
+      .logged("electionPolicies")
       .map(({ host, fields }) => [host, fields["reason"] === undefined])
       .slice(-2),
     [
       ["bravo", true],
       ["charlie", true],
-    ].sort(([a]) => (a === it.said("electionPolicies").at(-2)?.host ? -1 : 1)),
+    ].sort(([a]) => (a === it.logged("electionPolicies").at(-2)?.host ? -1 : 1)),
   )
   t.true((await reasons(it, "bravo")).some((reason) => reason.startsWith("kept: sticky, charlie")))
   t.deepEqual((await it.status("charlie"))?.policies, { state: "on", claims: 1 })
@@ -200,7 +200,7 @@ const twelve: readonly Ip[] = Array.from({ length: 12 }, (_, i) => ip(`192.0.2.$
 
 async function answeredBy(it: Cluster): Promise<ReadonlyMap<Ip, string>> {
   const by = new Map<Ip, string>()
-  for (const address of twelve) by.set(address, (await it.client.ask(address, it.sim)).join())
+  for (const address of twelve) by.set(address, (await it.client.resolve(address, it.sim)).join())
   return by
 }
 const shares = (by: ReadonlyMap<Ip, string>): Readonly<Record<string, number>> =>

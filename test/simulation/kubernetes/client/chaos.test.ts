@@ -3,7 +3,7 @@ import fc from "fast-check"
 import { services } from "../../../../kubernetes/client/collections.ts"
 import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
 import { Reflector } from "../../../../kubernetes/client/reflector.ts"
-import { connectTo, fakeApi, hurried, status, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, accelerated, status, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const all = services.path
 const deed = fc.constantFrom(
@@ -14,7 +14,7 @@ test("the cache converges despite failures, and each object's events arrive in o
   await fc.assert(
     fc.asyncProperty(fc.array(fc.tuple(deed, fc.nat(5)), { minLength: 10, maxLength: 60 }), async (deeds) => {
       const api = await fakeApi()
-      const time = hurried(500)
+      const time = accelerated(500)
       const cluster = await connectTo(api, { time })
       const told = new Map<string, string>()
       const wrong: string[] = []
@@ -54,10 +54,10 @@ test("the cache converges despite failures, and each object's events arrive in o
         }
         if (what === "reset") api.endWatches(all, "reset")
         if (what === "end") api.endWatches(all, "end")
-        if (what === "garbage") api.say(all, "{\n")
+        if (what === "garbage") api.writeRaw(all, "{\n")
         // Half a line, then nothing more.
         if (what === "cut") {
-          api.say(all, '{"type":"ADDED","object":{"metadata":{"name":"ghost"')
+          api.writeRaw(all, '{"type":"ADDED","object":{"metadata":{"name":"ghost"')
           api.endWatches(all, "end")
         }
         if (what === "compact") api.compact()

@@ -11,7 +11,7 @@ export const nodeName = "node-a"
 
 export interface FrrK8s {
   /** Returns the latest output of its programs. */
-  readonly said: () => string
+  readonly output: () => string
   readonly stop: () => Promise<void>
 }
 
@@ -53,7 +53,7 @@ export async function startFrrK8s(
   start("frr-k8s-controller", ...where, ...ports, ...(speed === "quick" ? ["--bgp-debounce-timeout=100"] : []))
   start("status", ...where, ...(speed === "quick" ? ["--poll-interval=1s"] : []))
   return {
-    said: () => said,
+    output: () => said,
     async stop() {
       for (const child of children) child.kill("SIGTERM")
       await until("all programs end", () => children.every((one) => one.exitCode !== null || one.signalCode !== null))

@@ -8,7 +8,7 @@ import { type EmbeddedApi, type KubeObject, startEmbeddedApi } from "../../../..
 import { conversions } from "../../../../kubernetes/resources/convert.ts"
 import { definitions } from "../../../../kubernetes/resources/definitions.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import { hurried, kubeconfig, memoryLog, temporaryDirectory, until } from "./fake-api.ts"
+import { accelerated, kubeconfig, memoryLog, temporaryDirectory, until } from "./fake-api.ts"
 
 export const ours = "metallb-system"
 
@@ -26,7 +26,7 @@ export async function embeddedCluster(t: ExecutionContext) {
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))
   const log = memoryLog()
-  const time = hurried(20)
+  const time = accelerated(20)
 
   async function client(podName?: string): Promise<{ cluster: Cluster; api: KubernetesClusterApi }> {
     const cluster = await loadCluster({ kubeconfig: file, time })

@@ -31,7 +31,7 @@ export interface FakeApi {
   /** Answers the next request that matches instead of the store. */
   intercept(matches: (request: Request) => boolean, answer: Answer): void
   /** Writes to the open watches of a collection as it is. */
-  say(collection: string, text: string): void
+  writeRaw(collection: string, text: string): void
   /** Ends the open watches: in order, or by a reset. */
   endWatches(collection: string, how: "end" | "reset"): void
   close(): Promise<void>
@@ -192,7 +192,7 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
       event(collection, "DELETED", { ...object, metadata })
     },
     intercept: (matches, answer) => void rules.push({ matches, answer }),
-    say,
+    writeRaw: say,
     endWatches(collection, how) {
       for (const watch of watches) {
         if (watch.collection !== collection) continue
@@ -253,7 +253,7 @@ export async function connectTo(
 const requestTimeoutsMs = [30_000, 60_000]
 
 /** Timers run that many times as fast, but a request has its full time: a busy machine is no failure. */
-export const hurried = (factor: number): Time => ({
+export const accelerated = (factor: number): Time => ({
   ...realTime,
   monotonicMs: () => realTime.monotonicMs() * factor,
   after: (delayMs, run) => realTime.after(requestTimeoutsMs.includes(delayMs) ? delayMs : delayMs / factor, run),

@@ -1,7 +1,7 @@
 import test from "ava"
 import type { TreeNode } from "../../../../supervision/introspection.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
-import { until } from "../../../support/supervision/help.ts"
+import { until } from "../../../support/supervision/harness.ts"
 import { startController } from "../../../support/allocator/running.ts"
 
 const one = { p: ["10.0.0.0/30"] }

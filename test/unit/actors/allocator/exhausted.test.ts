@@ -16,7 +16,7 @@ import type { Family } from "../../../../protocols/ip.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { type PoolSpecs, poolFactsOf, poolsOf } from "../../../support/pools.ts"
 import { dualStack, service } from "../../../support/service.ts"
-import { settled, until } from "../../../support/supervision/help.ts"
+import { settled, until } from "../../../support/supervision/harness.ts"
 import { startController, type RunningController } from "../../../support/allocator/running.ts"
 
 const terms = (key: string, sharing = ""): SharingTerms => ({ key, ports: ["TCP/80"], sharing, backend: "" })

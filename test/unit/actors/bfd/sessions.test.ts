@@ -13,7 +13,7 @@ import { maxBfdSessions, resolveBfdSession, sourcePortsOf } from "../../../../ac
 import type { Packet } from "../../../../protocols/bfd/packet.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
-import { recordingLog } from "../../../support/supervision/help.ts"
+import { recordingLog } from "../../../support/supervision/harness.ts"
 
 const target = (owner: string, more: Partial<DemuxEntry<string>> = {}): DemuxEntry<string> => ({
   owner,

@@ -6,14 +6,14 @@ import type { RecordedFact } from "../../../../actors/history/facts.ts"
 import { replay } from "../../../../actors/history/replay.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
-import { play } from "../../../support/simulated/play.ts"
-import { storyOf } from "../../../support/simulated/story.ts"
+import { runScenario } from "../../../support/simulated/run.ts"
+import { generateScenario } from "../../../support/simulated/scenario.ts"
 import { type Disk, disk } from "../../../support/history/disk.ts"
 
 /** Returns each host's history from the scenario with this seed. */
 async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
   const disks = new Map<string, Disk>()
-  await play(storyOf(seed), (host) => {
+  await runScenario(generateScenario(seed), (host) => {
     const own = disks.get(host) ?? disk()
     disks.set(host, own)
     return own.files

@@ -8,7 +8,7 @@ import type { Actor } from "../../../../supervision/actor.ts"
 import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
 import { refTo, startSystem } from "../../../../supervision/system.ts"
 import type { PacketPort, PacketSocket, Environment } from "../../../../supervision/environment.ts"
-import { recordingLog } from "../../../support/supervision/help.ts"
+import { recordingLog } from "../../../support/supervision/harness.ts"
 import { ip, mac } from "../../../support/arp/frames.ts"
 import { fullTable, type Layer2Entry } from "../../../support/speaker/tables.ts"
 

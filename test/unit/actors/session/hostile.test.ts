@@ -4,7 +4,7 @@ import { encode, type Message } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import type { TreeNode } from "../../../../supervision/introspection.ts"
-import { type FakePeer, type Heard, startFakePeer } from "../../../support/session/fake-peer.ts"
+import { type FakePeer, type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
 /** A router that means harm, or has gone mad, beside one that behaves. The BGP thread is a real one. */
@@ -42,7 +42,11 @@ async function besideAGoodOne(settings: Partial<SessionSettings>) {
 }
 
 /** As fast as it is taken, until the condition holds. */
-async function flood({ socket }: Heard, messages: readonly Message[], done: () => Promise<boolean>): Promise<void> {
+async function flood(
+  { socket }: FakeConnection,
+  messages: readonly Message[],
+  done: () => Promise<boolean>,
+): Promise<void> {
   const chunk = Buffer.concat(messages.map((message) => encode(message, { fourOctet: true })))
   while (!(await done())) {
     await new Promise<void>((resolve, reject) => socket.write(chunk, (error) => (error ? reject(error) : resolve())))

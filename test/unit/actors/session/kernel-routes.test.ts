@@ -12,7 +12,7 @@ import type { InRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import type { KernelRoute, KernelRule, RoutingChange, RoutingPort } from "../../../../supervision/environment.ts"
-import { type Heard, startFakePeer } from "../../../support/session/fake-peer.ts"
+import { type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
 const prefix = (text: string): Prefix => {
@@ -154,7 +154,7 @@ const withdraw = (...prefixes: string[]): Update => ({
 async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
   const kernel = new FakeKernel()
   const fake = await startFakePeer({
-    answer(message, heard: Heard) {
+    answer(message, heard: FakeConnection) {
       if (message.kind === "open") {
         heard.send(buildOpen(64513, 90, "192.0.2.200" as Ip, { ...plainOffer, routeRefresh: true }))
         heard.send({ kind: "keepalive" })

@@ -6,7 +6,7 @@ import { encode, type Message, type ReceivedMessage } from "../../../../protocol
 import { type CapabilityOffer, buildOpen } from "../../../../protocols/bgp/open.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
-import { type FakePeer, type Heard, startFakePeer } from "../../../support/session/fake-peer.ts"
+import { type FakePeer, type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
 /** A misbehaving peer beside a healthy one. Checks the reported error and the effect on the healthy session. */
@@ -23,7 +23,7 @@ function peer(name: string, { port }: FakePeer, settings: Partial<SessionSetting
 interface Trouble {
   readonly title: string
   /** The misbehaving peer's reaction to a message. If absent, it reacts normally. */
-  readonly answer: (message: ReceivedMessage, heard: Heard) => void
+  readonly answer: (message: ReceivedMessage, heard: FakeConnection) => void
   readonly settings?: Partial<SessionSettings>
   /** The expected error in the status and the log. */
   readonly says: RegExp
@@ -40,12 +40,12 @@ const open = ({ asn = 64513, holdSeconds = 90, identifier = "192.0.2.9", offer }
   buildOpen(asn, holdSeconds, identifier as Ip, offer)
 const onOpen =
   (...messages: readonly Message[]) =>
-  (message: ReceivedMessage, heard: Heard): void => {
+  (message: ReceivedMessage, heard: FakeConnection): void => {
     if (message.kind === "open") for (const one of messages) heard.send(one)
   }
 const raw =
   (bytes: Uint8Array | string) =>
-  (message: ReceivedMessage, { socket }: Heard): void => {
+  (message: ReceivedMessage, { socket }: FakeConnection): void => {
     if (message.kind === "open") socket.write(bytes)
   }
 const keepalive: Message = { kind: "keepalive" }

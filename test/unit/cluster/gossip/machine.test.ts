@@ -13,7 +13,7 @@ import { profiles } from "../../../../cluster/swim/settings.ts"
 import { type Effect, type Event, initialState, type Node, type State } from "../../../../cluster/swim/state.ts"
 import { step } from "../../../../cluster/swim/step.ts"
 import { body, bytes, type Entry, hex, message, type Transition, vectors } from "../../../support/memberlist/vectors.ts"
-import { Desk } from "./desk.ts"
+import { Harness } from "./harness.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
 
 const { formulas } = vectors.golden
@@ -35,9 +35,9 @@ test("how many confirmations it takes: none with three nodes or fewer", (t) => {
 })
 
 test("a suspicion of one interval lasts that long, and not the longest time", (t) => {
-  const desk = new Desk({ suspicionMult: 1 }).with("b", "c", "d", "e")
-  desk.hear({ kind: "suspect", node: "b", incarnation: 1, from: "c" })
-  t.is(desk.timers()["suspicion/b"], 1000)
+  const harness = new Harness({ suspicionMult: 1 }).with("b", "c", "d", "e")
+  harness.receive({ kind: "suspect", node: "b", incarnation: 1, from: "c" })
+  t.is(harness.timers()["suspicion/b"], 1000)
 })
 
 test("how often a message is sent, and how rare syncs become", (t) => {

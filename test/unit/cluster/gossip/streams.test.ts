@@ -8,7 +8,7 @@ import { Streams } from "../../../../cluster/streams.ts"
 import type { StreamMessage } from "../../../../protocols/memberlist/message.ts"
 import { encodeStream } from "../../../../protocols/memberlist/stream.ts"
 import type { TcpHandlers } from "../../../../supervision/environment.ts"
-import { aliveAt, Desk } from "./desk.ts"
+import { aliveAt, Harness } from "./harness.ts"
 
 const label = new Uint8Array()
 const key = new Uint8Array(32)
@@ -63,7 +63,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
 /** One that should have so many members, one of them where we know. */
 function machineWith(count: number): State {
   const others = Array.from({ length: count - 1 }, (_, i) => ({ address: `10.9.${i >> 8}.${i & 255}`, port: 7946 }))
-  return new Desk().put({ kind: "peers", peers: [{ address: member, port: 7946 }, ...others] }).state
+  return new Harness().put({ kind: "peers", peers: [{ address: member, port: 7946 }, ...others] }).state
 }
 const never = (): never => {
   throw new Error("nobody asks for this")
@@ -163,12 +163,12 @@ test("a stream with trailing data is closed", (t) => {
 
 test("the encoded member list is cached until it changes", (t) => {
   const { connect, streams, requests } = server({ nodes: 3, encrypted: false })
-  const desk = new Desk().with("b", "c")
+  const harness = new Harness().with("b", "c")
   let encoded = 0
   const answer = (): number => {
     connect("10.1.0.1").say(encodedPing)
-    desk.request({ kind: "push-pull", join: false, nodes: [], userState: new Uint8Array() })
-    const table = desk.of("answer")[0]?.message
+    harness.request({ kind: "push-pull", join: false, nodes: [], userState: new Uint8Array() })
+    const table = harness.of("answer")[0]?.message
     if (table?.kind !== "push-pull") throw new Error("no table")
     // Reading the user state is part of encoding.
     const watched = Object.defineProperty({ ...table }, "userState", {
@@ -183,6 +183,6 @@ test("the encoded member list is cached until it changes", (t) => {
   const first = answer()
   t.true(first > 0)
   for (let i = 0; i < 100; i++) t.is(answer(), first)
-  desk.hear(aliveAt("d", 1))
+  harness.receive(aliveAt("d", 1))
   t.true(answer() > first)
 })

@@ -9,7 +9,7 @@ import type { ActorRef } from "../../../../supervision/reference.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { refTo, startSystem } from "../../../../supervision/system.ts"
 import { ip } from "../../../support/announcer/facts.ts"
-import { Desk } from "./desk.ts"
+import { Harness } from "./harness.ts"
 
 const quiet: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const mac = "02:00:00:00:00:0a"
@@ -149,18 +149,18 @@ test("a member that answers directly, through others only, or not at all", async
 })
 
 test("a node that was busy while the answer came reads it before it calls the other silent", (t) => {
-  const outcomes = (desk: Desk) => desk.of("verified").map(({ outcome }) => outcome)
+  const outcomes = (harness: Harness) => harness.of("verified").map(({ outcome }) => outcome)
   for (const answers of [true, false]) {
-    const desk = new Desk().with("b").put({ kind: "verify", id: "1", node: "b", timeoutMs: 60 })
-    const [ping] = desk.sent().flatMap(({ messages }) => messages)
+    const harness = new Harness().with("b").put({ kind: "verify", id: "1", node: "b", timeoutMs: 60 })
+    const [ping] = harness.sent().flatMap(({ messages }) => messages)
     if (ping?.kind !== "ping") return t.fail()
     // Its timers come first.
-    for (const timer of Object.keys(desk.timers())) desk.after(100).timer(timer)
-    t.deepEqual(outcomes(desk), [])
-    const [last = ""] = Object.keys(desk.timers())
-    if (answers) desk.hear({ kind: "ack", seqNo: ping.seqNo, payload: undefined })
-    else desk.timer(last)
-    t.deepEqual(outcomes(desk), [answers ? "alive" : "silent"])
+    for (const timer of Object.keys(harness.timers())) harness.after(100).timer(timer)
+    t.deepEqual(outcomes(harness), [])
+    const [last = ""] = Object.keys(harness.timers())
+    if (answers) harness.receive({ kind: "ack", seqNo: ping.seqNo, payload: undefined })
+    else harness.timer(last)
+    t.deepEqual(outcomes(harness), [answers ? "alive" : "silent"])
   }
 })
 

@@ -31,7 +31,7 @@ async function bySeed(
 const part = (it: Cluster) => {
   for (const other of ["alpha", "bravo"]) it.sim.network.partition("charlie", other)
 }
-const answering = async (it: Cluster) => (await it.client.ask(web, it.sim)).toSorted()
+const answering = async (it: Cluster) => (await it.client.resolve(web, it.sim)).toSorted()
 const splits = (it: Cluster) => it.api.events.filter(({ reason }) => reason === "splitBrain")
 
 test("parted: each side serves its clients, and both nodes are named; healed, one is left and the witness agrees", async (t) => {
@@ -70,7 +70,7 @@ test("fence: the older claim gives way, and comes back when the newer one has go
     t.deepEqual(await answering(it), ["bravo"], `seed ${seed}`)
     t.deepEqual((await it.status("charlie"))?.witness?.left, [web])
     t.deepEqual(memory.holders(web), ["bravo"])
-    t.is(it.said("leftByWitness").length, 1)
+    t.is(it.logged("leftByWitness").length, 1)
     it.sim.network.killProcess("bravo")
     it.sim.network.killProcess("alpha")
     const tookMs = await it.answeredBy("charlie", 15_000)
@@ -125,7 +125,7 @@ test("kills and returns without a partition are no split", async (t) => {
       await it.sim.runFor(9000)
     }
     t.deepEqual(splits(it), [], `seed ${seed}`)
-    t.deepEqual(it.said("leftByWitness"), [], `seed ${seed}`)
+    t.deepEqual(it.logged("leftByWitness"), [], `seed ${seed}`)
   })
 })
 

@@ -11,7 +11,7 @@ import { startEmbeddedApi } from "../../../../api-server/index.ts"
 import { definitions } from "../../../../kubernetes/resources/definitions.ts"
 import { realEnvironment } from "../../../../supervision/real-environment.ts"
 import { refTo, startSystem } from "../../../../supervision/system.ts"
-import { recordingLog, until } from "../../../support/supervision/help.ts"
+import { recordingLog, until } from "../../../support/supervision/harness.ts"
 import { addresses, doubles, namespace, pool, service } from "../../../support/controller/processes.ts"
 
 /** The controller's tree over the real client and the lab's API server, all in this process. */

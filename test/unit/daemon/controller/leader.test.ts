@@ -1,5 +1,5 @@
 import test from "ava"
-import { until } from "../../../support/supervision/help.ts"
+import { until } from "../../../support/supervision/harness.ts"
 import type { Daemon } from "../../../support/controller/daemon.ts"
 import { addresses, doubles, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
 
@@ -7,8 +7,8 @@ import { addresses, doubles, namespace, pool, service, stage } from "../../../su
 const serial = test.serial
 
 const ready = (daemon: Daemon, how: "ok" | "standby") =>
-  until(async () => (await daemon.ask("/readyz")) === `${how}\n`, 60_000)
-const leads = async (daemon: Daemon) => /^troupe_leader (\d)$/m.exec((await daemon.ask("/metrics")) ?? "")?.[1]
+  until(async () => (await daemon.debugGet("/readyz")) === `${how}\n`, 60_000)
+const leads = async (daemon: Daemon) => /^troupe_leader (\d)$/m.exec((await daemon.debugGet("/metrics")) ?? "")?.[1]
 
 async function two() {
   const set = await stage()
@@ -49,7 +49,7 @@ serial("the leader freezes and wakes: it writes nothing any more, and stands by"
   await until(() => addresses(api).get("late") !== "", 60_000)
   await until(async () => (await leads(a)) === "0" && (await leads(b)) === "1")
   t.true(a.lines().some(({ msg }) => msg === "leadership lost"))
-  t.false((await a.ask("/debug/actors"))?.includes("/controller/allocator"))
+  t.false((await a.debugGet("/debug/actors"))?.includes("/controller/allocator"))
   t.is(addresses(api).get("heir"), freed)
   t.true(kept(rest))
   t.deepEqual(doubles(api), [])

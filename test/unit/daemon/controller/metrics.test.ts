@@ -1,5 +1,5 @@
 import test from "ava"
-import { until } from "../../../support/supervision/help.ts"
+import { until } from "../../../support/supervision/harness.ts"
 import type { Daemon } from "../../../support/controller/daemon.ts"
 import { addresses, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
 
@@ -22,7 +22,7 @@ function parsed(text: string): Scraped {
 }
 
 async function scrapeOf(daemon: Daemon): Promise<Scraped> {
-  const text = await daemon.ask("/metrics")
+  const text = await daemon.debugGet("/metrics")
   if (text === undefined) throw new Error("no answer")
   return parsed(text)
 }
@@ -62,7 +62,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   for (const name of ["a", "b", "c"]) api.objects.put(service(name))
   const one = controller("one")
   const at = async (name: string) => (await scrapeOf(one)).get(name)
-  await until(async () => (await one.ask("/readyz")) === "ok\n", 60_000)
+  await until(async () => (await one.debugGet("/readyz")) === "ok\n", 60_000)
   await until(() => [...addresses(api).values()].filter((ip) => ip !== "").length === 2, 60_000)
   // The pending Service's condition is written too, which causes another reconcile.
   await until(async () => (await at('workqueue_depth{controller="service",name="service",priority=""}')) === 0)
@@ -136,7 +136,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
 
   // A second one stands by: nothing loaded, no pools, not the master.
   const two = controller("two")
-  await until(async () => (await two.ask("/readyz")) === "standby\n", 60_000)
+  await until(async () => (await two.debugGet("/readyz")) === "standby\n", 60_000)
   const master = 'leader_election_master_status{name="troupe-controller"}'
   await until(async () => (await scrapeOf(two)).get(master) === 0)
   const standby = await scrapeOf(two)
@@ -168,7 +168,7 @@ test.serial("a pool that goes takes its series along", async (t) => {
   api.objects.put(pool("p", "10.0.0.0/31", "fc00::/64"))
   const one = controller("one", "--leader-elect=false")
   const series = async () => [...(await scrapeOf(one)).keys()].filter((key) => key.includes('pool="p"')).length
-  await until(async () => (await one.ask("/readyz")) === "ok\n", 60_000)
+  await until(async () => (await one.debugGet("/readyz")) === "ok\n", 60_000)
   await until(async () => (await series()) === 7)
   t.is(
     (await scrapeOf(one)).get('metallb_allocator_addresses_total{pool="p"}'),

@@ -1,5 +1,5 @@
 import test from "ava"
-import { until } from "../../../support/supervision/help.ts"
+import { until } from "../../../support/supervision/harness.ts"
 import { addresses, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
 
 test.serial("the memberlist Secret waits for its Deployment, and nothing else waits for the Secret", async (t) => {

@@ -3,7 +3,7 @@ import { ChartResources } from "../../../../kubernetes/client/chart-resources.ts
 import { objectAt, textOf, textsOf } from "../../../../kubernetes/client/json.ts"
 import { pool } from "../../../support/cli/small-cluster.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { hurried, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { accelerated, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const apiVersion = "metallb.io/v1beta1"
 const item = (name: string, range: string) => ({ kind: "IPAddressPool", name, spec: { addresses: [range] } })
@@ -18,7 +18,7 @@ async function start(t: ExecutionContext) {
     secretName: "values",
     isLeader: () => true,
     log: memoryLog(),
-    time: hurried(100),
+    time: accelerated(100),
   })
   t.teardown(() => resources.stop())
   return {

@@ -6,7 +6,7 @@ import {
   connectTo,
   type FakeApi,
   fakeApi,
-  hurried,
+  accelerated,
   memoryLog,
   status,
   until,
@@ -35,7 +35,7 @@ const node = (name: string, more: object = {}) => ({ metadata: { name, labels: {
 async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () => {}) {
   const fake = await fakeApi()
   prepare(fake)
-  const time = hurried(20)
+  const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
   const api = kubernetesClusterApi(cluster, { namespace: "metallb-system", log, time })

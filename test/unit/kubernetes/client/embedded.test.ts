@@ -10,7 +10,7 @@ import { type EmbeddedApiOptions, startEmbeddedApi } from "../../../../api-serve
 import { conversions } from "../../../../kubernetes/resources/convert.ts"
 import { definitions } from "../../../../kubernetes/resources/definitions.ts"
 import {
-  hurried,
+  accelerated,
   kubeconfig,
   memoryLog,
   temporaryDirectory,
@@ -23,7 +23,7 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } })
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))
-  const time = hurried(20)
+  const time = accelerated(20)
   const cluster = await loadCluster({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = memoryLog()

@@ -6,7 +6,7 @@ import type { Time } from "../../../../kubernetes/client/time.ts"
 import {
   connectTo,
   fakeApi,
-  hurried,
+  accelerated,
   type Request,
   status,
   until,
@@ -26,7 +26,7 @@ const isEvent = ({ url }: Request) => url.pathname.startsWith("/api/v1/namespace
 async function start(t: ExecutionContext) {
   const fake = await fakeApi()
   let offsetMs = 0
-  const quick = hurried(100)
+  const quick = accelerated(100)
   const time: Time = {
     ...quick,
     wallMs: () => Date.UTC(2026, 0, 2, 3, 4, 5, 678) + offsetMs,

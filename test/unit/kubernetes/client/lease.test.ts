@@ -7,7 +7,7 @@ import { type Election, elect, type ElectionOptions } from "../../../../kubernet
 import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
-import { LeaseWorld, type Machine } from "./lease-world.ts"
+import { LeaseSimulation, type Machine } from "./lease-simulation.ts"
 
 const lease = { namespace: ours, name: "troupe-controller" }
 
@@ -22,7 +22,7 @@ interface Candidate {
   readonly reasons: string[]
 }
 
-function candidate(environment: LeaseWorld, id: string, drainMs = 0): Candidate {
+function candidate(environment: LeaseSimulation, id: string, drainMs = 0): Candidate {
   const machine = environment.machine()
   const log = memoryLog()
   const options = { ...lease, identity: id }
@@ -69,7 +69,7 @@ test("there are never two leaders despite failures, and there is one after they 
   let losses = 0
   await fc.assert(
     fc.asyncProperty(fc.integer(), fc.integer({ min: 2, max: 5 }), async (seed, count) => {
-      const environment = new LeaseWorld(seed)
+      const environment = new LeaseSimulation(seed)
       const all = Array.from({ length: count }, (_, i) => candidate(environment, `c${i}`))
       const check = () => {
         const [first, second] = leaders(all).length > 1 ? leaders(all) : working(all)
@@ -86,13 +86,13 @@ test("there are never two leaders despite failures, and there is one after they 
         else if (what < 0.6) one.machine.cutOffUntilMs = environment.nowMs + 30_000 * environment.random()
         else if (what < 0.8) one.machine.jump()
         // Calm and storm.
-        else environment.troubles = environment.random() < 0.5 ? 0.05 : 1.5 * environment.random()
+        else environment.faultRate = environment.random() < 0.5 ? 0.05 : 1.5 * environment.random()
         environment.at(8_000 * environment.random(), mischief)
       }
       mischief()
       await environment.runUntil(200_000, check)
       trouble = false
-      environment.troubles = 0
+      environment.faultRate = 0
       for (const { terms, reasons } of all) {
         t.deepEqual(
           terms,
@@ -113,8 +113,8 @@ test("there are never two leaders despite failures, and there is one after they 
 })
 
 test("a leader that crashes is followed after the lease has run out, one that stops in order at once", async (t) => {
-  const environment = new LeaseWorld(7)
-  environment.troubles = 0
+  const environment = new LeaseSimulation(7)
+  environment.faultRate = 0
   const all = ["a", "b", "c"].map((id) => candidate(environment, id))
   const check = () => t.true(leaders(all).length <= 1 && working(all).length <= 1)
   const someone = () => working(all).length === 1
@@ -144,8 +144,8 @@ test("a leader that crashes is followed after the lease has run out, one that st
 })
 
 test("the lease is kept for as long as the work takes to end", async (t) => {
-  const environment = new LeaseWorld(3)
-  environment.troubles = 0
+  const environment = new LeaseSimulation(3)
+  environment.faultRate = 0
   const a = candidate(environment, "a", 60_000)
   await environment.runUntil(
     10_000,
@@ -165,8 +165,8 @@ test("the lease is kept for as long as the work takes to end", async (t) => {
 })
 
 test("a leader that wakes from a long pause knows at once that it leads no more", async (t) => {
-  const environment = new LeaseWorld(11)
-  environment.troubles = 0
+  const environment = new LeaseSimulation(11)
+  environment.faultRate = 0
   const a = candidate(environment, "a")
   await environment.runUntil(
     10_000,
@@ -189,8 +189,8 @@ test("a leader that wakes from a long pause knows at once that it leads no more"
 })
 
 test("an overwritten or deleted Lease ends leadership with a reason", async (t) => {
-  const environment = new LeaseWorld(5)
-  environment.troubles = 0
+  const environment = new LeaseSimulation(5)
+  environment.faultRate = 0
   const a = candidate(environment, "a")
   await environment.runUntil(
     10_000,
@@ -221,7 +221,7 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
 })
 
 test("once it has stopped no timer is left that would keep the process", async (t) => {
-  const environment = new LeaseWorld(5)
+  const environment = new LeaseSimulation(5)
   const pending = new Set<object>()
   const time: Time = {
     ...realTime,
@@ -254,7 +254,7 @@ test("once it has stopped no timer is left that would keep the process", async (
 })
 
 test("invalid options are rejected with a message", (t) => {
-  const environment = new LeaseWorld(1)
+  const environment = new LeaseSimulation(1)
   const fault = (more: Partial<ElectionOptions>) => {
     const options = { ...lease, identity: "a", ...more }
     const made = elect(
@@ -302,7 +302,7 @@ for (const [action, answeredWrites] of [
   ["renewal", 2],
 ] as const) {
   test(`after a slow ${action}, the renew deadline counts from the request and not from the response`, async (t) => {
-    const environment = new LeaseWorld(1)
+    const environment = new LeaseSimulation(1)
     const machine = environment.machine()
     const writesSentMs: number[] = []
     let stoppedMs = Number.NaN

@@ -5,7 +5,14 @@ import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.
 import { stringifyExactJson, parseExactJson } from "../../../../common/exact-json.ts"
 import { objectAt } from "../../../../kubernetes/client/json.ts"
 import { customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { connectTo, fakeApi, hurried, memoryLog, status, until } from "../../../support/kubernetes/client/fake-api.ts"
+import {
+  connectTo,
+  fakeApi,
+  accelerated,
+  memoryLog,
+  status,
+  until,
+} from "../../../support/kubernetes/client/fake-api.ts"
 
 const huge = 2n ** 63n - 1n
 const wish = { name: "blue", assignedIPv4: 3n, assignedIPv6: 2n ** 53n + 1n, availableIPv4: 253n, availableIPv6: huge }
@@ -13,7 +20,7 @@ const poolPath = customPath("ipaddresspools", "blue")
 
 async function start(t: ExecutionContext) {
   const fake = await fakeApi()
-  const time = hurried(50)
+  const time = accelerated(50)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
   const api = kubernetesClusterApi(cluster, { namespace: ours, log, time })

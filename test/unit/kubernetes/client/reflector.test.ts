@@ -7,7 +7,7 @@ import {
   connectTo,
   type FakeApi,
   fakeApi,
-  hurried,
+  accelerated,
   type Request,
   status,
   until,
@@ -24,7 +24,7 @@ const isWatch = (request: Request) => request.url.searchParams.has("watch")
 async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () => {}, factor = 100) {
   const api = await fakeApi()
   prepare(api)
-  const time = hurried(factor)
+  const time = accelerated(factor)
   const cluster = await connectTo(api, { time })
   const said: string[] = []
   const reflector = new Reflector<string>({
@@ -113,7 +113,7 @@ test("a 410 event or response causes a relist that delivers the differences", as
   const { api, changes, watching } = await follow(t, (api) => api.put(all, service("kept")))
   await watching()
   api.putUnseen(all, service("new"))
-  api.say(all, `${JSON.stringify({ type: "ERROR", object: { kind: "Status", code: 410, message: "too old" } })}\n`)
+  api.writeRaw(all, `${JSON.stringify({ type: "ERROR", object: { kind: "Status", code: 410, message: "too old" } })}\n`)
   await until(() => changes().includes("shop/new plain"), "new one told")
   await watching()
 
@@ -177,7 +177,7 @@ test("a malformed watch event is reported, and the watch restarts", async (t) =>
   ]) {
     const { api, said, changes, watching } = await follow(t)
     await watching()
-    api.say(all, garbage)
+    api.writeRaw(all, garbage)
     await until(() => said.some((line) => line.includes("malformed watch event")), `complaint about ${garbage}`)
     await watching()
     api.put(all, service("after"))
@@ -200,7 +200,7 @@ test("a silent stream is given up after a while, without an alarm, and a bookmar
   const { api, said, watching } = await follow(t, undefined, 300)
   await watching()
   for (let version = 100; version < 777; version++) api.putUnseen("/api/v1/nodes", { metadata: { name: "other" } })
-  api.say(all, `${JSON.stringify({ type: "BOOKMARK", object: { metadata: { resourceVersion: "777" } } })}\n`)
+  api.writeRaw(all, `${JSON.stringify({ type: "BOOKMARK", object: { metadata: { resourceVersion: "777" } } })}\n`)
   await until(() => api.requests.filter(isWatch).length >= 2, "a second watch")
   t.is(api.requests.filter(isWatch)[1]?.url.searchParams.get("resourceVersion"), "777")
   t.deepEqual(

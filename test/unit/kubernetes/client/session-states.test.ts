@@ -9,7 +9,7 @@ import { loadCluster } from "../../../../kubernetes/client/load.ts"
 import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import {
-  hurried,
+  accelerated,
   kubeconfig,
   memoryLog,
   temporaryDirectory,
@@ -112,7 +112,7 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: ours } })
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))
-  const [log, time] = [memoryLog(), hurried(1000)]
+  const [log, time] = [memoryLog(), accelerated(1000)]
   const cluster = await loadCluster({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const api = kubernetesClusterApi(cluster.value, { namespace: ours, log, time })

@@ -8,7 +8,7 @@ import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import {
   connectTo,
   fakeApi,
-  hurried,
+  accelerated,
   json,
   memoryLog,
   type Request,
@@ -27,7 +27,7 @@ const isPut = ({ method }: Request) => method === "PUT"
 async function start(t: ExecutionContext, { watching = true } = {}) {
   const fake = await fakeApi()
   fake.put(services, web)
-  const time = hurried(20)
+  const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
   const api = kubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
   t.teardown(async () => {

@@ -4,7 +4,14 @@ import type { KeyPair } from "../../../../kubernetes/certificates/certificates.t
 import { issueCertificates } from "../../../../kubernetes/certificates/issue.ts"
 import { rotateCertificates } from "../../../../kubernetes/certificates/rotation.ts"
 import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
-import { connectTo, fakeApi, hurried, memoryLog, status, until } from "../../../support/kubernetes/client/fake-api.ts"
+import {
+  connectTo,
+  fakeApi,
+  accelerated,
+  memoryLog,
+  status,
+  until,
+} from "../../../support/kubernetes/client/fake-api.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 
 const dnsName = `metallb-webhook-service.${ours}.svc`
@@ -137,7 +144,7 @@ test("the periodic check renews certificates 90 days before they expire", async 
   const { time, rotate, data } = await start(t)
   let aheadMs = 0
   // Twelve hours pass in a moment; requests keep their time.
-  const fast = hurried(20_000)
+  const fast = accelerated(20_000)
   const clock = { ...fast, wallMs: () => time.wallMs() + aheadMs }
   const { served } = await rotate(clock)
   await until(() => served.length > 0, "served")
@@ -167,7 +174,7 @@ test("a missing webhook configuration is logged once, and gets the CA when it ap
 
 test("rejected writes are retried and logged without keys, and only stored certificates are served", async (t) => {
   const fake = await fakeApi()
-  const time = hurried(50)
+  const time = accelerated(50)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
   const served: KeyPair[] = []

@@ -9,7 +9,7 @@ import { realEnvironment } from "../../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../../supervision/reference.ts"
 import { refTo, startSystem } from "../../../../../supervision/system.ts"
 import type { ThreadConfig } from "./layer2-thread.ts"
-import { log, tell } from "./log.ts"
+import { log, print } from "./log.ts"
 import { fullTable, type Layer2Entry } from "../../../../support/speaker/tables.ts"
 
 export type SpeakerCommand =
@@ -29,7 +29,7 @@ interface SpeakerState {
   readonly entries: readonly Layer2Entry[] | undefined
 }
 
-function tellTable({ layer2, entries }: SpeakerState, context: Context<SpeakerMessage>): void {
+function publishTable({ layer2, entries }: SpeakerState, context: Context<SpeakerMessage>): void {
   if (entries !== undefined) context.send(layer2, fullTable(entries))
 }
 
@@ -43,16 +43,16 @@ const speaker: Actor<ThreadEntry<Layer2Command>, SpeakerState, SpeakerMessage> =
     switch (message.kind) {
       case "table": {
         const next = { ...state, entries: message.entries }
-        tellTable(next, context)
+        publishTable(next, context)
         return next
       }
       case "up":
-        tell({ kind: "up" })
-        tellTable(state, context)
+        print({ kind: "up" })
+        publishTable(state, context)
         context.send(state.layer2, { kind: "subscribe", subscriber: context.self })
         return state
       case "layer2-report":
-        tell({ ...message })
+        print({ ...message })
         return state
       default:
         return message satisfies never
@@ -76,18 +76,18 @@ async function perform(command: SpeakerCommand): Promise<void> {
     case "table":
       return system.send(refTo<SpeakerMessage>("/speaker"), command)
     case "kill":
-      return tell({ kind: "killed", there: await system.kill(command.path) })
+      return print({ kind: "killed", there: await system.kill(command.path) })
     case "snapshot":
-      return tell({
+      return print({
         kind: "snapshot",
         tree: await system.snapshot(),
         descriptors: readdirSync("/proc/self/fd").length,
       })
     case "block": {
       const endMs = performance.now() + command.ms
-      tell({ kind: "blocked" })
+      print({ kind: "blocked" })
       while (performance.now() < endMs);
-      return tell({ kind: "unblocked" })
+      return print({ kind: "unblocked" })
     }
     default:
       return command satisfies never
@@ -96,7 +96,7 @@ async function perform(command: SpeakerCommand): Promise<void> {
 
 async function stop(): Promise<void> {
   await system.stop()
-  tell({ kind: "stopped" })
+  print({ kind: "stopped" })
 }
 
 createInterface({ input: process.stdin })

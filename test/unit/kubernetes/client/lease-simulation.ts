@@ -9,10 +9,10 @@ import { err, ok, type Result } from "../../../../common/result.ts"
  * clock jumps, and may be paused: nothing that is due happens before it goes on. Requests take their time, get lost on the
  * way there or back, or come through after the client has given up. Everything follows from the seed.
  */
-export class LeaseWorld {
+export class LeaseSimulation {
   nowMs = 0
   /** Chance of each thing going wrong with a request. */
-  troubles = 0.25
+  faultRate = 0.25
   lease: JsonObject | undefined
   readonly #random: () => number
   readonly #queue: { atMs: number; order: number; run: () => void }[] = []
@@ -79,12 +79,12 @@ export class Machine implements Time {
   paused = false
   /** No request of this machine gets anywhere until then, in the environment's time. */
   cutOffUntilMs = 0
-  readonly #environment: LeaseWorld
+  readonly #environment: LeaseSimulation
   readonly #rate: number
   #wallJumpMs = 0
   #held: (() => void)[] = []
 
-  constructor(environment: LeaseWorld) {
+  constructor(environment: LeaseSimulation) {
     this.#environment = environment
     this.#rate = 0.95 + 0.1 * environment.random()
     this.#wallJumpMs = (environment.random() - 0.5) * 1e7
@@ -134,7 +134,7 @@ export class Machine implements Time {
     request: (request) =>
       new Promise((resolve) => {
         const environment = this.#environment
-        const goesWrong = () => environment.random() < environment.troubles / 3
+        const goesWrong = () => environment.random() < environment.faultRate / 3
         let answered = false
         const answer = (result: Result<unknown, ApiFailure>) => {
           if (answered) return

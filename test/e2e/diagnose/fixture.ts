@@ -17,7 +17,7 @@ export async function listen(host: Host, port: number): Promise<ChildProcess> {
 }
 
 /** Builds one Service in a shared lab, with a pool, an address and, if needed, a segment of its own. */
-export class Scenario {
+export class Fixture {
   readonly lab: Lab
   readonly name: string
   readonly id: number

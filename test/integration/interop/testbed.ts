@@ -2,7 +2,7 @@ import { setTimeout } from "node:timers/promises"
 import type { BgpCommand, RouteGroup, SessionReport } from "../../../actors/session/messages.ts"
 import { refTo } from "../../../supervision/system.ts"
 import { type Speaker, startSpeaker, until } from "../../support/session/system.ts"
-import { type Watching, watch } from "./bfd.ts"
+import { type BfdMonitor, watch } from "./bfd.ts"
 import { birdRouter } from "./bird.ts"
 import { frrRouter } from "./frr.ts"
 import { gobgpRouter } from "./gobgp.ts"
@@ -38,10 +38,10 @@ export const pathOf = ({ router, neighbour }: Session) => ({
  * Three routers and two speakers: graceful restart needs one of its own, whose thread is killed. Their threads, because
  * this one is blocked while a router is asked.
  */
-export class World {
+export class Testbed {
   readonly routers: readonly Router[]
   readonly speakers: Readonly<Record<"main" | "restart", Speaker>>
-  watching: Watching | undefined
+  bfdMonitor: BfdMonitor | undefined
   readonly #sessions = new Map<string, Session>()
   readonly #done = new Map<string, Promise<void>>()
   readonly #routes = new Map<string, readonly RouteGroup[]>()
@@ -78,7 +78,7 @@ export class World {
       route: (prefix) => router.route(prefix),
       want: (...routes) => {
         this.#routes.set(key, routes)
-        this.tell(neighbour.gracefulRestart ? "restart" : "main")
+        this.publish(neighbour.gracefulRestart ? "restart" : "main")
       },
       until: (what, condition, boundMs = 90_000) =>
         until(
@@ -95,7 +95,7 @@ export class World {
   }
 
   /** The whole set of peers and routes, as it is now. */
-  tell(to: "main" | "restart"): void {
+  publish(to: "main" | "restart"): void {
     const sessions = [...this.#sessions.values()]
     const mine = sessions.filter(({ neighbour }) => this.speakerOf(neighbour) === this.speakers[to])
     this.speakers[to].want(
@@ -111,8 +111,8 @@ export class World {
         router.start([...this.#sessions.values()].flatMap((one) => (one.router === router ? [one.neighbour] : []))),
       ),
     )
-    this.tell("main")
-    this.tell("restart")
+    this.publish("main")
+    this.publish("restart")
     this.watchPaths()
   }
 
@@ -131,7 +131,7 @@ export class World {
   watchPaths(): void {
     const paths = this.all("bfd").map((session) => pathOf(session))
     const bgp = refTo<BgpCommand>("/speaker/bgp")
-    this.watching = watch(paths, (told) => this.speakers.main.system.send(bgp, { kind: "paths", paths: told }))
+    this.bfdMonitor = watch(paths, (told) => this.speakers.main.system.send(bgp, { kind: "paths", paths: told }))
   }
 
   /** Undefined: the router has no such thing, or it makes no sense that way. */
@@ -143,7 +143,7 @@ export class World {
   }
 
   async stop(): Promise<void> {
-    await this.watching?.system.stop()
+    await this.bfdMonitor?.system.stop()
     await Promise.all(Object.values(this.speakers).map(({ system }) => system.stop()))
     await Promise.all(this.routers.map((router) => router.stop()))
   }

@@ -1,7 +1,7 @@
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../../kubernetes/client/json.ts"
 
 /** A Service as its user sees it. */
-export interface Seen {
+export interface ServiceView {
   readonly uid: string
   readonly version: string
   readonly addresses: readonly string[]
@@ -11,7 +11,7 @@ export interface Seen {
   readonly condition: string
 }
 
-export function seen(object: JsonObject | undefined): Seen {
+export function viewOf(object: JsonObject | undefined): ServiceView {
   const { uid, resourceVersion, annotations } = objectAt(object, "metadata")
   const status = objectAt(object, "status")
   const condition = listOf(status["conditions"])

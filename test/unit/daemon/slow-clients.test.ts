@@ -6,7 +6,7 @@ import { type ListenAt, type HttpServer, serve, text } from "../../../daemon/htt
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { until } from "../../support/supervision/help.ts"
+import { until } from "../../support/supervision/harness.ts"
 
 const host = "127.0.0.1"
 

@@ -5,7 +5,7 @@ import { fixedRandom } from "../gossip/random.ts"
 import { hostNames } from "../liveness/cluster.ts"
 
 /** What happens to one cluster. Plain data: the same story gives the same run, and any part of it can be left out. */
-export interface Story {
+export interface Scenario {
   /** Of the network: delays, losses, who runs first. */
   readonly seed: number
   readonly hosts: number
@@ -16,12 +16,12 @@ export interface Story {
   readonly plainHosts: readonly string[]
   /** Election policy; absent: MetalLB's hash decides. */
   readonly policy?: "sticky" | "spread"
-  readonly faults: readonly Timed[]
+  readonly faults: readonly TimedFault[]
   /** When the last fault has ended. */
   readonly endMs: number
 }
 
-export type Timed = Fault & { readonly atMs: number; readonly forMs: number }
+export type TimedFault = Fault & { readonly atMs: number; readonly forMs: number }
 
 export type Fault =
   | { readonly kind: HostFault; readonly host: string }
@@ -62,7 +62,7 @@ const severe = [
 const planned = ["drain-command", "drain-taint", "out-of-service"] as const
 
 /** Shorter than any pause that may move an address. */
-export const longestNapMs = 300
+export const maxShortPauseMs = 300
 
 const actorPaths = [
   "/speaker/cluster",
@@ -82,31 +82,33 @@ export const settledMs = 15_000
  * Most clusters are small, as most are in the environment, and small ones are quick. Four in ten only see what must move
  * nothing: loss, short pauses, dying actors, an API server that is away, clocks that jump.
  */
-export function storyOf(seed: number, largest = 50): Story {
-  const dice = new Dice(seed)
-  const hosts = dice.chance(0.7)
-    ? dice.between(3, 5)
-    : dice.chance(0.8)
-      ? dice.between(6, 12)
-      : dice.chance(0.8)
-        ? dice.between(13, Math.min(25, largest))
-        : dice.between(Math.min(26, largest), largest)
+export function generateScenario(seed: number, largest = 50): Scenario {
+  const random = new SeededRandom(seed)
+  const hosts = random.chance(0.7)
+    ? random.between(3, 5)
+    : random.chance(0.8)
+      ? random.between(6, 12)
+      : random.chance(0.8)
+        ? random.between(13, Math.min(25, largest))
+        : random.between(Math.min(26, largest), largest)
   const names = hostNames(hosts)
-  const addresses = Array.from({ length: dice.between(1, 4) }, (_, i) =>
-    dice.chance(0.2) ? ip(`2001:db8::${(16 + i).toString(16)}`) : ip(`192.0.2.${10 + dice.between(0, 60) * 4 + i}`),
+  const addresses = Array.from({ length: random.between(1, 4) }, (_, i) =>
+    random.chance(0.2) ? ip(`2001:db8::${(16 + i).toString(16)}`) : ip(`192.0.2.${10 + random.between(0, 60) * 4 + i}`),
   )
-  const mild = dice.chance(0.4)
-  const plainHosts = dice.chance(0.06) ? [dice.pick(names)] : []
-  const sticky = plainHosts.length === 0 && dice.chance(0.2)
-  const faults: Timed[] = []
+  const mild = random.chance(0.4)
+  const plainHosts = random.chance(0.06) ? [random.pick(names)] : []
+  const sticky = plainHosts.length === 0 && random.chance(0.2)
+  const faults: TimedFault[] = []
   const busyUntilMs = new Map<string, number>()
-  const gapMs = (dice.chance(0.5) ? 9000 : 3000) / Math.max(1, hosts / 10)
+  const gapMs = (random.chance(0.5) ? 9000 : 3000) / Math.max(1, hosts / 10)
   let [atMs, splitUntilMs, endMs] = [settledMs, 0, settledMs]
-  const count = dice.between(2, hosts > 12 ? 6 : 9)
+  const count = random.between(2, hosts > 12 ? 6 : 9)
   for (let i = 0; i < count; i++) {
-    atMs += Math.round(dice.between(0, gapMs))
+    atMs += Math.round(random.between(0, gapMs))
     const fault =
-      !mild && dice.chance(0.75) ? severeFault(dice, names, addresses, plainHosts.length > 0) : mildFault(dice, names)
+      !mild && random.chance(0.75)
+        ? severeFault(random, names, addresses, plainHosts.length > 0)
+        : mildFault(random, names)
     if ("host" in fault && fault.kind !== "kill-actor" && fault.kind !== "clock-jump") {
       if ((busyUntilMs.get(fault.host) ?? 0) > atMs) continue
       busyUntilMs.set(fault.host, atMs + fault.forMs + 1000)
@@ -123,8 +125,8 @@ export function storyOf(seed: number, largest = 50): Story {
     faults.push({ ...fault, atMs })
     endMs = Math.max(endMs, atMs + fault.forMs)
   }
-  const loss = dice.chance(0.4) ? 0 : dice.between(1, 50) / 1000
-  const spread = plainHosts.length === 0 && !sticky && dice.chance(0.2)
+  const loss = random.chance(0.4) ? 0 : random.between(1, 50) / 1000
+  const spread = plainHosts.length === 0 && !sticky && random.chance(0.2)
   return {
     seed,
     hosts,
@@ -137,38 +139,43 @@ export function storyOf(seed: number, largest = 50): Story {
   }
 }
 
-type Lasting = Fault & { readonly forMs: number }
+type FaultWithDuration = Fault & { readonly forMs: number }
 
-function severeFault(dice: Dice, names: readonly string[], addresses: readonly Ip[], plain: boolean): Lasting {
-  const host = dice.pick(names)
-  const forMs = dice.chance(0.3) ? dice.between(50, 2000) : dice.between(2000, 40_000)
-  if (!plain && dice.chance(0.2)) return { kind: dice.pick(planned), host, forMs }
-  const what = dice.between(0, 13)
+function severeFault(
+  random: SeededRandom,
+  names: readonly string[],
+  addresses: readonly Ip[],
+  plain: boolean,
+): FaultWithDuration {
+  const host = random.pick(names)
+  const forMs = random.chance(0.3) ? random.between(50, 2000) : random.between(2000, 40_000)
+  if (!plain && random.chance(0.2)) return { kind: random.pick(planned), host, forMs }
+  const what = random.between(0, 13)
   if (what < severe.length) {
     const kind = severe[what] ?? "crash"
     // A process that does not come back within a moment is what a pause of that length is to the others.
-    return { kind, host, forMs: kind === "hang" || kind === "suspend" ? Math.max(forMs, longestNapMs + 1) : forMs }
+    return { kind, host, forMs: kind === "hang" || kind === "suspend" ? Math.max(forMs, maxShortPauseMs + 1) : forMs }
   }
   if (what < 12) {
-    const planes = dice.pick<readonly Plane[]>([["sockets"], ["frames"], ["sockets", "frames"]])
-    const groups: string[][] = dice.chance(0.8) ? [[], []] : [[], [], []]
-    for (const name of names) dice.pick(groups).push(name)
+    const planes = random.pick<readonly Plane[]>([["sockets"], ["frames"], ["sockets", "frames"]])
+    const groups: string[][] = random.chance(0.8) ? [[], []] : [[], [], []]
+    for (const name of names) random.pick(groups).push(name)
     return { kind: "split", planes, groups: groups.filter((group) => group.length > 0), forMs }
   }
-  if (what === 12) return { kind: "service-gone", ip: dice.pick(addresses), forMs }
-  return { kind: "bad-cable", from: host, to: dice.pick(names), share: dice.between(20, 100) / 100, forMs }
+  if (what === 12) return { kind: "service-gone", ip: random.pick(addresses), forMs }
+  return { kind: "bad-cable", from: host, to: random.pick(names), share: random.between(20, 100) / 100, forMs }
 }
 
-function mildFault(dice: Dice, names: readonly string[]): Lasting {
-  const host = dice.pick(names)
-  const what = dice.between(0, 9)
-  if (what < 4) return { kind: "nap", host, forMs: dice.between(20, longestNapMs) }
-  if (what < 8) return { kind: "kill-actor", host, path: dice.pick(actorPaths), forMs: 0 }
-  if (what === 8) return { kind: "api-gone", forMs: dice.between(1000, 20_000) }
-  return { kind: "clock-jump", host, byMs: dice.between(-86_400_000, 86_400_000), forMs: 0 }
+function mildFault(random: SeededRandom, names: readonly string[]): FaultWithDuration {
+  const host = random.pick(names)
+  const what = random.between(0, 9)
+  if (what < 4) return { kind: "nap", host, forMs: random.between(20, maxShortPauseMs) }
+  if (what < 8) return { kind: "kill-actor", host, path: random.pick(actorPaths), forMs: 0 }
+  if (what === 8) return { kind: "api-gone", forMs: random.between(1000, 20_000) }
+  return { kind: "clock-jump", host, byMs: random.between(-86_400_000, 86_400_000), forMs: 0 }
 }
 
-class Dice {
+class SeededRandom {
   readonly #random: { u32(): number }
 
   constructor(seed: number) {
@@ -192,7 +199,7 @@ class Dice {
   }
 }
 
-export function describeFault(fault: Timed): string {
+export function describeFault(fault: TimedFault): string {
   const { atMs, forMs, kind } = fault
   const when = `${(atMs / 1000).toFixed(2)} s`.padStart(9)
   const lasting = forMs > 0 ? ` for ${(forMs / 1000).toFixed(2)} s` : ""

@@ -5,7 +5,7 @@ import path from "node:path"
 import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
-export interface Answer {
+export interface RawResponse {
   readonly status: number
   readonly contentType: string
   readonly warnings: string
@@ -14,7 +14,7 @@ export interface Answer {
 }
 
 /** A request as a client sends it; nothing is in between. */
-export interface Asked {
+export interface RawRequest {
   readonly method: string
   readonly path: string
   readonly body?: unknown
@@ -23,10 +23,10 @@ export interface Asked {
 }
 
 /** One of two servers that are asked the same. */
-export type Side = (asked: Asked) => Promise<Answer>
+export type RawClient = (asked: RawRequest) => Promise<RawResponse>
 
 /** By a kubeconfig of ours: a file with the CA, a token. */
-export function sideOf(kubeconfig: string): Side {
+export function rawClientOf(kubeconfig: string): RawClient {
   const config = JSON.parse(readFileSync(kubeconfig, "utf8")) as JsonObject
   const cluster = objectAt(listOf(config["clusters"])[0], "cluster")
   const token = textOf(objectAt(listOf(config["users"])[0], "user")["token"])

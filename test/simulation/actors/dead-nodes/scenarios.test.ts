@@ -1,20 +1,20 @@
 // Clusters by seed to which something happens again and again. No living node is fenced, never two at a time, none in a cut
 // network; a node that answers again is taken back. `nightly.ts` plays ten thousand of them.
 import test from "ava"
-import { play } from "./story.ts"
+import { runScenario } from "./scenario.ts"
 
-const stories = 60
+const scenarioCount = 60
 
-test(`seeds 1 to ${stories}`, async (t) => {
+test(`seeds 1 to ${scenarioCount}`, async (t) => {
   const fencedAfterMs: number[] = []
-  for (let seed = 1; seed <= stories; seed++) {
-    const outcome = await play(seed)
-    if (outcome.violation !== undefined) t.fail([`seed ${seed}`, ...outcome.told, outcome.violation].join("\n"))
+  for (let seed = 1; seed <= scenarioCount; seed++) {
+    const outcome = await runScenario(seed)
+    if (outcome.violation !== undefined) t.fail([`seed ${seed}`, ...outcome.faultLog, outcome.violation].join("\n"))
     fencedAfterMs.push(...outcome.fencedAfterMs)
   }
   const sorted = fencedAfterMs.toSorted((a, b) => a - b)
   const at = (share: number) => sorted[Math.floor((sorted.length - 1) * share)]?.toFixed(0)
   t.log(`${sorted.length} dead nodes were fenced: p50 ${at(0.5)} ms, p95 ${at(0.95)} ms after their death`)
-  t.true(sorted.length > stories / 10)
+  t.true(sorted.length > scenarioCount / 10)
   t.true(Number(at(0.5)) < 1_000)
 })

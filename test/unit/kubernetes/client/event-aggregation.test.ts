@@ -4,7 +4,7 @@ import type { NodeEvent, ServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
 import { createEventAggregator } from "../../../../kubernetes/client/event-aggregator.ts"
 import type { Time } from "../../../../kubernetes/client/time.ts"
-import { connectTo, fakeApi, hurried, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, accelerated, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const event = (i: number, more: Partial<ServiceEvent> = {}): ServiceEvent => ({
   key: `shop/web-${i}`,
@@ -89,7 +89,7 @@ test("a stopped aggregator records nothing", (t) => {
 
 test("the Node's Event, as the API server gets it", async (t) => {
   const fake = await fakeApi()
-  const time = hurried(100)
+  const time = accelerated(100)
   const cluster = await connectTo(fake, { time })
   const recorder = createEventRecorder(cluster, time)
   t.teardown(async () => {

@@ -1,10 +1,10 @@
 import type { HistoryFiles } from "../../../actors/history/history.ts"
 import { Fleet } from "./fleet.ts"
 import { bounds, Invariants, type Observed, type Violation } from "./invariants.ts"
-import { settledMs, type Story, type Timed } from "./story.ts"
+import { settledMs, type Scenario, type TimedFault } from "./scenario.ts"
 
 export interface Outcome {
-  readonly story: Story
+  readonly scenario: Scenario
   readonly violation: Violation | undefined
   readonly observed: Observed
   /** Until everything was as it should be, after the last fault. */
@@ -12,12 +12,12 @@ export interface Outcome {
   readonly virtualMs: number
   readonly steps: number
   /** What the speakers said of it themselves. */
-  readonly said: readonly string[]
+  readonly logLines: readonly string[]
 }
 
-interface Act {
+interface FaultStep {
   readonly atMs: number
-  readonly fault: Timed
+  readonly fault: TimedFault
   readonly part: "begin" | "end"
 }
 
@@ -25,20 +25,20 @@ interface Act {
  * Plays the story, and checks all the while that no invariant is violated. Ends at the first violation. `history`: where each host
  * writes down what happens.
  */
-export async function play(story: Story, history?: (host: string) => HistoryFiles): Promise<Outcome> {
-  const fleet = new Fleet(story, history)
+export async function runScenario(scenario: Scenario, history?: (host: string) => HistoryFiles): Promise<Outcome> {
+  const fleet = new Fleet(scenario, history)
   const invariants = new Invariants(fleet)
   const { sim } = fleet.it
-  const everyMs = story.hosts > 12 ? 20 : 10
-  invariants.recorded(story.faults)
+  const everyMs = scenario.hosts > 12 ? 20 : 10
+  invariants.recorded(scenario.faults)
   const ended = async (healedMs: number, violation: Violation | undefined): Promise<Outcome> => ({
-    story,
+    scenario,
     violation,
     observed: invariants.observed,
     healedMs,
     virtualMs: sim.nowMs(),
     steps: sim.trace.length,
-    said: fleet.it.lines.map(
+    logLines: fleet.it.lines.map(
       ({ atMs, host, fields }) => `${(atMs / 1000).toFixed(3)} ${host} ${JSON.stringify(fields)}`,
     ),
   })
@@ -46,16 +46,16 @@ export async function play(story: Story, history?: (host: string) => HistoryFile
   const until = async (endMs: number): Promise<Violation | undefined> => {
     while (sim.nowMs() < endMs) {
       await sim.runFor(Math.min(everyMs, endMs - sim.nowMs()))
-      const violation = invariants.look()
+      const violation = invariants.check()
       if (violation !== undefined) return violation
     }
     return undefined
   }
   try {
-    for (const { atMs, fault, part } of acts(story)) {
+    for (const { atMs, fault, part } of faultSteps(scenario)) {
       const violation = await until(atMs)
       if (violation !== undefined) return await ended(0, violation)
-      if (part === "begin") await fleet.begin(fault)
+      if (part === "begin") await fleet.inject(fault)
       else fleet.end(fault)
     }
     const fromMs = Math.max(sim.nowMs(), settledMs)
@@ -72,8 +72,8 @@ export async function play(story: Story, history?: (host: string) => HistoryFile
   }
 }
 
-function acts({ faults }: Story): readonly Act[] {
-  const all = faults.flatMap((fault): Act[] => [
+function faultSteps({ faults }: Scenario): readonly FaultStep[] {
+  const all = faults.flatMap((fault): FaultStep[] => [
     { atMs: fault.atMs, fault, part: "begin" },
     { atMs: fault.atMs + fault.forMs, fault, part: "end" },
   ])

@@ -13,7 +13,7 @@ export interface FrrSidecar {
   readonly host: FrrFilesHost
   readonly files: ReloaderFiles
   /** Returns the log of the host and the reloader. */
-  readonly said: () => string
+  readonly output: () => string
   /** Ends both. FRR goes on. */
   readonly stop: () => Promise<void>
 }
@@ -41,7 +41,7 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
   return {
     host,
     files,
-    said: () => [said, ...log.lines].join("\n"),
+    output: () => [said, ...log.lines].join("\n"),
     async stop() {
       host.stop()
       reloader.kill("SIGTERM")

@@ -3,33 +3,33 @@ import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { ip } from "../../support/announcer/facts.ts"
-import { play } from "../../support/simulated/play.ts"
-import type { Story, Timed } from "../../support/simulated/story.ts"
-import { told } from "./told.ts"
+import { runScenario } from "../../support/simulated/run.ts"
+import type { Scenario, TimedFault } from "../../support/simulated/scenario.ts"
+import { formatFailure } from "./report.ts"
 
 const both = ["sockets", "frames"] as const
 /** Led by charlie, then bravo, then alpha. */
 const web = ip("192.0.2.10")
 
-interface Told {
+interface Regression {
   readonly about: string
   readonly hosts?: number
   readonly addresses?: readonly Ip[]
-  readonly policy?: Story["policy"]
+  readonly policy?: Scenario["policy"]
   /** Where the delays of the network matter. */
   readonly seeds?: readonly number[]
-  readonly faults: readonly Timed[]
+  readonly faults: readonly TimedFault[]
   /** The longest that two may answer, and that nobody may, in milliseconds. */
   readonly twoMs: number
-  readonly nobodyMs: number
+  readonly unansweredMs: number
 }
 
-const stories: readonly Told[] = [
+const regressions: readonly Regression[] = [
   {
     about: "a cut of everything for three minutes: whole again, it is settled before gossip has joined",
     faults: [{ kind: "split", planes: both, groups: [["charlie"], ["alpha", "bravo"]], atMs: 16_000, forMs: 180_000 }],
     twoMs: 800,
-    nobodyMs: 500,
+    unansweredMs: 500,
   },
   {
     about: "a speaker that begins behind a cut of gossip alone knows the others by the Kubernetes API",
@@ -38,7 +38,7 @@ const stories: readonly Told[] = [
       { kind: "crash", host: "bravo", atMs: 20_000, forMs: 5000 },
     ],
     twoMs: 2500,
-    nobodyMs: 0,
+    unansweredMs: 0,
   },
   {
     about: "on both sides of a cut of the segment one takes the dead leader's address; whole again, one keeps it",
@@ -47,13 +47,13 @@ const stories: readonly Told[] = [
       { kind: "crash", host: "charlie", atMs: 18_000, forMs: 14_000 },
     ],
     twoMs: 800,
-    nobodyMs: 900,
+    unansweredMs: 900,
   },
   {
     about: "the leader's link goes down while its gossip has a network of its own",
     faults: [{ kind: "link-down", host: "charlie", atMs: 16_000, forMs: 30_000 }],
     twoMs: 500,
-    nobodyMs: 1300,
+    unansweredMs: 1300,
   },
   {
     about: "the last of four answers for a leader without a link, and goes on when a better one has just begun",
@@ -64,7 +64,7 @@ const stories: readonly Told[] = [
       { kind: "link-down", host: "charlie", atMs: 22_755, forMs: 37_300 },
     ],
     twoMs: 500,
-    nobodyMs: 1300,
+    unansweredMs: 1300,
   },
   {
     about: "what answers in a dead leader's place crashes, before gossip knows who leads: it goes on",
@@ -74,7 +74,7 @@ const stories: readonly Told[] = [
       { kind: "kill-actor", host: "bravo", path: "/speaker/layer2/eth0", atMs: 20_820, forMs: 0 },
     ],
     twoMs: 500,
-    nobodyMs: 400,
+    unansweredMs: 400,
   },
   {
     about: "behind a cut of the segment, of several addresses taken each is given back to who leads by then",
@@ -85,7 +85,7 @@ const stories: readonly Told[] = [
       { kind: "unavailable", host: "bravo", atMs: 20_220, forMs: 5449 },
     ],
     twoMs: 500,
-    nobodyMs: 4000,
+    unansweredMs: 4000,
   },
   {
     about:
@@ -105,7 +105,7 @@ const stories: readonly Told[] = [
       },
     ],
     twoMs: 1500,
-    nobodyMs: 300,
+    unansweredMs: 300,
   },
   {
     about: "sticky: a leader that was cut off for half a second has not heard who claims its address",
@@ -118,7 +118,7 @@ const stories: readonly Told[] = [
       { kind: "nap", host: "bravo", atMs: 33_000, forMs: 20 },
     ],
     twoMs: 600,
-    nobodyMs: 400,
+    unansweredMs: 400,
   },
   {
     about: "sticky: a cut that is too short for gossip, and neither side has a reason to say anything",
@@ -137,7 +137,7 @@ const stories: readonly Told[] = [
       },
     ],
     twoMs: 800,
-    nobodyMs: 500,
+    unansweredMs: 500,
   },
   {
     about:
@@ -159,7 +159,7 @@ const stories: readonly Told[] = [
       { kind: "suspend", host: "charlie", atMs: 52_551, forMs: 62_089 },
     ],
     twoMs: 800,
-    nobodyMs: 1500,
+    unansweredMs: 1500,
   },
   {
     about: "drained while its gossip is cut: its silence tells the others",
@@ -168,7 +168,7 @@ const stories: readonly Told[] = [
       { kind: "drain-command", host: "charlie", atMs: 18_000, forMs: 20_000 },
     ],
     twoMs: 1000,
-    nobodyMs: 1000,
+    unansweredMs: 1000,
   },
   {
     about:
@@ -188,7 +188,7 @@ const stories: readonly Told[] = [
       { kind: "unavailable", host: "charlie", atMs: 26_208, forMs: 2422 },
     ],
     twoMs: 2000,
-    nobodyMs: 500,
+    unansweredMs: 500,
   },
   {
     about: "both sides of a cut have the address of one that hangs: whole again, their claims cross, and one keeps it",
@@ -209,7 +209,7 @@ const stories: readonly Told[] = [
       { kind: "hang", host: "alpha", atMs: 46_540, forMs: 29_941 },
     ],
     twoMs: 800,
-    nobodyMs: 1500,
+    unansweredMs: 1500,
   },
   {
     about: "sticky: a node without a link claims nothing, though it hears nobody and thinks that it leads",
@@ -221,7 +221,7 @@ const stories: readonly Told[] = [
       { kind: "cable-out", host: "charlie", atMs: 53_914, forMs: 39_544 },
     ],
     twoMs: 500,
-    nobodyMs: 500,
+    unansweredMs: 500,
   },
   {
     about: "no longer drained, and cut off from the one that took its address: who insists has it",
@@ -242,7 +242,7 @@ const stories: readonly Told[] = [
       },
     ],
     twoMs: 2000,
-    nobodyMs: 500,
+    unansweredMs: 500,
   },
   {
     about: "sticky: the claim of one side of a long cut reaches the other as soon as they hear each other",
@@ -262,7 +262,7 @@ const stories: readonly Told[] = [
     ],
     twoMs: 1000,
     // One that is alone cannot tell who is cut off, and leaves it to gossip.
-    nobodyMs: 30_000,
+    unansweredMs: 30_000,
   },
   {
     about: "spread: two that gossip keeps apart, and each has laid out everything on itself",
@@ -274,7 +274,7 @@ const stories: readonly Told[] = [
       { kind: "split", planes: ["sockets"], groups: [["alpha"], ["bravo", "charlie"]], atMs: 17_612, forMs: 8823 },
     ],
     twoMs: 1500,
-    nobodyMs: 1000,
+    unansweredMs: 1000,
   },
   {
     about: "spread: the layout of one side of a cut, when the segment is whole and gossip is not",
@@ -287,7 +287,7 @@ const stories: readonly Told[] = [
     ],
     twoMs: 1500,
     // One that is alone cannot tell who is cut off, and leaves it to gossip.
-    nobodyMs: 10_000,
+    unansweredMs: 10_000,
   },
   {
     about: "spread: an announcer that begins anew lays out everything before it announces anything",
@@ -300,7 +300,7 @@ const stories: readonly Told[] = [
       { kind: "kill-actor", host: "echo", path: "/speaker/announcer", atMs: 20_658, forMs: 0 },
     ],
     twoMs: 0,
-    nobodyMs: 0,
+    unansweredMs: 0,
   },
   {
     about: "a Service that comes when its leader has no link",
@@ -309,7 +309,7 @@ const stories: readonly Told[] = [
       { kind: "link-down", host: "charlie", atMs: 17_000, forMs: 30_000 },
     ],
     twoMs: 500,
-    nobodyMs: 1500,
+    unansweredMs: 1500,
   },
   {
     about: "a leader that comes back while the API server is away leads nothing until it knows of something",
@@ -318,20 +318,38 @@ const stories: readonly Told[] = [
       { kind: "crash", host: "charlie", atMs: 17_000, forMs: 12_000 },
     ],
     twoMs: 500,
-    nobodyMs: 400,
+    unansweredMs: 400,
   },
 ]
 
-for (const { about, hosts = 3, addresses = [web], policy, seeds = [1, 2, 3], faults, twoMs, nobodyMs } of stories) {
+for (const {
+  about,
+  hosts = 3,
+  addresses = [web],
+  policy,
+  seeds = [1, 2, 3],
+  faults,
+  twoMs,
+  unansweredMs,
+} of regressions) {
   test(about, async (t) => {
     for (const seed of seeds) {
       const endMs = Math.max(...faults.map(({ atMs, forMs }) => atMs + forMs))
-      const story: Story = omitUndefined({ seed, hosts, addresses, loss: 0, plainHosts: [], policy, faults, endMs })
-      const { violation, observed, ...rest } = await play(story)
-      if (violation !== undefined) return t.fail(told({ ...rest, violation, observed }))
-      const [two, nobody] = [Math.max(0, ...observed.twoMs), Math.max(0, ...observed.nobodyMs)]
+      const scenario: Scenario = omitUndefined({
+        seed,
+        hosts,
+        addresses,
+        loss: 0,
+        plainHosts: [],
+        policy,
+        faults,
+        endMs,
+      })
+      const { violation, observed, ...rest } = await runScenario(scenario)
+      if (violation !== undefined) return t.fail(formatFailure({ ...rest, violation, observed }))
+      const [two, nobody] = [Math.max(0, ...observed.twoMs), Math.max(0, ...observed.unansweredMs)]
       t.log(`seed ${seed}: two answered for ${two} ms, nobody for ${nobody} ms`)
-      t.true(two <= twoMs && nobody <= nobodyMs, `seed ${seed}: ${two}, ${nobody}`)
+      t.true(two <= twoMs && nobody <= unansweredMs, `seed ${seed}: ${two}, ${nobody}`)
     }
   })
 }

@@ -1,7 +1,7 @@
 import type { ExecutionContext } from "ava"
 import { textsOf } from "../../../kubernetes/client/json.ts"
 import { allows, type ApiCall, type GrantedRule, grantedRules } from "../../../dev-cluster/roles.ts"
-import { home } from "./objects.ts"
+import { installNamespace } from "./objects.ts"
 
 /** For MetalLB's own programs: `test/unit/kubernetes/roles.test.ts` has what those ask for. */
 const forMetallb = /^metallb-system:return-to-metallb/
@@ -20,7 +20,7 @@ const seldom: Readonly<Record<string, string>> = {
 const stolen = "speaker patch /services/status"
 
 /** Compares what controllers and speakers have asked the API server for in all scenarios with `deploy/rbac.yaml`. */
-export function compareRights(t: ExecutionContext, calls: readonly ApiCall[]): void {
+export function comparePermissions(t: ExecutionContext, calls: readonly ApiCall[]): void {
   const rules = grantedRules()
   const beyond = calls.filter((call) => !rules.some((rule) => allows(rule, call))).map(textOf)
   t.deepEqual([...new Set(beyond)], [stolen], "asked for, and not granted")
@@ -39,7 +39,9 @@ const textOf = ({ account, verb, group, resource }: ApiCall): string => `${accou
 function unused(granted: GrantedRule, calls: readonly ApiCall[]): readonly string[] {
   const { accounts, namespace, rule } = granted
   const used = new Set(
-    calls.filter((call) => allows(granted, call) && (namespace !== undefined || call.namespace !== home)).map(textOf),
+    calls
+      .filter((call) => allows(granted, call) && (namespace !== undefined || call.namespace !== installNamespace))
+      .map(textOf),
   )
   const rights = accounts.flatMap((account) =>
     textsOf(rule["apiGroups"]).flatMap((group) =>

@@ -5,7 +5,7 @@ import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { frrSidecar } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { until } from "../../../support/session/system.ts"
-import { startFrrSidecar } from "../../../support/frr/beside.ts"
+import { startFrrSidecar } from "../../../support/frr/sidecar.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 import { frrAndRouter, routeAt } from "../../../support/frr/network.ts"
 
@@ -18,7 +18,7 @@ test("routes reach the router through FRR, and a file that FRR refuses leaves th
   const routerFile = `${site.shared}/bird.conf`
   writeFileSync(routerFile, readFileSync(routerFile, "utf8").replace("error wait", "ttl security on; error wait"))
   execFileSync("birdc", ["-s", site.routerControl, "configure"])
-  const { host, files, said, stop } = await startFrrSidecar(site)
+  const { host, files, output, stop } = await startFrrSidecar(site)
   t.teardown(stop)
   const seen: FrrStatus[] = []
   host.follow((one) => seen.push(one))
@@ -40,7 +40,7 @@ test("routes reach the router through FRR, and a file that FRR refuses leaves th
     "lines of the user may be in force: nothing is written before they are known",
   )
   host.extras("")
-  await until("the route is at the router", () => has("198.51.100.7/32"), 60_000, said)
+  await until("the route is at the router", () => has("198.51.100.7/32"), 60_000, output)
   const route = routeAt(site, "198.51.100.7/32")
   for (const attribute of ["as_path: 64512 64512", "med: 7", "community: (64512,10)"])
     t.true(route.includes(`BGP.${attribute}\n`), `${attribute} in ${route}`)
@@ -55,7 +55,7 @@ test("routes reach the router through FRR, and a file that FRR refuses leaves th
   t.true((session()?.messages?.sent.opens ?? 0) > 0)
 
   host.extras("router bgp 64512\n  neighbor 192.0.2.254 password-of nobody\n")
-  await until("FRR refuses it", () => now()?.problem !== undefined, 60_000, said)
+  await until("FRR refuses it", () => now()?.problem !== undefined, 60_000, output)
   t.regex(now()?.problem ?? "", /^FRR refuses the configuration, and goes on with the last good one: line \d+: /)
   t.true(has("198.51.100.7/32"))
   t.is(session()?.state, "established")
@@ -64,11 +64,11 @@ test("routes reach the router through FRR, and a file that FRR refuses leaves th
   want("198.51.100.8/32")
   await until("the other route instead", () => has("198.51.100.8/32") && !has("198.51.100.7/32"), 60_000)
   await until("nothing is wrong any more", () => now()?.problem === undefined, 30_000)
-  t.false(said().includes("password-of nobody"))
+  t.false(output().includes("password-of nobody"))
 
-  const count = (words: string) => said().split(words).length
+  const count = (words: string) => output().split(words).length
   const [reloads, mentions] = [count("FRR reloaded successfully!"), count("198.51.100.8/32")]
   want("198.51.100.7/32", "198.51.100.8/32")
-  await until("one more", () => has("198.51.100.7/32") && count("FRR reloaded successfully!") > reloads, 60_000, said)
+  await until("one more", () => has("198.51.100.7/32") && count("FRR reloaded successfully!") > reloads, 60_000, output)
   t.is(count("198.51.100.8/32"), mentions, "the line of a Service that was there before is not touched")
 })

@@ -5,7 +5,7 @@ import { kubeApiServerProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { requests } from "./requests.ts"
 import { embeddedServer } from "./servers.ts"
-import { type Answer, sideOf } from "./side.ts"
+import { type RawResponse, rawClientOf } from "./raw-client.ts"
 
 // One after the other, the same requests to a real kube-apiserver and to ours: code, form, warnings and body are the same.
 // `Counterparts` pairs what each chooses by itself.
@@ -18,7 +18,7 @@ requires(kubeApiServerProgram)("the same answers as a real kube-apiserver", asyn
   t.teardown(real.stop)
   const ours = await embeddedServer()
   t.teardown(ours.stop)
-  const [askReal, askOurs] = [sideOf(real.kubeconfig), sideOf(ours.kubeconfig)]
+  const [askReal, askOurs] = [rawClientOf(real.kubeconfig), rawClientOf(ours.kubeconfig)]
   const known = new Counterparts()
   const differing: string[] = []
   for (const asked of requests) {
@@ -30,7 +30,7 @@ requires(kubeApiServerProgram)("the same answers as a real kube-apiserver", asyn
 })
 
 /** Times are left out, and so is the order of who manages what, which is by time; YAML is compared by what it says. */
-function comparable({ body, ...rest }: Answer): unknown {
+function comparable({ body, ...rest }: RawResponse): unknown {
   const said: unknown = rest.contentType.includes("yaml") && typeof body === "string" ? parse(body) : body
   const text = JSON.stringify({ ...rest, body: said })
   const timeless = text.replaceAll(/"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z"/g, '"<time>"')

@@ -2,7 +2,7 @@ import { agreed, arrives, established, lacksIn, type Outcome, works } from "./ch
 import type { Feature } from "./features.ts"
 import { inside } from "./network.ts"
 import { prefixesOf, routesOf } from "./variants.ts"
-import { pathOf, type Session, type World } from "./world.ts"
+import { pathOf, type Session, type Testbed } from "./testbed.ts"
 
 /** What sessions do over time, and when they end: in this order, the ends last. */
 
@@ -41,9 +41,9 @@ const dialled: readonly Feature[] = [
 ]
 
 /** The same prefix over two sessions, as two nodes would announce it. */
-async function multipath({ router, neighbour, internal, want }: Session, world: World): Promise<Outcome> {
+async function multipath({ router, neighbour, internal, want }: Session, testbed: Testbed): Promise<Outcome> {
   const prefix = `10.201.${internal ? 1 : 0}.9/32`
-  const other = world.session(router.name, "second", internal)
+  const other = testbed.session(router.name, "second", internal)
   if (typeof other === "string") throw new Error(other)
   const group = { localPref: 100, communities: [], prefixes: [prefix] }
   want(group)
@@ -60,10 +60,10 @@ async function multipath({ router, neighbour, internal, want }: Session, world: 
   return works
 }
 
-async function bfd(session: Session, { watching }: World): Promise<Outcome> {
+async function bfd(session: Session, { bfdMonitor }: Testbed): Promise<Outcome> {
   const { router, neighbour } = session
   await arrives(session, "ipv4", () => true)
-  const path = (): string | undefined => watching?.session(pathOf(session))?.state
+  const path = (): string | undefined => bfdMonitor?.session(pathOf(session))?.state
   await session.until("up on our side", () => path() === "up")
   await session.until("up on the router's", () => router.bfdUp?.(neighbour) === true)
   const downs = session.report()?.downs ?? 0
@@ -77,15 +77,15 @@ async function bfd(session: Session, { watching }: World): Promise<Outcome> {
 }
 
 /** The smaller hold time counts; a router that falls silent is given up and comes back. */
-async function hold(session: Session, world: World): Promise<Outcome> {
+async function hold(session: Session, testbed: Testbed): Promise<Outcome> {
   await agreed(session, ({ holdSeconds, keepaliveSeconds }) => holdSeconds === 3 && keepaliveSeconds === 1)
   const { router } = session
   const expired = (one: Session): boolean =>
     one.report()?.lastError === "peer was silent for the hold time; sent NOTIFICATION Hold Timer Expired"
-  await world.once(`silence of ${router.name}`, async () => {
+  await testbed.once(`silence of ${router.name}`, async () => {
     router.signal("SIGSTOP")
     try {
-      const both = world.all("hold").filter((one) => one.router === router)
+      const both = testbed.all("hold").filter((one) => one.router === router)
       await session.until("given up", () => both.every(expired), 15_000)
     } finally {
       router.signal("SIGCONT")
@@ -107,20 +107,20 @@ async function words(session: Session): Promise<Outcome> {
 }
 
 /** The thread that has all sessions is killed; what is withdrawn meanwhile goes when it is back. */
-async function restart(session: Session, world: World): Promise<Outcome> {
+async function restart(session: Session, testbed: Testbed): Promise<Outcome> {
   await established(session)
   const lack = lacksIn(session, 64, "graceful restart")
   if (lack !== undefined) return lack
   const { stay, go } = prefixesOf(session.neighbour)
-  await world.once("restart", async () => {
-    const sessions = world.all("restart")
+  await testbed.once("restart", async () => {
+    const sessions = testbed.all("restart")
     for (const one of sessions) {
       await agreed(one, ({ gracefulRestart }) => gracefulRestart)
       await one.until("all routes", () => [...stay, ...go].length === one.report()?.prefixesSent)
       const its = prefixesOf(one.neighbour)
       await one.until("all there", () => [...its.stay, ...its.go].every((prefix) => one.route(prefix) !== undefined))
     }
-    if (!(await world.speakers.restart.system.kill("/speaker/bgp"))) throw new Error("nobody to kill")
+    if (!(await testbed.speakers.restart.system.kill("/speaker/bgp"))) throw new Error("nobody to kill")
     for (const one of sessions) one.want(routesOf(one.neighbour).stay)
   })
   let missing = 0
@@ -136,9 +136,9 @@ async function restart(session: Session, world: World): Promise<Outcome> {
 const gracefulShutdown = "65535:0"
 
 /** Before the goodbye the routes are the last choice: by the community, or by the preference. */
-async function gracefulShutdownRoutes(session: Session, world: World): Promise<Outcome> {
+async function gracefulShutdownRoutes(session: Session, testbed: Testbed): Promise<Outcome> {
   const [prefix] = prefixesOf(session.neighbour).stay
-  await world.once("shutdown", async () => void world.speakers.main.shutDown())
+  await testbed.once("shutdown", async () => void testbed.speakers.main.shutDown())
   await session.until("last choice", () => {
     const { communities = [], localPref } = session.route(prefix) ?? {}
     return communities.includes(gracefulShutdown) && (!session.internal || localPref === 0)
@@ -155,9 +155,9 @@ async function ourWords(session: Session): Promise<Outcome> {
 }
 
 /** Removing the BGPPeer withdraws the routes at once, despite graceful restart. */
-async function hardReset(session: Session, world: World): Promise<Outcome> {
+async function hardReset(session: Session, testbed: Testbed): Promise<Outcome> {
   const { notifications } = session.report()?.agreed?.restart ?? {}
-  await world.once("end", async () => world.speakers.restart.want())
+  await testbed.once("end", async () => testbed.speakers.restart.want())
   const { stay } = prefixesOf(session.neighbour)
   await session.until("gone", () => stay.every((prefix) => session.route(prefix) === undefined), 15_000)
   return notifications === true
@@ -165,7 +165,7 @@ async function hardReset(session: Session, world: World): Promise<Outcome> {
     : { lacks: "peer has no N flag in its graceful restart: every NOTIFICATION ends it, and the routes went at once" }
 }
 
-export const lasting: readonly Feature[] = [
+export const lifecycleFeatures: readonly Feature[] = [
   ...dialled,
   { title: "equal routes of two nodes, both used (ECMP)", source: "", variant: "first", check: multipath },
   { title: "BFD: a path that is lost ends the session", source: "RFC 5880, RFC 9384", variant: "bfd", check: bfd },

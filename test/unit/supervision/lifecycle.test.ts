@@ -10,7 +10,7 @@ import {
   simulated,
   start,
   until,
-} from "../../support/supervision/help.ts"
+} from "../../support/supervision/harness.ts"
 
 const withinMs = 100_000
 const patient: SupervisionPolicy = {

@@ -3,7 +3,7 @@ import { type Broadcast, takeBroadcasts } from "../../../../cluster/swim/broadca
 import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
 import { limits } from "../../../../protocols/memberlist/numbers.ts"
 import { decodePacket, encodePacket } from "../../../../protocols/memberlist/packet.ts"
-import { addrOf, aliveAt, at, Desk, tableEntry } from "./desk.ts"
+import { addrOf, aliveAt, at, Harness, tableEntry } from "./harness.ts"
 
 const waiting = (key: string, length: number, transmits: number, order: number): Broadcast => ({
   key,
@@ -39,174 +39,178 @@ test("a broadcast is dropped at the retransmit limit", (t) => {
 })
 
 test("news about a node replaces older news about it", (t) => {
-  const desk = new Desk().with("b", "c")
-  desk.hear({ kind: "suspect", node: "b", incarnation: 1, from: "c" }).hear(aliveAt("b", 2))
+  const harness = new Harness().with("b", "c")
+  harness.receive({ kind: "suspect", node: "b", incarnation: 1, from: "c" }).receive(aliveAt("b", 2))
   t.deepEqual(
-    desk.state.queue.map(({ bytes }) => [...bytes]),
+    harness.state.queue.map(({ bytes }) => [...bytes]),
     [[...encodeMessage(aliveAt("b", 2))]],
   )
 })
 
 test("a packet is planned for 1400 bytes, encryption included", (t) => {
-  const desk = new Desk({}, 29)
+  const harness = new Harness({}, 29)
   for (let i = 0; i < 60; i++)
-    desk.hear({
+    harness.receive({
       ...aliveAt("b", 1),
       node: `node-with-a-rather-long-name-${i}`,
       addr: Uint8Array.of(10, 1, 0, i),
     } as ReturnType<typeof aliveAt>)
-  desk.timer("gossip")
-  t.true(desk.of("send").length > 0)
-  for (const { payload } of desk.of("send")) t.true(payload.length > 1200 && payload.length <= 1400 - 29)
+  harness.timer("gossip")
+  t.true(harness.of("send").length > 0)
+  for (const { payload } of harness.of("send")) t.true(payload.length > 1200 && payload.length <= 1400 - 29)
 })
 
 test("a gossip tick reaches at most three other members, including recently dead ones but none that left", (t) => {
-  const desk = new Desk().with("b", "c", "d", "e", "f")
-  desk.hear({ kind: "dead", node: "d", incarnation: 1, from: "d" })
-  desk.hear({ kind: "dead", node: "e", incarnation: 1, from: "b" })
+  const harness = new Harness().with("b", "c", "d", "e", "f")
+  harness.receive({ kind: "dead", node: "d", incarnation: 1, from: "d" })
+  harness.receive({ kind: "dead", node: "e", incarnation: 1, from: "b" })
   const told = new Set<string>()
   const ticks = (count: number) => {
     told.clear()
     for (let i = 0; i < count; i++) {
-      desk
+      harness
         .quiet()
-        .hear(aliveAt("f", 2 + desk.state.queued))
+        .receive(aliveAt("f", 2 + harness.state.queued))
         .timer("gossip")
-      const sent = desk.sent()
+      const sent = harness.sent()
       t.true(sent.length <= 3)
       for (const { to } of sent) told.add(to)
     }
   }
   ticks(40)
   t.deepEqual([...told].sort(), [at("b"), at("c"), at("e"), at("f")])
-  desk.after(30_001)
+  harness.after(30_001)
   ticks(40)
   t.deepEqual([...told].sort(), [at("b"), at("c"), at("f")])
 })
 
 test("nothing is sent while the broadcast queue is empty", (t) => {
-  t.deepEqual(new Desk().with("b").timer("gossip").sent(), [])
+  t.deepEqual(new Harness().with("b").timer("gossip").sent(), [])
 })
 
 test("checksums are sent only to members with protocol 5", (t) => {
-  const desk = new Desk().with("b").hear(aliveAt("b", 2)).timer("gossip")
+  const harness = new Harness().with("b").receive(aliveAt("b", 2)).timer("gossip")
   t.deepEqual(
-    desk.of("send").map(({ checksum }) => checksum),
+    harness.of("send").map(({ checksum }) => checksum),
     [true],
   )
-  desk.change("b", { vsn: Uint8Array.of(1, 4, 2, 0, 0, 0) }).timer("gossip")
+  harness.change("b", { vsn: Uint8Array.of(1, 4, 2, 0, 0, 0) }).timer("gossip")
   t.deepEqual(
-    desk.of("send").map(({ checksum }) => checksum),
+    harness.of("send").map(({ checksum }) => checksum),
     [false],
   )
 })
 
 test("leaving: done when the good-bye has been sent as often as it is to be", (t) => {
-  const desk = new Desk().with("b", "c").put({ kind: "leave" })
-  t.is(desk.node("self").state, "left")
-  t.is(desk.timers()["leave"], 1000)
-  desk.timer("gossip")
-  t.deepEqual(desk.of("left"), [])
-  desk.timer("gossip")
-  t.deepEqual(desk.of("left"), [{ kind: "left", complete: true }])
-  t.deepEqual(desk.put({ kind: "leave" }).of("left"), [{ kind: "left", complete: true }], "asked again, answered again")
+  const harness = new Harness().with("b", "c").put({ kind: "leave" })
+  t.is(harness.node("self").state, "left")
+  t.is(harness.timers()["leave"], 1000)
+  harness.timer("gossip")
+  t.deepEqual(harness.of("left"), [])
+  harness.timer("gossip")
+  t.deepEqual(harness.of("left"), [{ kind: "left", complete: true }])
+  t.deepEqual(
+    harness.put({ kind: "leave" }).of("left"),
+    [{ kind: "left", complete: true }],
+    "asked again, answered again",
+  )
 })
 
 test("leaving: after a second in any case, and alone at once", (t) => {
-  const desk = new Desk().with("b").put({ kind: "leave" }).after(1000).timer("leave")
-  t.deepEqual(desk.of("left"), [{ kind: "left", complete: false }])
-  t.deepEqual(new Desk().put({ kind: "leave" }).of("left"), [{ kind: "left", complete: true }])
+  const harness = new Harness().with("b").put({ kind: "leave" }).after(1000).timer("leave")
+  t.deepEqual(harness.of("left"), [{ kind: "left", complete: false }])
+  t.deepEqual(new Harness().put({ kind: "leave" }).of("left"), [{ kind: "left", complete: true }])
 })
 
 test("leaving: the node does not refute its own leave", (t) => {
-  const desk = new Desk().with("b").put({ kind: "leave" })
-  const { incarnation } = desk.node("self")
-  desk.hear({ kind: "dead", node: "self", incarnation: incarnation + 1, from: "self" })
-  desk.hear({ kind: "suspect", node: "self", incarnation: incarnation + 2, from: "b" })
-  t.is(desk.node("self").state, "left")
+  const harness = new Harness().with("b").put({ kind: "leave" })
+  const { incarnation } = harness.node("self")
+  harness.receive({ kind: "dead", node: "self", incarnation: incarnation + 1, from: "self" })
+  harness.receive({ kind: "suspect", node: "self", incarnation: incarnation + 2, from: "b" })
+  t.is(harness.node("self").state, "left")
 })
 
 test("a sync: our own table as it was goes back, with the join flag of the request", (t) => {
   for (const join of [true, false]) {
     const table = { kind: "push-pull", join, nodes: [tableEntry("z")], userState: new Uint8Array() } as const
-    const desk = new Desk().with("b").request(table)
-    const [answer] = desk.of("answer")
+    const harness = new Harness().with("b").request(table)
+    const [answer] = harness.of("answer")
     t.is(answer?.message.kind, "push-pull")
     if (answer?.message.kind !== "push-pull") return
     t.is(answer.message.join, join)
     t.deepEqual(answer.message.nodes.map(({ name, state }) => `${name} ${state}`).sort(), ["b 0", "self 0"])
-    t.is(desk.node("z").state, "alive")
+    t.is(harness.node("z").state, "alive")
   }
 })
 
 test("a sync every interval, the first after one to two, rarer in a large ring", (t) => {
-  const first = new Desk().timers()["push-pull"] ?? 0
+  const first = new Harness().timers()["push-pull"] ?? 0
   t.true(first >= 30_000 && first < 60_000)
-  const desk = new Desk().with("b").timer("push-pull")
-  t.is(desk.timers()["push-pull"], 30_000)
-  t.like(desk.of("open")[0], { message: { kind: "push-pull", join: false }, timeoutMs: 10_000 })
-  for (let i = 0; i < 60; i++) desk.hear({ ...aliveAt("b", 1), node: `n${i}` } as ReturnType<typeof aliveAt>)
-  t.is(desk.timer("push-pull").timers()["push-pull"], 60_000)
-  t.is(new Desk({ pushPullIntervalMs: 0 }).timers()["push-pull"], undefined)
+  const harness = new Harness().with("b").timer("push-pull")
+  t.is(harness.timers()["push-pull"], 30_000)
+  t.like(harness.of("open")[0], { message: { kind: "push-pull", join: false }, timeoutMs: 10_000 })
+  for (let i = 0; i < 60; i++) harness.receive({ ...aliveAt("b", 1), node: `n${i}` } as ReturnType<typeof aliveAt>)
+  t.is(harness.timer("push-pull").timers()["push-pull"], 60_000)
+  t.is(new Harness({ pushPullIntervalMs: 0 }).timers()["push-pull"], undefined)
 })
 
 test("a stream ping is answered if it is for us, else the stream is closed", (t) => {
   const ping = { kind: "ping", seqNo: 8, sourceAddr: undefined, sourcePort: 0, sourceNode: "" } as const
-  const desk = new Desk()
-  t.deepEqual(desk.request({ ...ping, node: "self" }).of("answer")[0]?.message, {
+  const harness = new Harness()
+  t.deepEqual(harness.request({ ...ping, node: "self" }).of("answer")[0]?.message, {
     kind: "ack",
     seqNo: 8,
     payload: undefined,
   })
-  t.deepEqual(desk.request({ ...ping, node: "other" }).of("close"), [{ kind: "close", exchange: "in/1" }])
-  t.deepEqual(desk.request({ kind: "error", error: "?" }).of("close"), [{ kind: "close", exchange: "in/1" }])
+  t.deepEqual(harness.request({ ...ping, node: "other" }).of("close"), [{ kind: "close", exchange: "in/1" }])
+  t.deepEqual(harness.request({ kind: "error", error: "?" }).of("close"), [{ kind: "close", exchange: "in/1" }])
 })
 
 const peer = (name: string) => ({ address: addrOf(name).join("."), port: 7946 })
-const failAll = (desk: Desk) => {
-  let opened = desk.of("open")
+const failAll = (harness: Harness) => {
+  let opened = harness.of("open")
   while (opened.length > 0) {
     const next = []
     for (const { exchange } of opened) {
-      desk.put({ kind: "no-reply", exchange, reason: "refused" })
-      next.push(...desk.of("open"))
+      harness.put({ kind: "no-reply", exchange, reason: "refused" })
+      next.push(...harness.of("open"))
     }
     opened = next
   }
-  return desk
+  return harness
 }
 
 test("joining: only missing peers are contacted, four at a time", (t) => {
   const names = ["b", "c", "d", "e", "f", "g"]
-  const desk = new Desk()
+  const harness = new Harness()
     .with("b")
     .put({ kind: "peers", peers: [...names.map(peer), { address: "10.0.0.1", port: 7946 }] })
   t.deepEqual(
-    desk.of("open").map(({ to }) => to),
+    harness.of("open").map(({ to }) => to),
     ["c", "d", "e", "f"].map(peer),
   )
-  t.true(desk.of("open").every(({ message }) => message.kind === "push-pull" && message.join))
-  const exchange = desk.of("open")[0]?.exchange ?? ""
+  t.true(harness.of("open").every(({ message }) => message.kind === "push-pull" && message.join))
+  const exchange = harness.of("open")[0]?.exchange ?? ""
   const table = ["c", "d", "e", "f", "g"].map((name) => tableEntry(name))
-  desk.put({
+  harness.put({
     kind: "reply",
     exchange,
     message: { kind: "push-pull", join: true, nodes: table, userState: new Uint8Array() },
   })
-  t.deepEqual(desk.of("open"), [], "g has been introduced meanwhile")
+  t.deepEqual(harness.of("open"), [], "g has been introduced meanwhile")
 })
 
 test("joining: new peers are added to the current round, and no pending peer is lost", (t) => {
   const peers = (...names: readonly string[]) => ({ kind: "peers", peers: names.map(peer) }) as const
-  const desk = new Desk().put(peers("b", "c", "d", "e", "f"))
-  const asked = desk.of("open")
-  const to = () => desk.of("open").map(({ to }) => to)
+  const harness = new Harness().put(peers("b", "c", "d", "e", "f"))
+  const asked = harness.of("open")
+  const to = () => harness.of("open").map(({ to }) => to)
   t.is(asked.length, 4)
-  desk.put(peers("b", "c", "d", "e", "f", "g"))
+  harness.put(peers("b", "c", "d", "e", "f", "g"))
   const answerOf = (i: number) => {
     const nodes = [tableEntry(["b", "c"][i] ?? "")]
     const message = { kind: "push-pull", join: true, nodes, userState: new Uint8Array() } as const
-    desk.put({ kind: "reply", exchange: asked[i]?.exchange ?? "", message })
+    harness.put({ kind: "reply", exchange: asked[i]?.exchange ?? "", message })
   }
   answerOf(0)
   t.deepEqual(to(), [peer("f")])
@@ -215,16 +219,16 @@ test("joining: new peers are added to the current round, and no pending peer is 
 })
 
 test("joining: retries back off to one a minute", (t) => {
-  const desk = new Desk().put({ kind: "peers", peers: [peer("b")] })
+  const harness = new Harness().put({ kind: "peers", peers: [peer("b")] })
   const delays: number[] = []
   for (let i = 0; i < 9; i++) {
-    failAll(desk)
-    t.deepEqual(desk.of("join-ended"), [
+    failAll(harness)
+    t.deepEqual(harness.of("join-ended"), [
       { kind: "join-ended", expected: 1, joined: 0, errors: ["10.0.0.11:7946: refused"] },
     ])
-    const delay = desk.timers()["join"] ?? 0
+    const delay = harness.timers()["join"] ?? 0
     delays.push(delay)
-    desk.after(delay).timer("join")
+    harness.after(delay).timer("join")
   }
   for (const [i, delay] of delays.entries()) {
     const planned = Math.min(60_000, 1000 * 2 ** i)
@@ -238,29 +242,29 @@ test("joining: an error reply and an incompatible member list are failures", (t)
     { kind: "error", error: "no" },
     { kind: "push-pull", join: true, nodes: [foreign], userState: new Uint8Array() },
   ] as const) {
-    const desk = new Desk().put({ kind: "peers", peers: [peer("b")] })
-    desk.put({ kind: "reply", exchange: desk.of("open")[0]?.exchange ?? "", message })
-    t.like(desk.of("join-ended")[0], { joined: 0, expected: 1 })
-    t.false(desk.state.nodes.has("z"))
+    const harness = new Harness().put({ kind: "peers", peers: [peer("b")] })
+    harness.put({ kind: "reply", exchange: harness.of("open")[0]?.exchange ?? "", message })
+    t.like(harness.of("join-ended")[0], { joined: 0, expected: 1 })
+    t.false(harness.state.nodes.has("z"))
   }
 })
 
 test("the table has a limit, by how many peers there should be", (t) => {
-  const few = new Desk()
+  const few = new Harness()
   const made = Array.from({ length: 2000 }, (_, i) => ({ ...tableEntry("b"), name: `n${i}` }))
   few.request({ kind: "push-pull", join: false, nodes: made, userState: new Uint8Array() })
   t.is(few.state.nodes.size, 1024)
   const peers = Array.from({ length: 5000 }, (_, i) => ({ address: `10.1.${i >> 8}.${i & 255}`, port: 7946 }))
-  const desk = new Desk().put({ kind: "peers", peers })
+  const harness = new Harness().put({ kind: "peers", peers })
   const nodes = Array.from({ length: 8200 }, (_, i) => ({ ...tableEntry("b"), name: `n${i}` }))
-  desk.request({ kind: "push-pull", join: false, nodes, userState: new Uint8Array() })
-  t.is(desk.state.nodes.size, 8192)
-  t.is(desk.of("refused").filter(({ what }) => what === "table-full").length, 9)
+  harness.request({ kind: "push-pull", join: false, nodes, userState: new Uint8Array() })
+  t.is(harness.state.nodes.size, 8192)
+  t.is(harness.of("refused").filter(({ what }) => what === "table-full").length, 9)
 })
 
 test("a name that is longer than any node's is not kept, though a packet has room for it", (t) => {
   const long = "x".repeat(1_000_000)
-  const desk = new Desk().with("b")
+  const harness = new Harness().with("b")
   for (const message of [
     { ...aliveAt("c", 1), node: long } as ReturnType<typeof aliveAt>,
     { kind: "suspect", node: "b", incarnation: 1, from: long } as const,
@@ -270,13 +274,13 @@ test("a name that is longer than any node's is not kept, though a packet has roo
     t.true(packet.length < limits.packetBytes)
     const heard = decodePacket(packet, { label: new Uint8Array(), keys: [] })
     if (!heard.ok) return t.fail(heard.error.kind)
-    desk.put({ kind: "packet", messages: heard.value.messages, from: peer("c") })
+    harness.put({ kind: "packet", messages: heard.value.messages, from: peer("c") })
     t.deepEqual(
-      desk.of("refused").map(({ what }) => what),
+      harness.of("refused").map(({ what }) => what),
       ["name-too-long"],
     )
   }
-  t.deepEqual([...desk.state.nodes.keys()], ["self", "b"])
-  t.is(desk.node("b").state, "alive")
-  t.deepEqual(desk.state.queue, [])
+  t.deepEqual([...harness.state.nodes.keys()], ["self", "b"])
+  t.is(harness.node("b").state, "alive")
+  t.deepEqual(harness.state.queue, [])
 })

@@ -9,16 +9,16 @@ import { loadCluster } from "../../../kubernetes/client/load.ts"
 import { type RunResult, run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { type Account, Daemons, patienceMs } from "./daemons.ts"
-import { apps, home, team } from "./objects.ts"
-import { type Seen, seen } from "./seen.ts"
+import { type Account, Daemons, timeoutMs } from "./daemons.ts"
+import { apps, installNamespace, team } from "./objects.ts"
+import { type ServiceView, viewOf } from "./service-view.ts"
 import type { Server } from "./servers.ts"
 
 const deploy = (file: string) => fileURLToPath(new URL(`../../../deploy/${file}`, import.meta.url))
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 
 /** A cluster with our resources and roles, kubectl, and a controller at work. */
-export class World {
+export class ScenarioCluster {
   readonly server: Server
   readonly directory: string
   readonly #cluster: Cluster
@@ -34,41 +34,43 @@ export class World {
   }
 
   /** Everything that a user applies before the controller starts, by kubectl. Ends the server where it fails. */
-  static async begin(server: Server): Promise<World> {
+  static async start(server: Server): Promise<ScenarioCluster> {
     const cluster = await loadCluster({ kubeconfig: server.kubeconfig })
     if (!cluster.ok) {
       await server.stop()
       throw new Error(cluster.error)
     }
-    const world = new World(server, mkdtempSync(path.join(tmpdir(), "troupe-scenarios-")), cluster.value)
+    const started = new ScenarioCluster(server, mkdtempSync(path.join(tmpdir(), "troupe-scenarios-")), cluster.value)
     try {
-      await world.#refuseIfInUse()
+      await started.#refuseIfInUse()
       const labels = { [team]: { team: "blue" } } as Readonly<Record<string, JsonObject>>
-      await world.apply(
-        ...[home, apps, team].map((name) => ({
+      await started.apply(
+        ...[installNamespace, apps, team].map((name) => ({
           apiVersion: "v1",
           kind: "Namespace",
           metadata: { name, labels: labels[name] ?? {} },
         })),
       )
-      await world.ok(["apply", "--server-side", "-f", deploy("crds"), "-f", deploy("rbac.yaml")])
-      await world.ok(["wait", "--for=condition=established", "crd", "--all", "--timeout=60s"])
-      await world.daemons.startController()
-      return world
+      await started.ok(["apply", "--server-side", "-f", deploy("crds"), "-f", deploy("rbac.yaml")])
+      await started.ok(["wait", "--for=condition=established", "crd", "--all", "--timeout=60s"])
+      await started.daemons.startController()
+      return started
     } catch (error) {
-      await world.end()
+      await started.end()
       throw error
     }
   }
 
   /** The controller gives addresses to every Service of a cluster, and what is made here is deleted afterwards. */
   async #refuseIfInUse(): Promise<void> {
-    const there = await Promise.all([home, apps, team].map((name) => this.read(`/api/v1/namespaces/${name}`)))
+    const there = await Promise.all(
+      [installNamespace, apps, team].map((name) => this.read(`/api/v1/namespaces/${name}`)),
+    )
     const services = listOf((await this.read("/api/v1/services"))?.["items"])
     const balanced = services.some((service) => objectAt(service, "spec")["type"] === "LoadBalancer")
     if (balanced || there.some((namespace) => namespace !== undefined))
       throw new Error(
-        `this cluster is in use: it has LoadBalancer Services, or a namespace ${home}, ${apps} or ${team}`,
+        `this cluster is in use: it has LoadBalancer Services, or a namespace ${installNamespace}, ${apps} or ${team}`,
       )
     this.#ours = true
   }
@@ -76,7 +78,7 @@ export class World {
   readonly kubectl = (line: string | readonly string[], input?: string): Promise<RunResult> => {
     const words = typeof line === "string" ? line.split(" ") : line
     const own = ["--kubeconfig", this.server.kubeconfig, "--cache-dir", path.join(this.directory, "kubectl-cache")]
-    const options = omitUndefined({ timeoutMs: patienceMs, input })
+    const options = omitUndefined({ timeoutMs, input })
     return run(process.env["KUBECTL"] || "kubectl", [...own, ...words], options)
   }
 
@@ -113,43 +115,48 @@ export class World {
   }
 
   readonly custom = (plural: string, name: string): Promise<JsonObject | undefined> =>
-    this.read(`/apis/metallb.io/v1beta1/namespaces/${home}/${plural}/${name}`)
+    this.read(`/apis/metallb.io/v1beta1/namespaces/${installNamespace}/${plural}/${name}`)
 
-  readonly see = async (name: string, namespace = apps): Promise<Seen> =>
-    seen(await this.read(`/api/v1/namespaces/${namespace}/services/${name}`))
+  readonly see = async (name: string, namespace = apps): Promise<ServiceView> =>
+    viewOf(await this.read(`/api/v1/namespaces/${namespace}/services/${name}`))
 
   /** Name → what it is, of all Services in the two namespaces. */
-  readonly seeAll = async (): Promise<ReadonlyMap<string, Seen>> => {
+  readonly seeAll = async (): Promise<ReadonlyMap<string, ServiceView>> => {
     const lists = await Promise.all([apps, team].map((name) => this.read(`/api/v1/namespaces/${name}/services`)))
     return new Map(
       lists
         .flatMap((list) => listOf(list?.["items"]))
-        .map((item) => [textOf(objectAt(item, "metadata")["name"]), seen(objectAt(item))]),
+        .map((item) => [textOf(objectAt(item, "metadata")["name"]), viewOf(objectAt(item))]),
     )
   }
 
   /** Waits until it has just these addresses. */
-  readonly gets = async (name: string, addresses: readonly string[], namespace = apps): Promise<Seen> =>
+  readonly gets = async (name: string, addresses: readonly string[], namespace = apps): Promise<ServiceView> =>
     this.#until(name, namespace, `to have ${addresses.join(", ") || "no address"}`, (now) =>
       sameTexts(now.addresses, addresses),
     )
 
   /** Waits until it is told why it has no address, or keeps one against its wish: `reason: message`. */
-  readonly toldWhyNot = async (name: string, why: RegExp, namespace = apps): Promise<Seen> =>
+  readonly waitForFailure = async (name: string, why: RegExp, namespace = apps): Promise<ServiceView> =>
     this.#until(
       name,
       namespace,
-      `to be told ${why}`,
+      `to have the condition ${why}`,
       (now) => now.condition.startsWith("False ") && why.test(now.condition),
     )
 
-  readonly told = async (name: string, what: RegExp, namespace = apps): Promise<Seen> =>
-    this.#until(name, namespace, `to be told ${what}`, (now) => what.test(now.condition))
+  readonly waitForCondition = async (name: string, what: RegExp, namespace = apps): Promise<ServiceView> =>
+    this.#until(name, namespace, `to have the condition ${what}`, (now) => what.test(now.condition))
 
-  async #until(name: string, namespace: string, what: string, holds: (now: Seen) => boolean): Promise<Seen> {
-    let last: Seen | undefined
+  async #until(
+    name: string,
+    namespace: string,
+    what: string,
+    holds: (now: ServiceView) => boolean,
+  ): Promise<ServiceView> {
+    let last: ServiceView | undefined
     try {
-      return await until(`${name} ${what}`, patienceMs, async () => {
+      return await until(`${name} ${what}`, timeoutMs, async () => {
         last = await this.see(name, namespace)
         return holds(last) ? last : undefined
       })
@@ -171,13 +178,13 @@ export class World {
 
   /** Events are sent after what they tell of. */
   readonly event = (name: string, text: string, namespace = apps): Promise<true> =>
-    until(`the Event ${text}`, patienceMs, async () => (await this.events(name, namespace)).includes(text))
+    until(`the Event ${text}`, timeoutMs, async () => (await this.events(name, namespace)).includes(text))
 
   /** Runs `troupe` as a person does. */
   readonly troupe = (...args: readonly string[]): Promise<RunResult> =>
     new Promise((resolve) => {
       const line = [main, ...args, "--kubeconfig", this.server.kubeconfig]
-      execFile(process.execPath, line, { timeout: patienceMs }, (error, out, said) =>
+      execFile(process.execPath, line, { timeout: timeoutMs }, (error, out, said) =>
         resolve({ code: error ? (typeof error.code === "number" ? error.code : 127) : 0, out, error: said }),
       )
     })
@@ -206,7 +213,7 @@ export class World {
   readonly tokenOf = async (account: string): Promise<string> => {
     const answer = await this.request({
       verb: "create",
-      path: `/api/v1/namespaces/${home}/serviceaccounts/${account}/token`,
+      path: `/api/v1/namespaces/${installNamespace}/serviceaccounts/${account}/token`,
       resource: "serviceaccounts/token",
       body: { apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest", spec: { expirationSeconds: 7_200 } },
     })
@@ -232,8 +239,9 @@ export class World {
 
   async #removeAll(): Promise<void> {
     for (const namespace of [apps, team]) await this.#deleteAll(`/api/v1/namespaces/${namespace}`, "services")
-    for (const plural of customPlurals) await this.#deleteAll(`/apis/metallb.io/v1beta1/namespaces/${home}`, plural)
-    await this.#deleteAll(`/apis/metallb.io/v1beta2/namespaces/${home}`, "bgppeers")
+    for (const plural of customPlurals)
+      await this.#deleteAll(`/apis/metallb.io/v1beta1/namespaces/${installNamespace}`, plural)
+    await this.#deleteAll(`/apis/metallb.io/v1beta2/namespaces/${installNamespace}`, "bgppeers")
   }
 
   async #deleteAll(collection: string, plural: string): Promise<void> {
@@ -250,7 +258,7 @@ export class World {
     await this.daemons.endAll()
     if (this.server.kind === "given" && this.#ours) {
       await this.#removeAll().catch(() => undefined)
-      await this.kubectl(["delete", "namespace", apps, team, home, "--wait=false"])
+      await this.kubectl(["delete", "namespace", apps, team, installNamespace, "--wait=false"])
     }
     await this.#cluster.close()
     await this.server.stop()

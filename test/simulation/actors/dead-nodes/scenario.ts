@@ -6,7 +6,7 @@ export interface Outcome {
   /** The first violated invariant. */
   readonly violation?: string
   /** Descriptions of the injected failures. */
-  readonly told: readonly string[]
+  readonly faultLog: readonly string[]
   /** From the loss of power of a single node to its fence. */
   readonly fencedAfterMs: readonly number[]
 }
@@ -29,21 +29,21 @@ function chance(seed: number) {
 }
 
 /** A machine that stands still for as long cannot be told from a dead one. */
-const longestNapMs = 300
+const maxShortPauseMs = 300
 /** The controller waits for so long for an answer of the node. A node may come back just then. */
 const answerWithinMs = 100
 /** Maximum time until a recovered node is unfenced. */
 const takenBackWithinMs = 5_000
 
 /** A cluster of 3 to 7 nodes to which something happens again and again. */
-export async function play(seed: number): Promise<Outcome> {
+export async function runScenario(seed: number): Promise<Outcome> {
   const random = chance(seed)
   const environment = await fleet(seed, random.between(3, 7), {
     loss: random.share() < 0.3 ? 0.05 : 0,
     onOneSegment: random.share() < 0.7,
     missedUntilSilent: random.of([2, 5]),
   })
-  const told: string[] = []
+  const faultLog: string[] = []
   const fencedAfterMs: number[] = []
   const broken: string[] = []
   let seen = 0
@@ -91,7 +91,7 @@ export async function play(seed: number): Promise<Outcome> {
   }
 
   async function during(what: string, ms: number, begin: () => void, end: () => void): Promise<void> {
-    told.push(`${(environment.nowMs() / 1000).toFixed(2)} s: ${what} for ${ms} ms`)
+    faultLog.push(`${(environment.nowMs() / 1000).toFixed(2)} s: ${what} for ${ms} ms`)
     begin()
     await environment.pass(ms, check)
     end()
@@ -114,7 +114,7 @@ export async function play(seed: number): Promise<Outcome> {
     },
     async () => {
       const name = node()
-      const ms = random.between(50, longestNapMs)
+      const ms = random.between(50, maxShortPauseMs)
       await during(
         `the machine of ${name} stands still`,
         ms,
@@ -173,5 +173,5 @@ export async function play(seed: number): Promise<Outcome> {
   ]
   await environment.pass(15_000, check)
   for (let i = random.between(2, 6); i > 0 && broken.length === 0; i--) await random.of(events)()
-  return omitUndefined({ told, fencedAfterMs, violation: broken[0] })
+  return omitUndefined({ faultLog, fencedAfterMs, violation: broken[0] })
 }

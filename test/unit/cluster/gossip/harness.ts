@@ -11,7 +11,7 @@ const loopback = parseIp("10.0.0.1")
 if (!loopback) throw new Error("an address")
 
 /** One machine on the desk: what is put in, what comes out, one step at a time. */
-export class Desk {
+export class Harness {
   state: State
   nowMs = 0
   effects: readonly Effect[] = []
@@ -31,7 +31,7 @@ export class Desk {
   timer(timer: string): this {
     return this.put({ kind: "timer", timer })
   }
-  hear(message: PacketMessage, from = { address: "10.0.0.99", port: 7946 }): this {
+  receive(message: PacketMessage, from = { address: "10.0.0.99", port: 7946 }): this {
     return this.put({ kind: "packet", messages: [message], from })
   }
   request(message: StreamMessage): this {
@@ -43,7 +43,7 @@ export class Desk {
   }
   /** Others, alive at incarnation 1, each at the address 10.0.0.n; what was queued about them is forgotten. */
   with(...names: readonly string[]): this {
-    for (const name of names) this.hear(aliveAt(name, 1))
+    for (const name of names) this.receive(aliveAt(name, 1))
     return this.quiet()
   }
   quiet(): this {

@@ -5,7 +5,7 @@ import type { Layer2Address, Layer2Command } from "../../../../actors/layer2/mes
 import type { SubscribeKeys } from "../../../../cluster/messages.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { refTo, startSystem } from "../../../../supervision/system.ts"
-import { recordingLog } from "../../../support/supervision/help.ts"
+import { recordingLog } from "../../../support/supervision/harness.ts"
 import { fullTable } from "../../../support/speaker/tables.ts"
 
 const vip = "10.0.0.100"

@@ -4,12 +4,12 @@ import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { cgroup } from "../../dev-cluster/node.ts"
 
 /** With `fence`, a cluster has dealt with a lost node within this time, also if etcd must elect a leader. */
-const turnMs = 4_000
+const slotMs = 4_000
 /** Each weight is given in two units: autogroups and cgroup v2 take a nice value, and cgroup v1 takes shares. */
 const weights = { usual: { nice: 0, shares: 1024 }, highest: { nice: -20, shares: 88_761 } }
 type Weight = typeof weights.usual
 
-let lastTurn: Promise<unknown> = Promise.resolve()
+let lastSlot: Promise<unknown> = Promise.resolve()
 
 /**
  * Real nodes have processors of their own. Here all clusters share a few processors, and killing a node takes CPU time too.
@@ -18,19 +18,23 @@ let lastTurn: Promise<unknown> = Promise.resolve()
  *
  * Gives the time at which `loseNode` was called.
  */
-export function loseInTurn(cluster: DevCluster, lostNode: string, loseNode: () => Promise<unknown>): Promise<number> {
-  const turn = lastTurn.then(async () => {
+export function loseExclusively(
+  cluster: DevCluster,
+  lostNode: string,
+  loseNode: () => Promise<unknown>,
+): Promise<number> {
+  const slot = lastSlot.then(async () => {
     setWeight(cluster, lostNode, weights.highest)
     const lostMs = performance.now()
     try {
-      await Promise.all([loseNode(), setTimeout(turnMs)])
+      await Promise.all([loseNode(), setTimeout(slotMs)])
       return lostMs
     } finally {
       setWeight(cluster, lostNode, weights.usual)
     }
   })
-  lastTurn = turn.catch(() => undefined)
-  return turn
+  lastSlot = slot.catch(() => undefined)
+  return slot
 }
 
 function setWeight(cluster: DevCluster, lostNode: string, { nice, shares }: Weight): void {

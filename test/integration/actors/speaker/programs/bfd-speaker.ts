@@ -15,12 +15,12 @@ import { endpoints, ip, node, service } from "../../../../support/announcer/fact
 import { bgpNamed, nothing, peerNamed, poolNamed } from "../../../../support/configuration.ts"
 import { MemoryClusterApi } from "../../../../support/memory-cluster-api.ts"
 
-export interface Told {
+export interface PeerCommand {
   readonly peer: BGPPeerSpec
   readonly profile: BFDProfileSpec
 }
 
-export interface Seen {
+export interface SessionStates {
   readonly bgp: string | undefined
   /** Unix milliseconds of the last change of `bgp`. */
   readonly sinceMs: number | undefined
@@ -48,7 +48,7 @@ const bfd: BfdThreadConfig = { logLevel: "error", descriptors: descriptorTable()
 const system = startSystem({ name: "speaker", environment: realEnvironment(), log })
 const cluster = new MemoryClusterApi()
 
-function configure({ peer, profile }: Told): void {
+function configure({ peer, profile }: PeerCommand): void {
   cluster.configure({
     ...nothing,
     pools: [poolNamed("pool", { addresses: ["203.0.113.0/24"] })],
@@ -59,7 +59,7 @@ function configure({ peer, profile }: Told): void {
 }
 
 let begun = false
-function begin(told: Told): void {
+function begin(told: PeerCommand): void {
   if (begun) return configure(told)
   begun = true
   cluster.putNode(node("here"))
@@ -86,7 +86,7 @@ function begin(told: Told): void {
     )
     if (!asked.ok) return
     const [session, path] = [asked.value.sessions[0], asked.value.bfd[0]]
-    const seen: Seen = {
+    const seen: SessionStates = {
       bgp: session?.state,
       sinceMs: session?.sinceMs,
       lastError: session?.lastError,
@@ -105,5 +105,5 @@ function begin(told: Told): void {
 }
 
 createInterface({ input: process.stdin })
-  .on("line", (line) => begin(JSON.parse(line) as Told))
+  .on("line", (line) => begin(JSON.parse(line) as PeerCommand))
   .on("close", () => process.exit(0))
