@@ -27,5 +27,5 @@ function containersIn(
       object["kind"] === "Pod" ? objectAt(object, "spec") : objectAt(object, "spec", "template", "spec"),
     )
     .flatMap(({ containers }) => listOf(containers).filter(isObject))
-    .filter(({ name }) => name === component)
+    .filter(({ name }) => name === component || name === `metallb-${component}`)
 }

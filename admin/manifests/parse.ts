@@ -8,6 +8,7 @@ import {
   parseAllDocuments,
   parseDocument,
   type Tags,
+  visit,
 } from "yaml"
 import { isObject, type JsonObject } from "../../kubernetes/client/json.ts"
 
@@ -39,6 +40,10 @@ export interface ParsedManifests {
 /** The message for a patch, which is not an object by itself. */
 export const patchText =
   "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
+
+/** The message for a document with `{{ … }}`, as Helm and Ansible use. */
+export const templateText =
+  "This is a template. Render it, for example with `helm template`, and pass the output with `-f -`."
 
 const maxObjects = 100_000
 
@@ -80,6 +85,11 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
     return parseSource({ name: file, text: withoutBraces }, manifests, errors)
   for (const document of Array.isArray(documents) ? documents : []) {
     const [syntaxError] = document.errors
+    const templateAt = text.indexOf("{{", document.range[0])
+    if (templateAt >= 0 && templateAt < document.range[2] && (syntaxError || hasMapAsKey(document))) {
+      errors.push({ file, line: counter.linePos(templateAt).line, text: templateText })
+      continue
+    }
     if (syntaxError) {
       errors.push({
         file,
@@ -96,6 +106,13 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
       errors.push({ file, line: lineOf(""), text: "too many YAML aliases" })
     }
   }
+}
+
+/** YAML reads `{{ name }}` as a map whose key is a map. */
+function hasMapAsKey(document: Document): boolean {
+  let isFound = false
+  visit(document, { Pair: (_, { key }) => void (isFound ||= isMap(key)) })
+  return isFound
 }
 
 const isJsonPatch = (value: unknown): boolean =>

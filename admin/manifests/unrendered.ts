@@ -3,7 +3,7 @@ import { apiGroup } from "../../common/api-group.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
 import { checkObject, type ObjectError } from "./check-object.ts"
 import { isMetalLBResource, metallbGroup, namespaceOfResources } from "./objects.ts"
-import { type FileError, type Manifest, type ParsedManifests, patchText } from "./parse.ts"
+import { type FileError, type Manifest, type ParsedManifests, patchText, templateText } from "./parse.ts"
 
 /** A document that kustomize or a variable substitution has to process before Kubernetes sees it. `text` says how. */
 export interface UnrenderedDocument extends FileError {
@@ -18,9 +18,12 @@ export interface ClassifiedManifests extends ParsedManifests {
   readonly namespace: string | undefined
 }
 
-const variablePattern = /\$[{(](\w+)/
+/** Matches `${NAME}`, `$(NAME)` and `$NAME`. */
+const variablePattern = /\$(?:[{(]|(?=[A-Z]))(\w+)/
 
-/** Separates patches and objects with `${VARIABLE}` from the others. `nearby` are kustomizations from the same directories. */
+const needsRendering = ({ text }: FileError): boolean => text === patchText || text === templateText
+
+/** Separates patches, templates and objects with variables from the others. `nearby` are kustomizations next to them. */
 export function classifyManifests(
   { manifests, errors: parseErrors }: ParsedManifests,
   nearby: readonly Manifest[] = [],
@@ -28,9 +31,7 @@ export function classifyManifests(
   const kustomizations = [...manifests, ...nearby].filter(isKustomization)
   const patchFiles = new Set(kustomizations.flatMap((one) => listedFiles(one, "patches", "patchesStrategicMerge")))
   const complete: Manifest[] = []
-  const unrendered: UnrenderedDocument[] = parseErrors
-    .filter(({ text }) => text === patchText)
-    .map((patch) => ({ ...patch, errors: [] }))
+  const unrendered: UnrenderedDocument[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, lineOf } = manifest
     const schemaErrors = checkObject(object).errors
@@ -50,12 +51,15 @@ export function classifyManifests(
       if (listOf(object["patches"]).some((patch) => "patch" in objectAt(patch))) skip("patches", patchText, () => true)
     } else if (isPatch) skip("", patchText, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
     else if (first !== undefined) {
-      const text = `The variable \${${first.name}} has no value here. Substitute it, for example with envsubst, and pass the output with \`-f -\`.`
+      const text =
+        first.name === undefined
+          ? templateText
+          : `The variable \${${first.name}} has no value here. Substitute it, for example with envsubst, and pass the output with \`-f -\`.`
       skip(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
     } else complete.push(withKustomizedNamespace(manifest, kustomizations))
   }
   const namespace = namespaceOfResources(complete.map(({ object }) => object))
-  return { manifests: complete, errors: parseErrors.filter(({ text }) => text !== patchText), unrendered, namespace }
+  return { manifests: complete, errors: parseErrors.filter((error) => !needsRendering(error)), unrendered, namespace }
 }
 
 const isKustomization = ({ object }: Manifest): boolean =>
@@ -78,8 +82,11 @@ function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Ma
   }
 }
 
-/** Finds variables in the fields that the load balancer reads. A password may contain any characters, and is skipped. */
-function variablesIn(object: JsonObject): readonly { readonly field: string; readonly name: string }[] {
+/**
+ * Finds variables in the fields that the load balancer reads. `name` is absent for a template expression. A password may
+ * contain any characters, and is skipped.
+ */
+function variablesIn(object: JsonObject): readonly { readonly field: string; readonly name?: string }[] {
   if (!isMetalLBResource(object) && objectAt(object, "spec")["type"] !== "LoadBalancer") return []
   const { name, namespace, annotations } = objectAt(object, "metadata")
   const prefixes = [apiGroup, metallbGroup, "metallb.universe.tf"]
@@ -89,8 +96,10 @@ function variablesIn(object: JsonObject): readonly { readonly field: string; rea
   function search(value: unknown, field: string): ReturnType<typeof variablesIn> {
     if (Array.isArray(value)) return value.flatMap((item, index) => search(item, `${field}[${index}]`))
     if (isObject(value)) return Object.entries(value).flatMap(([key, inner]) => search(inner, `${field}.${key}`))
+    if (field === "spec.password") return []
     const variable = variablePattern.exec(textOf(value))?.[1]
-    return variable === undefined || field === "spec.password" ? [] : [{ field, name: variable }]
+    if (variable !== undefined) return [{ field, name: variable }]
+    return textOf(value).includes("{{") ? [{ field }] : []
   }
   return [
     ...search({ name, namespace, annotations: Object.fromEntries(ownAnnotations) }, "metadata"),

@@ -140,6 +140,13 @@ function behaviorChanges(
       text: "A serviceAllocation without selectors matches every Service, as since MetalLB 0.15.",
     },
     {
+      applies: pools.length > 1,
+      fate: "different",
+      kind: "IPAddressPool",
+      names: namesOf(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
+      text: "Released addresses are retained. If only those are left here, a new Service gets an address of the next pool (docs/backup.md).",
+    },
+    {
       applies: !usedFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),
       fate: "different",
       kind: "BGPPeer",

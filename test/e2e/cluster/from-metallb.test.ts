@@ -2,6 +2,7 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import ava, { type ExecutionContext } from "ava"
+import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { imageName } from "../../../deploy/image/image.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { until } from "../../../lab/wait.ts"
@@ -48,6 +49,9 @@ ava.after.always("the cluster is taken down", () => cluster?.stop())
 
 const helm = (command: string, ...args: readonly string[]) =>
   cluster.helm([command, ...release, ...args], { timeoutMs: 180_000 })
+
+const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", systemNamespace, ...args])
+const runTroupe = (...args: readonly string[]) => troupe([...args, `--kubeconfig=${cluster.kubeconfig}`]).ended
 
 /** Names and contents, without what the API server counts. */
 async function objectsOfTheUser(): Promise<string> {
@@ -97,6 +101,77 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
   t.regex(objects, /FRRConfiguration +own/)
 })
 
+/** Creates a PrometheusRule with one alert for each expression, and its CRD. */
+async function addPrometheusRule(name: string, ...expressions: readonly string[]): Promise<void> {
+  const [group, kind, plural] = ["monitoring.coreos.com", "PrometheusRule", "prometheusrules"]
+  const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } }
+  const versions = [{ name: "v1", served: true, storage: true, schema }]
+  await cluster.apply([
+    {
+      apiVersion: "apiextensions.k8s.io/v1",
+      kind: "CustomResourceDefinition",
+      metadata: { name: `${plural}.${group}` },
+      spec: { group, scope: "Namespaced", names: { kind, plural }, versions },
+    },
+  ])
+  await cluster.kubectl(["wait", "--for=condition=established", `crd/${plural}.${group}`])
+  const groups = [{ name, rules: expressions.map((expr) => ({ alert: "Down", expr })) }]
+  await cluster.apply([{ apiVersion: `${group}/v1`, kind, metadata: { name, namespace: "default" }, spec: { groups } }])
+}
+
+test("migrate check names what a customized MetalLB 0.13 would lose, and Helm accepts its remedies", async (t) => {
+  // With OnDelete the running speakers stay. The check reads the DaemonSet.
+  const speaker = {
+    updateStrategy: { type: "OnDelete" },
+    image: { tag: "v0.13.12" },
+    resources: { limits: { memory: "64Mi" } },
+  }
+  const prometheus = { scrapeAnnotations: true, rbacProxy: { pullPolicy: "Never" } }
+  await cluster.helm(["upgrade", ...release, metallb, "--reuse-values", "--values=-"], {
+    input: JSON.stringify({ speaker, prometheus }),
+  })
+  const addFlag = [{ op: "add", path: "/spec/template/spec/containers/0/args/-", value: "--ml-wan-config" }]
+  await inSystem("patch", "daemonset/metallb-speaker", "--type=json", `--patch=${JSON.stringify(addFlag)}`)
+  await addPrometheusRule("sessions", "metallb_bgp_session_up == 0", "frrk8s_bfd_session_up == 0")
+  await cluster.kubectl(["label", "nodes", "--all", `${excludeLabel}=`])
+
+  const { code, out } = await runTroupe("migrate", "check")
+  await cluster.kubectl(["label", "nodes", "--all", `${excludeLabel}-`])
+  t.is(code, 2, out)
+  const sections = out.split("\n\n").map((section) => section.replaceAll(/\s+/g, " "))
+  const section = (title: string) => sections.find((text) => text.startsWith(title)) ?? ""
+  t.regex(section("MetalLB"), /v0\.13\.12 .* Helm release metallb/)
+  t.regex(section("DO THIS FIRST"), /speaker flag --ml-wan-config: It is removed/)
+  t.regex(section("DO THIS FIRST"), /speaker memory limit: 64Mi is too low/)
+  t.regex(section("DO THIS FIRST"), /Node node-1, node-2: Your MetalLB ignores the label/)
+  t.regex(section("LOST"), /Service default\/web: No node would announce it/)
+  t.regex(section("LOST"), /PrometheusRule default\/sessions: Troupe does not export frrk8s_bfd_session_up\./)
+  t.regex(section("IGNORED"), /value prometheus\.rbacProxy/)
+  t.regex(section("DIFFERENT"), /speaker metrics: HTTP port \d+ becomes HTTPS port 9120/)
+  t.regex(section("DIFFERENT"), /scrape annotations: They change from http port 7472 to https port 9120/)
+
+  const remedies = (out.match(/--set \S+/g) ?? []).flatMap((option) => option.split(" "))
+  const rendered = await helm("upgrade", chart, "--reset-then-reuse-values", "--dry-run=server", ...remedies)
+  for (const expected of [/--ml-wan-config/, /memory: 128Mi/, /prometheus\.io\/port: "9120"/])
+    t.regex(rendered, expected)
+  t.notRegex(rendered, /image: .*v0\.13\.12/)
+
+  await helm("rollback", "1")
+  await speakersReady(cluster)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
+})
+
+test("config check and plan find the installation, and say if a file names another namespace", async (t) => {
+  const file = `${scratch}/pool.json`
+  const elsewhere = { ...pool("more", ["10.6.0.0/24"]), metadata: { name: "more", namespace: "networking" } }
+  writeFileSync(file, JSON.stringify(elsewhere))
+  for (const command of [["config", "check"], ["plan"]]) {
+    const { code, out } = await runTroupe(...command, "-f", file)
+    t.is(code, 2, out)
+    t.regex(out, /must be created in metallb-system namespace\s+Use --troupe-namespace/)
+  }
+})
+
 test("--reuse-values would leave out our defaults: the chart says what to use instead", async (t) => {
   const refused = await t.throwsAsync(helm("upgrade", chart, "--reuse-values"))
   t.regex(refused?.message ?? "", /Use --reset-then-reuse-values: it keeps the values that you set/)
@@ -136,7 +211,7 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
   objects = await objectsOfTheUser()
   const addresses = await addressesOfServices()
 
-  const { code, out } = await troupe(["migrate", "check", `--kubeconfig=${cluster.kubeconfig}`]).ended
+  const { code, out } = await runTroupe("migrate", "check")
   t.is(code, 2, out)
   t.regex(
     out.replaceAll(/\s+/g, " "),
@@ -169,7 +244,6 @@ test("helm uninstall leaves definitions and objects; helm install takes them ove
   t.is(await objectsOfTheUser(), objects)
 })
 
-const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", systemNamespace, ...args])
 const addressesOption = ["--set", "addresses={192.0.2.240-192.0.2.250,2001:db8:1::240/124}"]
 
 async function removeReleaseAndCrds(): Promise<void> {

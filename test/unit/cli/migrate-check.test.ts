@@ -295,6 +295,11 @@ test("behavior that changed since the installed version is reported where it aff
   t.true(check(...installedMetalLB({ version: "v0.15.3", bgp: "frr" }), ...overIpv6).ready)
 })
 
+test("a preferred pool is named, because retention can send a new Service to another one", (t) => {
+  const spec = { addresses: ["10.1.0.0/24"], serviceAllocation: { priority: 1, namespaces: ["shop"] } }
+  t.deepEqual(changes(...installedMetalLB(), resource("IPAddressPool", "b", spec)), ["different IPAddressPool b"])
+})
+
 test("scrape annotations are compared with the new metrics endpoint", (t) => {
   const podAnnotations = { "prometheus.io/scrape": "true", "prometheus.io/port": "7472" }
   const scrapeFinding = (values: JsonObject) => {

@@ -44,6 +44,21 @@ test("a variable is a warning, a misspelled field beside it is an error, and pla
   t.regex(planned.out, /envsubst/)
 })
 
+test("variables without braces and templates are warnings, and other braces are not taken for them", async (t) => {
+  const files = directoryWith({
+    "envsubst.yaml": poolYaml("addresses: [$RANGE]"),
+    "ansible.yaml": poolYaml("addresses: [{{ range }}]"),
+    "quoted.yaml": poolYaml('addresses: ["{{ range }}"]'),
+    "helm.yaml": `{{- if .Values.pool }}\n${poolYaml("addresses: []")}{{- end }}\n`,
+    "alert.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: alert}\ndata:\n  text: |\n    {{ $value }}\n",
+  })
+  const { code, out } = await check(files)
+  t.is(code, 0, out)
+  t.regex(out, /envsubst\.yaml:4: warning: The variable \$\{RANGE\}/)
+  t.deepEqual(out.match(/\w+(?=\.yaml:\d: warning: This is a template)/g), ["ansible", "helm", "quoted"])
+  t.is((await plan(`${files}/helm.yaml`)).code, 1)
+})
+
 test("kustomize patches are not taken for whole objects", async (t) => {
   const files = directoryWith({
     "kustomization.yaml": "namespace: lb\nresources: [pool.yaml]\npatches: [{path: manual.yaml}, {path: add.yaml}]\n",

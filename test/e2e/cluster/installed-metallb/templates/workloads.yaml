@@ -28,7 +28,7 @@ spec:
             - {name: METALLB_ML_SECRET_NAME, value: metallb-memberlist}
             - {name: METALLB_DEPLOYMENT, value: metallb-controller}
             - {name: METALLB_BGP_TYPE, value: frr-k8s}
-          readinessProbe: {httpGet: {path: /readyz, port: 17472}, initialDelaySeconds: 10}
+          readinessProbe: {httpGet: {path: /readyz, port: 17472}, periodSeconds: 1}
           volumeMounts: [{name: cert, mountPath: /tmp/k8s-webhook-server/serving-certs, readOnly: true}]
       volumes: [{name: cert, secret: {secretName: metallb-webhook-cert}}]
 ---
@@ -36,6 +36,7 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: metallb-speaker}
 spec:
+  updateStrategy: {{ toJson .Values.speaker.updateStrategy }}
   selector:
     matchLabels:
       {{- include "selector" . | nindent 6 }}
@@ -45,13 +46,17 @@ spec:
       labels:
         {{- include "selector" . | nindent 8 }}
         app.kubernetes.io/component: speaker
+      {{- if .Values.prometheus.scrapeAnnotations }}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "7472"}
+      {{- end }}
     spec:
       serviceAccountName: metallb-speaker
       terminationGracePeriodSeconds: 0
       hostNetwork: true
       containers:
         - name: speaker
-          image: {{ index .Values "x-image" }}
+          image: {{ index .Values "x-image" | replace "v0.16.1" (.Values.speaker.image.tag | default "v0.16.1") }}
+          resources: {{ toJson .Values.speaker.resources }}
           command: [/speaker]
           args: [--port=9120, --log-level=info]
           env:
@@ -63,7 +68,7 @@ spec:
             - {name: METALLB_ML_SECRET_KEY_PATH, value: /etc/ml_secret_key}
             - {name: METALLB_BGP_TYPE, value: frr-k8s}
             - {name: METALLB_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-          readinessProbe: {httpGet: {path: /readyz, port: 17472, host: 127.0.0.1}, initialDelaySeconds: 10}
+          readinessProbe: {httpGet: {path: /readyz, port: 17472, host: 127.0.0.1}, initialDelaySeconds: 10, periodSeconds: 1}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
