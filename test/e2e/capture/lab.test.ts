@@ -8,7 +8,7 @@ import { labTest, troupe } from "../../support/lab/support.ts"
 
 const live = labTest("tcpdump", "tshark")
 
-live("request and reply of an exchange by ARP, from the node that answers; BGP with a peer", async (t) => {
+live("capture records an ARP request and reply on the announcing node, and BGP messages with a peer", async (t) => {
   t.timeout(180_000)
   const lab = await startLab(layout(`capture-${process.pid}`, 2), { report: () => undefined })
   t.teardown(() => lab.stop())

@@ -54,25 +54,21 @@ async function whileAsking(ips: readonly string[], work: () => Promise<unknown>)
 
 ava.after.always("the cluster is taken down", () => cluster?.stop())
 
-test(
-  "installed on a real cluster, a Service is answered by the Pods of every node, over IPv4 and IPv6",
-  5,
-  async (t) => {
-    const began = performance.now()
-    const said = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
-    cluster = await startCluster({ name: `test${process.pid}`, frr: true, said })
-    await installTroupe(cluster, "--set", "controller.deadNodes=fence")
-    said("Troupe is installed")
-    await cluster.apply([application(cluster.layout.nodes.length)])
-    await configure(cluster)
-    web = await addService(cluster, "web")
-    for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
-    said(`${web.ipv4} and ${web.ipv6} are answered`)
-    t.pass()
-  },
-)
+test("on a real cluster, the Pods of every node serve a Service over IPv4 and IPv6", 5, async (t) => {
+  const began = performance.now()
+  const said = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
+  cluster = await startCluster({ name: `test${process.pid}`, frr: true, said })
+  await installTroupe(cluster, "--set", "controller.deadNodes=fence")
+  said("Troupe is installed")
+  await cluster.apply([application(cluster.layout.nodes.length)])
+  await configure(cluster)
+  web = await addService(cluster, "web")
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
+  said(`${web.ipv4} and ${web.ipv6} are answered`)
+  t.pass()
+})
 
-test("the webhook refuses a pool that overlaps another", 1, async (t) => {
+test("the webhook rejects a pool that overlaps another", 1, async (t) => {
   const pool = {
     apiVersion: "metallb.io/v1beta1",
     kind: "IPAddressPool",
@@ -92,7 +88,7 @@ test("the router has a route to each node, and `troupe status` in a speaker's Po
   t.regex(await troupeIn(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
 })
 
-test("a speaker's token writes only its own node's report, and capture needs a Kubernetes right", 2, async (t) => {
+test("a speaker's token writes only its own node's report, and capture needs an RBAC permission", 2, async (t) => {
   const kubectl = async (line: string) =>
     (await cluster.kubectl([`--namespace=${systemNamespace}`, ...line.split(" ")])).trim()
   const pod = await kubectl(
@@ -132,7 +128,7 @@ test("`troupe diagnose` raises no alarm for healthy Services, and finds a closed
   diagnoseHealthyServices(t, cluster),
 )
 
-test("all speakers are replaced, and no request is lost", 4, async (t) => {
+test("replacing all speakers loses no request", 4, async (t) => {
   const clients = await whileAsking([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))
   for (const client of clients) t.log(client.summary())
   for (const client of clients) t.deepEqual(client.failed(), [])
@@ -154,11 +150,11 @@ async function thereAndBack(t: ExecutionContext, ...values: readonly [string, st
   }
 }
 
-test("BGP goes to an FRR in the speakers' Pods, and back: no request is lost", 5, (t) =>
+test("switching BGP to an FRR sidecar and back loses no request", 5, (t) =>
   thereAndBack(t, "speaker.frr.enabled=true", "speaker.frr.enabled=false"),
 )
 
-test("BGP goes to a frr-k8s on every node, and back: no request is lost", 6, async (t) => {
+test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
   await installFrrK8s(cluster)
   const namespace = `frrk8s.namespace=${frrK8sNamespace}`
   await thereAndBack(t, `frrk8s.external=true,${namespace}`, "frrk8s.external=false")
@@ -168,7 +164,7 @@ test("BGP goes to a frr-k8s on every node, and back: no request is lost", 6, asy
   await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
 })
 
-test("metrics are for those whom the API server lets; Prometheus evaluates each query and each alert", 2, async (t) => {
+test("metrics require authorization by the API server, and Prometheus evaluates each query and alert", 2, async (t) => {
   const namespace = "default"
   const role = { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "metrics-reader" }
   const rbac = "rbac.authorization.k8s.io/v1"
@@ -225,23 +221,27 @@ test("metrics are for those whom the API server lets; Prometheus evaluates each 
   await prometheus.stop()
 })
 
-test("the node that announces loses its power: clients hardly notice, and new Services get addresses", 3, async (t) => {
-  const leader = await actions.arpAnswerer(cluster, web.ipv4)
-  let offMs = 0
-  const [client] = await whileAsking([web.ipv4], async () => {
-    offMs = performance.now()
-    await cluster.powerOff(leader)
-    await actions.arpAnswerer(cluster, web.ipv4, { not: leader })
-    await new Promise((resolve) => setTimeout(resolve, 10_000))
-  })
-  const failed = (client?.failed() ?? []).filter((one, _, all) => !hasReusedPort(one, all))
-  const lastFailureMs = Math.max(0, ...failed.map(({ atMs }) => atMs - offMs))
-  t.log(`${client?.summary()}, the last one ${lastFailureMs.toFixed(0)} ms after the power went`)
-  t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")
+test(
+  "after a power loss of the announcing node, clients recover quickly and new Services get addresses",
+  3,
+  async (t) => {
+    const leader = await actions.arpAnswerer(cluster, web.ipv4)
+    let offMs = 0
+    const [client] = await whileAsking([web.ipv4], async () => {
+      offMs = performance.now()
+      await cluster.powerOff(leader)
+      await actions.arpAnswerer(cluster, web.ipv4, { not: leader })
+      await new Promise((resolve) => setTimeout(resolve, 10_000))
+    })
+    const failed = (client?.failed() ?? []).filter((one, _, all) => !hasReusedPort(one, all))
+    const lastFailureMs = Math.max(0, ...failed.map(({ atMs }) => atMs - offMs))
+    t.log(`${client?.summary()}, the last one ${lastFailureMs.toFixed(0)} ms after the power went`)
+    t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")
 
-  const began = performance.now()
-  const ips = await addService(cluster, "late")
-  t.log(`a new Service had ${ips.ipv4} after ${((performance.now() - began) / 1000).toFixed(1)} s`)
-  await assertExitCode(t, cluster, 0, "diagnose", "web")
-  await cluster.powerOn(leader)
-})
+    const began = performance.now()
+    const ips = await addService(cluster, "late")
+    t.log(`a new Service had ${ips.ipv4} after ${((performance.now() - began) / 1000).toFixed(1)} s`)
+    await assertExitCode(t, cluster, 0, "diagnose", "web")
+    await cluster.powerOn(leader)
+  },
+)

@@ -28,7 +28,7 @@ function command(...args: readonly string[]) {
   return { child, ended, says, said: () => said }
 }
 
-test("who ends a cluster that is starting gets a clean machine; what a killed one leaves, the next clears away", async (t) => {
+test("interrupting a starting cluster cleans up, and the next start cleans up after a killed one", async (t) => {
   t.timeout(300_000)
   const killed = command("--name", name, "--nodes", "1")
   await killed.says("created the switch")
@@ -47,7 +47,7 @@ test("who ends a cluster that is starting gets a clean machine; what a killed on
   t.false(readFileSync("/proc/self/mountinfo", "utf8").includes(`troupe-${name}`))
 })
 
-test("wrong options: a sentence each", async (t) => {
+test("each invalid option gets a one-line error", async (t) => {
   for (const [args, sentence] of [
     [["--script", "tragedy"], /Unknown script "tragedy"/],
     [["--nodes", "many"], /--nodes takes a number from 1 to 9/],

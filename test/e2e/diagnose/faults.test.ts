@@ -16,7 +16,7 @@ const test = labTest("bird", "birdc", "nft")
 /** `FAULTS=proxy_arp npm test -- …` tries the faults with that in their name. */
 const only = process.env["FAULTS"]
 
-test("each fault of a lab is named", async (t) => {
+test("diagnose names each injected fault", async (t) => {
   t.timeout(300_000)
   const lab = await startLab(layout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
   try {

@@ -21,7 +21,7 @@ import { fileURLToPath } from "node:url"
 
 const test = labTest("bird", "birdc")
 
-test("one node", async (t) => {
+test("diagnose raises no alarm on a healthy single node", async (t) => {
   t.timeout(60_000)
   const lab = await startLab(layout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
@@ -34,7 +34,7 @@ test("one node", async (t) => {
   }
 })
 
-test("three nodes, and Services of many shapes: before and after a fail-over, from anywhere, and the last of 43 dead", async (t) => {
+test("diagnose raises no alarm for varied Services on three nodes, before and after a fail-over, and finds the one broken Service of 43", async (t) => {
   t.timeout(180_000)
   const lab = await startLab(layout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
   try {

@@ -13,36 +13,33 @@ import { labTest, troupe } from "../../support/lab/support.ts"
 
 const live = labTest()
 
-live(
-  "after three fail-overs the history names who answered, to the moment, also after all speakers were killed",
-  async (t) => {
-    t.timeout(300_000)
-    const lab = await startLab(layout(`history-${process.pid}`, 3), { report: () => undefined })
-    t.teardown(() => lab.stop())
-    await applyConfiguration(lab)
-    const ip = await addService(lab, "web")
-    const client = probe(lab, ip)
-    t.teardown(() => client.stop())
+live("the history records the node and time of three fail-overs, and survives killing all speakers", async (t) => {
+  t.timeout(300_000)
+  const lab = await startLab(layout(`history-${process.pid}`, 3), { report: () => undefined })
+  t.teardown(() => lab.stop())
+  await applyConfiguration(lab)
+  const ip = await addService(lab, "web")
+  const client = probe(lab, ip)
+  t.teardown(() => client.stop())
+  await calm(lab)
+  const leader = await until("an answer", 30_000, async () => client.now())
+  for (let i = 0; i < 3; i++) {
+    await lab.processes.kill(leader)
+    await until("another node to answer", 30_000, async () => (client.now() === leader ? undefined : true))
+    lab.startSpeaker(leader)
+    await until("the leader to answer again", 60_000, async () => (client.now() === leader ? true : undefined))
     await calm(lab)
-    const leader = await until("an answer", 30_000, async () => client.now())
-    for (let i = 0; i < 3; i++) {
-      await lab.processes.kill(leader)
-      await until("another node to answer", 30_000, async () => (client.now() === leader ? undefined : true))
-      lab.startSpeaker(leader)
-      await until("the leader to answer again", 60_000, async () => (client.now() === leader ? true : undefined))
-      await calm(lab)
-    }
-    agrees(t, client, ip, await history(lab, ip))
+  }
+  agrees(t, client, ip, await history(lab, ip))
 
-    for (const { name } of lab.layout.nodes) await lab.processes.kill(name)
-    for (const { name } of lab.layout.nodes) lab.startSpeaker(name)
-    await calm(lab)
-    agrees(t, client, ip, await history(lab, ip))
-    const { code, out } = await troupe(["history", ip, "--lab", lab.layout.name]).ended
-    t.is(code, 0, out)
-    t.regex(out, new RegExp(` takes over ${ip} from ${leader}: .*its speaker has died`))
-  },
-)
+  for (const { name } of lab.layout.nodes) await lab.processes.kill(name)
+  for (const { name } of lab.layout.nodes) lab.startSpeaker(name)
+  await calm(lab)
+  agrees(t, client, ip, await history(lab, ip))
+  const { code, out } = await troupe(["history", ip, "--lab", lab.layout.name]).ended
+  t.is(code, 0, out)
+  t.regex(out, new RegExp(` takes over ${ip} from ${leader}: .*its speaker has died`))
+})
 
 async function calm(lab: Lab): Promise<void> {
   await until("all speakers to hear each other", 60_000, async () => {

@@ -26,7 +26,7 @@ test.before(async (t) => {
 })
 test.after.always(() => fs.rmSync(directory, { recursive: true, force: true }))
 
-live("built twice, the image is the same to the byte", async (t) => {
+live("two builds of the image are byte-identical", async (t) => {
   const again = path.join(directory, "again.tar")
   t.is((await buildImage(again)).digest, digest)
   t.true(fs.readFileSync(again).equals(fs.readFileSync(archive)))
@@ -95,7 +95,7 @@ for (const [architecture, triplet, loader, node] of [
   })
 }
 
-live("a thread opens packet sockets as uid 65534 where the Pod allows NET_RAW, and only there", async (t) => {
+live("a thread opens packet sockets as uid 65534 only if the Pod allows NET_RAW", async (t) => {
   const program = path.join(directory, "packet-socket.mjs")
   await build({
     entryPoints: ["test/e2e/image/programs/packet-socket.ts"],
@@ -117,7 +117,7 @@ live("a thread opens packet sockets as uid 65534 where the Pod allows NET_RAW, a
   t.deepEqual(run(), { code: 0, output: "EPERM\n" })
 })
 
-live("the programs that manifests name start without any right", (t) => {
+live("the programs in the manifests start without privileges", (t) => {
   const run = (...args: readonly string[]) => runContainer({ root: roots.amd64, args })
   const { version } = JSON.parse(fs.readFileSync("package.json", "utf8")) as { version: string }
   t.deepEqual(run("/troupe", "--version"), { code: 0, output: `${version}\n` })
@@ -136,7 +136,7 @@ live("the programs that manifests name start without any right", (t) => {
   t.regex(inPod(), /^Usage: troupe /)
 })
 
-live("the image for arm64 starts, and calls the system", (t) => {
+live("the arm64 image starts and makes system calls", (t) => {
   const root = roots.arm64
   const script = `const { default: koffi } = await import("${root}/app/node_modules/@koromix/koffi-linux-arm64/index.js")
 console.log(process.arch, koffi.load(null).func("int getpid()")() === process.pid)`

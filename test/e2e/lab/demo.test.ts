@@ -3,7 +3,7 @@ import { labTest, leftovers, troupe } from "../../support/lab/support.ts"
 const name = `demo${process.pid}`
 const test = labTest("bird", "birdc")
 
-test("npm start -- --script demo: every step holds, and nothing is left behind", async (t) => {
+test("npm start -- --script demo passes every step and leaves nothing behind", async (t) => {
   t.timeout(240_000)
   const { code, out } = await troupe(["lab", "--script", "demo", "--name", name]).ended
   t.log(out)

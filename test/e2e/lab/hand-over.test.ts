@@ -10,7 +10,7 @@ import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest()
 
-test("the leader is drained, and its successor stopped, under load: every new request is answered", async (t) => {
+test("no new request is lost under load when the leader is drained and its successor is stopped", async (t) => {
   t.timeout(240_000)
   const lab = await startLab(layout(`handover${process.pid}`, 3), { report: () => undefined })
   try {

@@ -26,7 +26,7 @@ const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
 }
 
 const beside = metallb === undefined ? "" : ", beside MetalLB's speakers"
-test(`whoever takes an address over answers on the interfaces of its advertisement, and nobody on others${beside}`, async (t) => {
+test(`after a take-over, the address is answered only on the interfaces of its advertisement${beside}`, async (t) => {
   t.timeout(420_000)
   const lab = await startLab(layout(`interfaces${process.pid}`, 4), { report: () => undefined })
   try {

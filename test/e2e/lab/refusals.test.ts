@@ -25,7 +25,7 @@ async function everySpeakerReady(t: ExecutionContext, count: number): Promise<vo
   t.fail("the Pods of the speakers are not ready")
 }
 
-test("a second lab of the same name is refused with a sentence; Ctrl-C ends the first and leaves nothing", async (t) => {
+test("a second lab of the same name is rejected, and Ctrl-C removes the first completely", async (t) => {
   t.timeout(120_000)
   const first = troupe(["lab", "--name", name])
   for (let i = 0; i < 600 && !first.output().includes("Inspect the lab"); i++) await setTimeout(100)

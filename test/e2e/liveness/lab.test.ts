@@ -98,7 +98,7 @@ live("after kill -9, a link failure or SIGSTOP, the standby answers before gossi
 })
 
 live(
-  "gossip is split while the segment is whole: the leader stays, and an Event names both nodes and MACs",
+  "in a gossip partition on an intact segment, the leader stays and an Event names both nodes and MACs",
   async (t) => {
     t.timeout(5 * minutes)
     await begin()

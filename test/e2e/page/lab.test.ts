@@ -14,7 +14,7 @@ import { accessibilityViolations, open, screenshot, startBrowser } from "./brows
 
 const test = labTest("bird", "birdc", "chromium")
 
-test("the page follows a lab: an address moves and was elsewhere before, a Service is explained, a plan comes true", async (t) => {
+test("the page shows an address move with its history, explains a Service, and follows an applied plan", async (t) => {
   t.timeout(120_000)
   const name = writing ? "lab" : `page${process.pid}`
   const closed = new AbortController()

@@ -57,7 +57,7 @@ const frames = 20
 /** Fast scrolling. */
 const pixelsAFrame = 800
 
-test("10,000 Services on 100 nodes are seen within 2 s, a change within 200 ms, and scrolling does not stutter", async (t) => {
+test("10,000 Services on 100 nodes render within 2 s, a change within 200 ms, and scrolling is smooth", async (t) => {
   t.timeout(120_000)
   const objects = new Map(objectSet(largeCluster(), home))
   const around = { answering: new Map(), subnets: new Map(nodes.map((name) => [name, ["10.1.0.0/24"]])) }

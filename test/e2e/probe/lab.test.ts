@@ -15,7 +15,7 @@ import { labTest } from "../../support/lab/support.ts"
 const filterProgram = "/usr/sbin/nft"
 const test = labTest("bird", filterProgram)
 
-test("each probe, in a healthy cluster and with a fault", async (t) => {
+test("each probe gives the right result in a healthy cluster and with a fault", async (t) => {
   t.timeout(240_000)
   // A speaker that takes over for a silent leader would mend what is broken here.
   const options = { speakerFlags: ["--layer2-liveness=false"] }

@@ -10,7 +10,7 @@ import { type RawResponse, rawClientOf } from "./raw-client.ts"
 // One after the other, the same requests to a real kube-apiserver and to ours: code, form, warnings and body are the same.
 // `Counterparts` pairs what each chooses by itself.
 
-requires(kubeApiServerProgram)("the same answers as a real kube-apiserver", async (t) => {
+requires(kubeApiServerProgram)("the embedded API server responds like a real kube-apiserver", async (t) => {
   const found = await findApiServerBinaries()
   if (typeof found === "string") throw new Error(found)
   t.timeout(1_800_000)

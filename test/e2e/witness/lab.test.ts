@@ -39,7 +39,7 @@ function statusOf(of: Lab, node: string): Promise<SpeakerStatus | undefined> {
   })
 }
 
-live("cut in two, both nodes announce: Events name them, and when it is whole one is left", async (t) => {
+live("in a partition both nodes announce and Events name them, and one is left after it heals", async (t) => {
   t.timeout(5 * minute)
   fs.writeFileSync(password, "for-this-test\n")
   await redis.start()

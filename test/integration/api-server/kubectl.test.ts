@@ -104,7 +104,7 @@ const pool = {
 }
 const list = (...items: object[]) => ({ apiVersion: "v1", kind: "List", items })
 
-live("apply creates, leaves alone and changes", async (t) => {
+live("apply creates, skips and updates objects", async (t) => {
   const { api, ok } = await user(t)
   t.is(await ok("apply -f -", list(web, pool)), "service/web created\nipaddresspool.metallb.io/lab created\n")
   t.is(await ok("apply -f -", list(web, pool)), "service/web unchanged\nipaddresspool.metallb.io/lab unchanged\n")
@@ -130,7 +130,7 @@ live("apply creates, leaves alone and changes", async (t) => {
   t.is(api.counts().internalErrors, 0)
 })
 
-live("server-side apply, and the conflict it may end in", async (t) => {
+live("server-side apply works and reports conflicts", async (t) => {
   const { ok, run } = await user(t)
   t.is(
     await ok("apply --server-side -f -", list(web, pool)),
@@ -144,7 +144,7 @@ live("server-side apply, and the conflict it may end in", async (t) => {
   t.is(await ok("get svc web -o jsonpath={.spec.type}"), "LoadBalancer")
 })
 
-live("apply refuses what is wrong, with the field", async (t) => {
+live("apply rejects an invalid object and names the field", async (t) => {
   const { run } = await user(t)
   const port = await run("apply -f -", { ...web, spec: { ...web.spec, ports: [{ port: 0 }] } })
   t.regex(
@@ -156,7 +156,7 @@ live("apply refuses what is wrong, with the field", async (t) => {
   t.regex(field.err, /strict decoding error: unknown field "spec\.wrong"/)
 })
 
-live("get in every form", async (t) => {
+live("get supports every output format", async (t) => {
   const { ok } = await user(t)
   await ok("apply -f -", list(web, pool))
   const table = await ok("get svc web")
@@ -177,7 +177,7 @@ live("get in every form", async (t) => {
   t.regex(await ok("get all"), /service\/web/)
 })
 
-live("get -w shows changes as they come", async (t) => {
+live("get -w streams changes", async (t) => {
   const { ok, start } = await user(t)
   await ok("apply -f -", web)
   const watching = start("get svc web -w")
@@ -230,7 +230,7 @@ live("describe shows the addresses and the events", async (t) => {
   t.regex(await ok("get nodes"), /node-1 +Ready/)
 })
 
-live("patch, label, annotate, replace and edit", async (t) => {
+live("patch, label, annotate, replace and edit change an object", async (t) => {
   const { ok, run } = await user(t)
   await ok("apply -f -", list(web, pool))
   await ok("label svc web tier=front")
@@ -250,7 +250,7 @@ live("patch, label, annotate, replace and edit", async (t) => {
   t.regex((await run("edit svc web")).err, /^Edit cancelled, no changes made/)
 })
 
-live("create, wait and delete", async (t) => {
+live("create, wait and delete work", async (t) => {
   const { ok, run } = await user(t)
   t.is(await ok("create namespace demo"), "namespace/demo created\n")
   t.is(await ok("create service loadbalancer web --tcp=80:8080 -n demo"), "service/web created\n")
@@ -285,7 +285,7 @@ live("a delete waits for the finalizer", async (t) => {
   t.is(await deleting.ended(), 0)
 })
 
-live("what the server is and has", async (t) => {
+live("kubectl discovers the server's version and resources", async (t) => {
   const { ok, run } = await user(t)
   t.regex(await ok("version"), /v1\.36/)
   const resources = await ok("api-resources")
@@ -307,7 +307,7 @@ live("what the server is and has", async (t) => {
   )
 })
 
-live("what people type first: every `kubectl create`, run, expose and scale", async (t) => {
+live("common `kubectl create` subcommands, run, expose and scale work", async (t) => {
   const { api, ok } = await user(t)
   await ok("create serviceaccount default")
   for (const line of [

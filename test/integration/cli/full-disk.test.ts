@@ -10,7 +10,7 @@ const isolated = (script: string, ...args: readonly string[]) =>
 const smallDisk = "mount -t tmpfs -o size=16k tmpfs /mnt"
 const test = requires(namespaces)
 
-test("troupe collect on a full disk says so, and leaves no half archive", (t) => {
+test("troupe collect reports a full disk and leaves no partial archive", (t) => {
   const script = `${smallDisk}; head -c 16000 /dev/zero > /mnt/full
     "$1" "$2" collect --kubeconfig /nowhere --local --out /mnt/it.tar.gz && exit 7 || code=$?
     ls /mnt; exit $code`

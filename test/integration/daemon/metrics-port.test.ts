@@ -135,7 +135,7 @@ test("authorized users read the metrics, and others get the reason", async (t) =
   })
 })
 
-test("only /metrics is there, and only to be read; plain HTTP is not served", async (t) => {
+test("only reading /metrics is allowed, and plain HTTP is not served", async (t) => {
   const { curl, as, server } = await opened(t)
   t.is((await curl("/", ...as("prometheus"))).status, 404)
   t.is((await curl("/debug/actors", ...as("prometheus"))).status, 404)
@@ -143,7 +143,7 @@ test("only /metrics is there, and only to be read; plain HTTP is not served", as
   await t.throwsAsync(run("curl", ["-sS", "--max-time", "20", `http://localhost:${server.port}/metrics`]))
 })
 
-test("an answer holds for a minute, a refusal for ten seconds", async (t) => {
+test("an approval is cached for a minute, a denial for ten seconds", async (t) => {
   const { access, asked, pass } = await reviewer(t)
   const check = (user: string) => access.check(`Bearer token-of-${user}`)
   for (let i = 0; i < 3; i++) t.is((await check("prometheus")).kind, "allowed")
@@ -160,7 +160,7 @@ test("an answer holds for a minute, a refusal for ten seconds", async (t) => {
   t.deepEqual(access.counts(), { reviews: 4, remembered: 5, refusedAsBusy: 0, entries: 2 })
 })
 
-test("many tokens fill no memory and hold up no API server", async (t) => {
+test("many distinct tokens exhaust neither memory nor the API server", async (t) => {
   const { access, asked, state } = await reviewer(t)
   let release = () => {}
   state.hold = new Promise((resolve) => {
@@ -200,7 +200,7 @@ test("a flood of invalid tokens does not lock out an authorized client", async (
   await Promise.all(strangers)
 })
 
-test("without the right to create reviews, requests fail, are logged and are not cached", async (t) => {
+test("without permission to create reviews, requests fail, are logged and are not cached", async (t) => {
   const { curl, as, state, log, asked } = await opened(t)
   state.reviewsForbidden = true
   const answer = await curl("/metrics", ...as("prometheus"))
@@ -213,7 +213,7 @@ test("without the right to create reviews, requests fail, are logged and are not
   t.is((await curl("/metrics", ...as("prometheus"))).status, 200)
 })
 
-test("with a certificate of one's own", async (t) => {
+test("a configured certificate is served", async (t) => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-metrics-"))
   t.teardown(() => fs.rmSync(directory, { recursive: true }))
   const { cert, key } = await issueSelfSigned(Date.now())

@@ -65,7 +65,7 @@ test("the server's keep-alive timeout is longer than the clients'", async (t) =>
   await server.close()
 })
 
-test("curl trusts it by its certificate; plain HTTP gets nothing", async (t) => {
+test("curl verifies the certificate, and plain HTTP gets no response", async (t) => {
   const server = await serving({})
   t.is(await curl("--cacert", caFile(first), url(server)), "here\n")
   await t.throwsAsync(curl("--cacert", caFile(second), url(server)), { message: /certificate/i })
@@ -73,7 +73,7 @@ test("curl trusts it by its certificate; plain HTTP gets nothing", async (t) => 
   await server.close()
 })
 
-test("another certificate from the next connection on", async (t) => {
+test("a replaced certificate applies from the next connection", async (t) => {
   const server = await serving({})
   server.use(second)
   t.is(await curl("--cacert", caFile(second), url(server)), "here\n")
@@ -81,7 +81,7 @@ test("another certificate from the next connection on", async (t) => {
   await server.close()
 })
 
-test("TLS 1.3 at least, unless 1.2 is allowed; then by the suites and curves that were given", async (t) => {
+test("TLS 1.3 is required unless 1.2 is allowed, which uses the configured cipher suites and curves", async (t) => {
   const strict = await serving({})
   await t.throwsAsync(curl("-k", "--tls-max", "1.2", url(strict)))
   await strict.close()
@@ -127,7 +127,7 @@ test("HTTP/2 is off unless enabled", async (t) => {
   await two.close()
 })
 
-test("a body arrives whole, up to the limit; past it the answer is 413", async (t) => {
+test("a body up to the limit arrives complete, and a larger one gets 413", async (t) => {
   const server = await serving({}, ({ body }) => text(String(body.length)), 1000)
   const post = (size: number) => {
     const file = path.join(directory, `body-${size}`)
@@ -139,7 +139,7 @@ test("a body arrives whole, up to the limit; past it the answer is 413", async (
   await server.close()
 })
 
-test("a certificate without its key is a sentence that quotes neither", async (t) => {
+test("a certificate without its key gives an error that quotes neither", async (t) => {
   const served = await serve(
     {
       host: "127.0.0.1",
@@ -182,7 +182,7 @@ test("changed certificate files are reloaded; incomplete ones are ignored and lo
   t.false(log.lines.join().includes("PRIVATE"))
 })
 
-test("kubelet's way of replacing files, by a symbolic link, is noticed", async (t) => {
+test("files that kubelet replaces through a symbolic link are reloaded", async (t) => {
   const at = path.join(directory, "mounted")
   fs.mkdirSync(at)
   const swap = (target: string) => {

@@ -49,7 +49,7 @@ function controller(server: string, ...args: readonly string[]) {
   return { child, ended, log: () => out }
 }
 
-test.serial("a controller that only reviews: curl and openssl trust it by the CA in the Secret", async (t) => {
+test.serial("curl and openssl verify a webhook-only controller with the CA in the Secret", async (t) => {
   const api = await startEmbeddedApi({ listen: [{}], definitions })
   t.teardown(() => api.close())
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })

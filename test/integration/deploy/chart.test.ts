@@ -51,7 +51,7 @@ const withoutLabels = (object: Manifest): Manifest => {
   return { ...object, metadata }
 }
 
-test("a release may have a name that YAML takes for something else", async (t) => {
+test("a release name may look like another YAML type", async (t) => {
   const isText = (value: unknown) => typeof value === "string"
   for (const release of ["123", "true", "null", "1.5"])
     for (const object of await render({ release, values: { nameOverride: "7" } })) {
@@ -64,7 +64,7 @@ test("a release may have a name that YAML takes for something else", async (t) =
   t.regex((await template({ release: "on" })).text, /^ +app\.kubernetes\.io\/instance: "on"$/m)
 })
 
-test("the same values give the same text, for who renders without a cluster", async (t) => {
+test("rendering without a cluster is deterministic", async (t) => {
   const [one, other] = [await template({ values: metallbValues }), await template({ values: metallbValues })]
   t.true(one.ok, one.text)
   t.is(one.text, other.text)
@@ -121,7 +121,7 @@ for (const [title, release, values, expected] of names) {
   })
 }
 
-test("definitions stay when a release goes, and convert in the release's namespace", async (t) => {
+test("CRDs survive an uninstall, and use the conversion webhook in the release's namespace", async (t) => {
   const definitions = (await render({ namespace: "balancers" })).filter(
     ({ kind }) => kind === "CustomResourceDefinition",
   )
@@ -176,14 +176,14 @@ const refused: readonly (readonly [object, string])[] = [
   ],
 ]
 for (const [values, sentence] of refused) {
-  test(`refused: ${JSON.stringify(values)}`, async (t) => {
+  test(`the chart rejects ${JSON.stringify(values)}`, async (t) => {
     const { ok, text } = await template({ values })
     t.false(ok)
     t.true(text.includes(sentence), text)
   })
 }
 
-test("with the defaults of another chart, as --reuse-values gives them, the first thing said is what to use instead", async (t) => {
+test("with another chart's defaults from --reuse-values, the first error names the alternative", async (t) => {
   const directory = chartWith({ "values.yaml": "controller: {image: {tag: }}\nspeaker: {image: {tag: }}\n" })
   t.teardown(() => rmSync(directory, { recursive: true }))
   const { ok, text } = await template({ chart: directory })
@@ -200,7 +200,7 @@ const all: readonly (readonly [string, object])[] = [
   ],
 ]
 for (const [title, values] of all) {
-  test(`the daemons take every flag that the chart gives them: ${title}`, async (t) => {
+  test(`the daemons accept every flag that the chart sets: ${title}`, async (t) => {
     for (const object of await render({ values })) {
       for (const { name, args, env } of containersOf(object)) {
         const set = listOf(env).map((one) => [textOf(objectAt(one)["name"]), textOf(objectAt(one)["value"])])

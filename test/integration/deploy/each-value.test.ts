@@ -32,7 +32,7 @@ const renderOnce = (values: object) => {
 }
 
 const seen: string[][] = []
-test("each value of the chart changes what it should", async (t) => {
+test("each chart value has the expected effect", async (t) => {
   t.timeout(300_000)
   for (const { beside = {}, values, changes } of steps) {
     const changed = await render({ values: merged(beside, values) })
@@ -44,7 +44,7 @@ test("each value of the chart changes what it should", async (t) => {
   if (rewrite) write()
 })
 
-ava("every key of values.yaml has its step", (t) => {
+ava("every key of values.yaml has a test step", (t) => {
   const values = parse(readFileSync(new URL("../../../deploy/chart/values.yaml", import.meta.url), "utf8")) as object
   const covered = new Set(steps.flatMap(({ beside = {}, values: set }) => [...keys(set), ...keys(beside)]))
   // Alerts and dashboards have tests of their own.

@@ -25,7 +25,7 @@ const configMap = (name: string, home: string, data: JsonObject) => ({
   data,
 })
 
-test("the notes hold a pool to paste", async (t) => {
+test("the notes contain an example pool", async (t) => {
   const { text } = await notes(await cluster(t))
   t.regex(
     text,
@@ -34,7 +34,7 @@ test("the notes hold a pool to paste", async (t) => {
   t.notRegex(text, /Ignored|WARNING/)
 })
 
-test("where there are pools, the notes say how to see what is announced", async (t) => {
+test("if pools exist, the notes explain how to list announcements", async (t) => {
   const pool = {
     apiVersion: "metallb.io/v1beta1",
     kind: "IPAddressPool",

@@ -10,7 +10,7 @@ import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"
 
 const deploy = new URL("../../../deploy/", import.meta.url)
 
-test("what is generated is up to date; `npm run generate` makes it so", (t) => {
+test("generated files are up to date (`npm run generate`)", (t) => {
   for (const [file, text] of generated()) t.is(readFileSync(new URL(file, deploy), "utf8"), text, file)
 })
 

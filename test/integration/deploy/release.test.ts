@@ -105,7 +105,7 @@ requires(linux)("the bundled controller assigns an address, and its log names th
   }
 })
 
-test("the build commands refuse an output or a repository that could do harm", (t) => {
+test("the build commands reject an unsafe output directory or repository", (t) => {
   const run = (...args: readonly string[]) => spawnSync(process.execPath, args, { encoding: "utf8" }).stderr
   const [file, link] = [path.join(temporaryDirectory(), "file"), path.join(temporaryDirectory(), "link")]
   fs.writeFileSync(file, "mine")

@@ -19,7 +19,7 @@ anyTest.after.always(async () => {
 const measured = new Map<string, Cells>()
 let testbed: Testbed | undefined
 
-anyTest.before("routers and speakers", async () => {
+anyTest.before("routers and speakers start", async () => {
   testbed = new Testbed()
   await testbed.start()
 })
@@ -35,7 +35,7 @@ for (const feature of features)
     )
   })
 
-test("the matrix in docs/bgp.md is what was measured", (t) => {
+test("the matrix in docs/bgp.md matches the measurements", (t) => {
   const table = markdown(features, measured)
   t.log(table)
   if (writing) write(table)

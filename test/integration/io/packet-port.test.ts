@@ -34,7 +34,7 @@ async function open(program: Program, frames: PacketFilter["frames"], device = "
   await program.line<Line & { ok: boolean }>(({ kind, ok }) => kind === "opened" && ok)
 }
 
-live("interfaces are listed with what matters about them", async (t) => {
+live("interfaces are listed with their attributes", async (t) => {
   await wire.onHost("ip", "link", "add", "br0", "type", "bridge")
   await wire.onHost("ip", "link", "add", "port0", "type", "veth")
   await wire.onHost("ip", "link", "set", "port0", "master", "br0")
@@ -64,7 +64,7 @@ live("changes of links and addresses are reported", async (t) => {
   t.pass()
 })
 
-live("ARP requests come through the filter, nothing else does", async (t) => {
+live("the filter passes only ARP requests", async (t) => {
   await wire.onHost("ip", "addr", "add", "192.0.2.7/24", "dev", "eth0")
   const program = wire.start(portProgram)
   await open(program, "arp")
@@ -75,7 +75,7 @@ live("ARP requests come through the filter, nothing else does", async (t) => {
   for (const { hex } of frames) t.is(hex?.slice(24, 44), "08060001080006040001")
 })
 
-live("frames for a device on top of the interface do not come through", async (t) => {
+live("frames for a stacked device are not received", async (t) => {
   // The kernel passes frames on to a macvlan device in the same way as to a VLAN device.
   const mac = "02:00:00:00:00:0c"
   await wire.onHost("ip", "link", "add", "upper", "link", "eth0", "address", mac, "up", "type", "macvlan")
@@ -105,14 +105,14 @@ live("a socket reports a link that goes down, recovers with it, and reports its 
   t.is(sent.outcome?.error?.code, "ENODEV")
 })
 
-live("an interface that is not there cannot be opened", async (t) => {
+live("opening a missing interface fails", async (t) => {
   const program = wire.start(portProgram)
   tell(program, { kind: "open", at: { interfaceIndex: 9999, frames: "arp" } })
   const opened = await program.line<Line & { error: { code: string } }>(({ kind }) => kind === "opened")
   t.is(opened.error.code, "ENODEV")
 })
 
-live("solicitations of a group come once it is joined; the kernel reports it for MLD", async (t) => {
+live("joining a multicast group delivers its solicitations and sends an MLD report", async (t) => {
   const program = wire.start(portProgram)
   await open(program, "neighbour-solicitation")
   tell(program, { kind: "join", hex: "3333ff00abcd" })

@@ -36,7 +36,7 @@ function onBusyNode(t: ExecutionContext, what: "collect" | "spin" | "hang" | "no
 const find = <Kind extends PriorityReport["kind"]>({ said }: Program, kind: Kind) =>
   said.filter((one): one is Extract<PriorityReport, { kind: Kind }> => one.kind === kind)
 
-live("real-time priority is the asking thread's alone", async (t) => {
+live("real-time priority applies only to the requesting thread", async (t) => {
   const program = onBusyNode(t, "nothing", 0)
   const begun = await until(() => find(program, "begun")[0])
   t.true(begun?.ok)
@@ -44,7 +44,7 @@ live("real-time priority is the asking thread's alone", async (t) => {
   t.is(begun?.policies.find(({ main }) => main)?.policy, 0)
 })
 
-live("a real-time thread that collects garbage leaves a busy node its processor", async (t) => {
+live("garbage collection in a real-time thread does not starve a busy node", async (t) => {
   const program = onBusyNode(t, "collect")
   t.truthy(await until(() => find(program, "rested").length >= 25, 40_000))
   // Of 300 ms in which there was nothing to do but to collect.
@@ -52,7 +52,7 @@ live("a real-time thread that collects garbage leaves a busy node its processor"
   t.deepEqual(spun, [])
 })
 
-live("a thread that runs on and on loses real-time priority, whatever the reason", async (t) => {
+live("a thread that runs without blocking loses real-time priority, whatever the cause", async (t) => {
   const program = onBusyNode(t, "spin")
   const changed = await until(() => find(program, "changed")[0], 20_000)
   t.false(changed?.change.realTime)
@@ -63,7 +63,7 @@ live("a thread that runs on and on loses real-time priority, whatever the reason
   )
 })
 
-live("a real-time thread that hangs cannot keep a node's only processor", async (t) => {
+live("a hung real-time thread cannot monopolize a node's only processor", async (t) => {
   const fromMs = performance.now()
   const { child } = onBusyNode(t, "hang")
   const [code, signal] = (await once(child, "exit")) as [number | null, string | null]

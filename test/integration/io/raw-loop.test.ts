@@ -20,28 +20,28 @@ async function ask<T>(worker: Worker, command: LoopCommand): Promise<T> {
   return answer
 }
 
-test.serial("messages wake a loop that waits, and are answered", async (t) => {
+test.serial("messages wake a waiting loop and get a reply", async (t) => {
   const worker = start(t)
   for (let i = 0; i < 50; i++) t.is(await ask(worker, { kind: "echo" }), "echo")
 })
 
-test.serial("timers by their time, equal ones as they were set", async (t) => {
+test.serial("timers fire in order of their time, then in order of creation", async (t) => {
   const worker = start(t)
   t.deepEqual(await ask<string[]>(worker, { kind: "order" }), ["timer 5", "timer 5 again", "timer 20"])
 })
 
-test.serial("immediates wait for no timer, only for the turn after, and for what was to be done before", async (t) => {
+test.serial("immediates run in the next iteration, after earlier work and without waiting for a timer", async (t) => {
   const worker = start(t)
   const seen = await ask<string[]>(worker, { kind: "immediates" })
   t.deepEqual(seen, ["microtask", "immediate", "microtask within", "immediate within"])
 })
 
-test.serial("what is cancelled does not run; cancelling twice is nothing", async (t) => {
+test.serial("a cancelled callback does not run, and cancelling twice is harmless", async (t) => {
   const worker = start(t)
   t.deepEqual(await ask(worker, { kind: "cancel" }), [])
 })
 
-test.serial("timers are never early, and do not wait for the loop's longest wait", async (t) => {
+test.serial("timers never fire early, and do not wait for the loop's maximum timeout", async (t) => {
   const worker = start(t)
   const lateMs = await ask<number[]>(worker, { kind: "lateness", periodMs: 7, times: 100 })
   t.true(Math.min(...lateMs) >= 0)
@@ -49,7 +49,7 @@ test.serial("timers are never early, and do not wait for the loop's longest wait
   t.true(median < 60, `median lateness ${median} ms`)
 })
 
-test.serial("a throw in a callback ends the thread with that error, and only the thread", async (t) => {
+test.serial("an exception in a callback ends only that thread, with that error", async (t) => {
   const worker = start(t)
   const exit = new Promise((resolve) => worker.on("exit", resolve))
   const error = once(worker, "error") as Promise<[Error]>
@@ -65,7 +65,7 @@ test.serial("a stopped loop lets the thread end", async (t) => {
   t.deepEqual(await exit, [0])
 })
 
-test.serial("terminate reaches a loop that waits", async (t) => {
+test.serial("terminate interrupts a waiting loop", async (t) => {
   const worker = start(t)
   await ask(worker, { kind: "echo" })
   t.is(await worker.terminate(), 1)

@@ -40,7 +40,7 @@ test.before(async () => {
 })
 test.after.always(() => wire.down())
 
-live("how a packet would leave: on the link, by a router, not at all, not from here", async (t) => {
+live("a route lookup distinguishes on-link, via a gateway, unreachable and a foreign source", async (t) => {
   const link = await reach("192.0.2.7")
   t.true(link.ok && link.value.gateway === undefined && link.value.interfaceIndex > 1)
   const far = await reach("203.0.113.5")
@@ -128,7 +128,7 @@ live("an invalid route fails without affecting the others", async (t) => {
   await apply({ kind: "remove-route", route: to("198.51.100.0/24", "192.0.2.1").route })
 })
 
-live("rules from a source: set twice, listed, removed twice; others' stay", async (t) => {
+live("source rules are added and removed idempotently, and foreign rules stay", async (t) => {
   await wire.onHost("ip", "rule", "add", "from", "198.51.100.9", "lookup", "1000", "priority", "100")
   const rule = (from: string): KernelRule => ({ from, table: 1000, priority: 17_900 })
   const wanted = [
@@ -147,7 +147,7 @@ live("rules from a source: set twice, listed, removed twice; others' stay", asyn
   t.regex(await wire.onHost("ip", "rule"), /from 198\.51\.100\.9 lookup 1000/)
 })
 
-live("ten thousand routes: set, listed and removed", async (t) => {
+live("10,000 routes are added, listed and removed", async (t) => {
   const link = await reach("192.0.2.1")
   const interfaceIndex = link.ok ? link.value.interfaceIndex : 0
   const routes = Array.from({ length: 10_000 }, (_, i) => ({

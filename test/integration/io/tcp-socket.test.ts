@@ -44,21 +44,24 @@ async function listener(t: ExecutionContext, address: string): Promise<TcpListen
 }
 
 for (const address of ["127.0.0.1", "::1"]) {
-  test.serial(`${address}: only with the listener's password, which may change while it listens`, async (t) => {
-    const { port, setKey } = await listener(t, address)
-    const to = { address, port }
-    t.is(await tryTo(t, to, 5_000), "connected")
-    t.true(setKey(address, { md5Password: "first" }).ok)
-    t.is(await tryTo(t, { ...to, md5Password: "first" }, 5_000), "connected")
-    t.regex(await tryTo(t, { ...to, md5Password: "second" }, 300), /^silence: .*the passwords differ \(TCPMD5Failure/)
-    t.regex(await tryTo(t, to, 300), /^silence/)
-    t.true(setKey(address, { md5Password: "second" }).ok)
-    t.is(await tryTo(t, { ...to, md5Password: "second" }, 5_000), "connected")
-    t.true(setKey(address, {}).ok)
-    t.is(await tryTo(t, to, 5_000), "connected")
-  })
+  test.serial(
+    `${address}: a connection needs the listener's password, which can change while it listens`,
+    async (t) => {
+      const { port, setKey } = await listener(t, address)
+      const to = { address, port }
+      t.is(await tryTo(t, to, 5_000), "connected")
+      t.true(setKey(address, { md5Password: "first" }).ok)
+      t.is(await tryTo(t, { ...to, md5Password: "first" }, 5_000), "connected")
+      t.regex(await tryTo(t, { ...to, md5Password: "second" }, 300), /^silence: .*the passwords differ \(TCPMD5Failure/)
+      t.regex(await tryTo(t, to, 300), /^silence/)
+      t.true(setKey(address, { md5Password: "second" }).ok)
+      t.is(await tryTo(t, { ...to, md5Password: "second" }, 5_000), "connected")
+      t.true(setKey(address, {}).ok)
+      t.is(await tryTo(t, to, 5_000), "connected")
+    },
+  )
 
-  test.serial(`${address}: TTL security takes what is sent with 255 and drops the rest`, async (t) => {
+  test.serial(`${address}: TTL security accepts packets sent with TTL 255 and drops the rest`, async (t) => {
     const { port } = await listener(t, address)
     const to = { address, port, minimumTtl: 255 }
     t.regex(await tryTo(t, { ...to, ttl: 255 }, 300), /^silence: .*\(TCPMinTTLDrop of this host\)/)
@@ -70,7 +73,7 @@ for (const address of ["127.0.0.1", "::1"]) {
 }
 
 for (const address of ["127.0.0.1", "::1"])
-  test.serial(`${address}: TTL security of an accepted connection`, async (t) => {
+  test.serial(`${address}: TTL security applies to an accepted connection`, async (t) => {
     const { port, server, setMinimumTtl } = await listener(t, address)
     const heard = new Map<string, string>()
     server.on("connection", (socket: Socket) => {
@@ -111,14 +114,14 @@ test("IPv4 and IPv6 listeners share a port", async (t) => {
   if (four.ok) t.teardown(() => four.value.server.close())
 })
 
-test("a listener that is closed takes no password", async (t) => {
+test("setting a password on a closed listener fails", async (t) => {
   const { server, setKey } = await listener(t, "127.0.0.1")
   await new Promise((resolve) => server.close(resolve))
   const result = setKey("127.0.0.1", { md5Password: "x" })
   t.is(result.ok ? "" : result.error.code, "EBADF")
 })
 
-test("a port that is taken", async (t) => {
+test("listening on a port in use fails", async (t) => {
   const { port } = await listener(t, "127.0.0.1")
   const second = await listenTcp({ address: "127.0.0.1", port })
   t.is(second.ok ? "" : second.error.message, `binding to 127.0.0.1 port ${port}: address already in use`)
@@ -151,17 +154,17 @@ for (const [what, target, text] of [
     `network device "nosuch0" doesn't exist on this host`,
   ],
 ] as const satisfies readonly (readonly [string, Partial<TcpTarget>, string])[])
-  test(`refused in words: ${what}`, (t) => {
+  test(`a descriptive error is returned: ${what}`, (t) => {
     const prepared = prepareTcp({ ...to, ...target })
     t.is(prepared.ok ? undefined : prepared.error.message, text)
   })
 
-test("no secret in what is refused", (t) => {
+test("errors contain no secret", (t) => {
   const prepared = prepareTcp({ ...to, md5Password: "hunter2".repeat(20), device: "nosuch0" })
   t.notRegex(JSON.stringify(prepared), /hunter2/)
 })
 
-test("struct tcp_md5sig", (t) => {
+test("struct tcp_md5sig has the kernel's layout", (t) => {
   const bytes = Buffer.from(encodeMd5Key("192.0.2.1", "geheim") ?? [])
   t.is(bytes.length, 216)
   t.is(bytes.subarray(0, 8).toString("hex"), "02000000c0000201")
@@ -173,7 +176,7 @@ test("struct tcp_md5sig", (t) => {
   t.is(encodeMd5Key("192.0.2.1", "x".repeat(81)), undefined)
 })
 
-test("struct tcp_ao_add", (t) => {
+test("struct tcp_ao_add has the kernel's layout", (t) => {
   const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 7, receiveId: 200 } as const
   const bytes = Buffer.from(encodeAoKey("192.0.2.1", key) ?? [])
   t.is(bytes.length, 288)
@@ -189,7 +192,7 @@ test("struct tcp_ao_add", (t) => {
   t.is(encodeAoKey("::1", { ...key, key: "x".repeat(81) }), undefined)
 })
 
-test("struct tcp_ao_add of a listener has no current key; struct tcp_ao_del", (t) => {
+test("a listener's struct tcp_ao_add has no current key, and struct tcp_ao_del has the kernel's layout", (t) => {
   const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 7, receiveId: 200 } as const
   t.is(Buffer.from(encodeAoKey("192.0.2.1", key, "listening") ?? []).readUInt32LE(196), 0)
   const bytes = Buffer.from(encodeAoKeyRemoval("192.0.2.1", key) ?? [])
@@ -209,7 +212,7 @@ test("TCP-AO works, or the error names the missing kernel feature", (t) => {
   t.is(signed.ok ? without : signed.error.message, without)
 })
 
-withAo("TCP-AO towards a listener without keys: silence", async (t) => {
+withAo("a TCP-AO connection to a listener without keys gets no response", async (t) => {
   const { port } = await listener(t, "127.0.0.1")
   t.regex(await tryTo(t, { address: "127.0.0.1", port, authentication }, 500), /^silence: /)
 })
@@ -253,12 +256,12 @@ for (const [signedWith, minimumTtl, values, text] of [
   ],
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)
-  test(`silence explained: ${signedWith ?? "unsigned"}, ${minimumTtl ?? "any TTL"}, ${values}`, (t) => {
+  test(`a timeout is explained: ${signedWith ?? "unsigned"}, ${minimumTtl ?? "any TTL"}, ${values}`, (t) => {
     const before = parseTcpExt(netstat("0 0 0 0 0"))
     t.is(explainConnectTimeout({ signed: signedWith, minimumTtl }, before, parseTcpExt(netstat(values))), text)
   })
 
-test("counters that cannot be read explain nothing, and break nothing", (t) => {
+test("unreadable counters give no explanation and no error", (t) => {
   t.deepEqual([...parseTcpExt("")], [])
   t.deepEqual(
     [...parseTcpExt("TcpExt: A B\n")],

@@ -30,55 +30,63 @@ export function testBackendContract(
 ): void {
   const until = (what: string, condition: () => boolean) => untilBy(what, condition, boundMs)
 
-  test.serial(`${name}: all that should be, whole; routes do not disturb a session; a loss is told`, async (t) => {
-    const { speaker, router, lose, routes } = await start(t)
-    t.timeout(10 * boundMs)
-    await until("answered at once", () => speaker.reports.length > 0)
-    t.deepEqual(speaker.reports[0]?.sessions, [])
-    const session = () => speaker.session("router")
-    const complete = (count: number) => () =>
-      session()?.state === "established" && session()?.prefixesSent === count && session()?.prefixesWanted === count
+  test.serial(
+    `${name}: all routes are advertised, route changes keep the session up, and a session loss is reported`,
+    async (t) => {
+      const { speaker, router, lose, routes } = await start(t)
+      t.timeout(10 * boundMs)
+      await until("answered at once", () => speaker.reports.length > 0)
+      t.deepEqual(speaker.reports[0]?.sessions, [])
+      const session = () => speaker.session("router")
+      const complete = (count: number) => () =>
+        session()?.state === "established" && session()?.prefixesSent === count && session()?.prefixesWanted === count
 
-    speaker.want(router(group(0, [], "192.0.2.1/32", "192.0.2.2/32"), group(0, [], "fd00::1/128")))
-    await until("both; the third is of another family", complete(2))
-    speaker.want(router(group(0, [], "192.0.2.2/32"), group(100, ["1:2"], "192.0.2.2/32", "192.0.2.3/32")))
-    await until("at the router", () => routes().join() === "192.0.2.2/32,192.0.2.3/32")
-    await until("the prefix in two groups counts once", complete(2))
-    t.like(session(), { ups: 1, downs: 0 })
+      speaker.want(router(group(0, [], "192.0.2.1/32", "192.0.2.2/32"), group(0, [], "fd00::1/128")))
+      await until("both; the third is of another family", complete(2))
+      speaker.want(router(group(0, [], "192.0.2.2/32"), group(100, ["1:2"], "192.0.2.2/32", "192.0.2.3/32")))
+      await until("at the router", () => routes().join() === "192.0.2.2/32,192.0.2.3/32")
+      await until("the prefix in two groups counts once", complete(2))
+      t.like(session(), { ups: 1, downs: 0 })
 
-    lose()
-    await until("back", () => session()?.ups === 2 && complete(2)())
-    t.is(session()?.downs, 1)
-    const down = speaker.reports.flatMap(({ sessions }) => sessions.filter(({ state }) => state !== "established"))
-    t.true(down.every(({ prefixesSent }) => prefixesSent === 0))
+      lose()
+      await until("back", () => session()?.ups === 2 && complete(2)())
+      t.is(session()?.downs, 1)
+      const down = speaker.reports.flatMap(({ sessions }) => sessions.filter(({ state }) => state !== "established"))
+      t.true(down.every(({ prefixesSent }) => prefixesSent === 0))
 
-    speaker.want()
-    await until("closed", () => speaker.reports.at(-1)?.sessions.length === 0)
-    await until("the router has nothing left", () => routes().length === 0)
-  })
+      speaker.want()
+      await until("closed", () => speaker.reports.at(-1)?.sessions.length === 0)
+      await until("the router has nothing left", () => routes().length === 0)
+    },
+  )
 
-  test.serial(`${name}: routes on request, no password in a report, and nothing after the end`, async (t) => {
-    const { speaker, router, routes } = await start(t)
-    t.timeout(10 * boundMs)
-    const routesOf = async (peer: string) => {
-      const make = (replyTo: Parameters<typeof routesRequest>[0]) => routesRequest(replyTo, peer)
-      const asked = await speaker.system.ask<BgpCommand, RoutesReport>(refTo("/speaker/bgp"), make, 10_000)
-      return asked.ok ? asked.value.groups : undefined
-    }
-    speaker.want(router(group(7, ["1:2"], "192.0.2.1/32")))
-    await until("established", () => speaker.session("router")?.prefixesSent === 1)
-    t.deepEqual(await routesOf("router"), [{ localPref: 7, communities: ["1:2"], sent: ["192.0.2.1/32"], waiting: [] }])
-    t.deepEqual(await routesOf("nobody"), [])
-    const signed = router()
-    speaker.want({ ...signed, session: { ...signed.session, address: "127.0.0.9", password: "hunter2" } })
-    await until("told", () => speaker.session("router")?.address === "127.0.0.9")
-    t.is(speaker.session("router")?.transport.authentication, "md5")
-    t.true(await speaker.shutDown())
-    speaker.want(router(group(0, [], "192.0.2.9/32")))
-    await new Promise(setImmediate)
-    t.false(JSON.stringify([speaker.reports, speaker.lines]).includes("hunter2"))
-    t.false(routes().includes("192.0.2.9/32"))
-  })
+  test.serial(
+    `${name}: routes are listed on request, reports omit the password, and nothing remains after shutdown`,
+    async (t) => {
+      const { speaker, router, routes } = await start(t)
+      t.timeout(10 * boundMs)
+      const routesOf = async (peer: string) => {
+        const make = (replyTo: Parameters<typeof routesRequest>[0]) => routesRequest(replyTo, peer)
+        const asked = await speaker.system.ask<BgpCommand, RoutesReport>(refTo("/speaker/bgp"), make, 10_000)
+        return asked.ok ? asked.value.groups : undefined
+      }
+      speaker.want(router(group(7, ["1:2"], "192.0.2.1/32")))
+      await until("established", () => speaker.session("router")?.prefixesSent === 1)
+      t.deepEqual(await routesOf("router"), [
+        { localPref: 7, communities: ["1:2"], sent: ["192.0.2.1/32"], waiting: [] },
+      ])
+      t.deepEqual(await routesOf("nobody"), [])
+      const signed = router()
+      speaker.want({ ...signed, session: { ...signed.session, address: "127.0.0.9", password: "hunter2" } })
+      await until("told", () => speaker.session("router")?.address === "127.0.0.9")
+      t.is(speaker.session("router")?.transport.authentication, "md5")
+      t.true(await speaker.shutDown())
+      speaker.want(router(group(0, [], "192.0.2.9/32")))
+      await new Promise(setImmediate)
+      t.false(JSON.stringify([speaker.reports, speaker.lines]).includes("hunter2"))
+      t.false(routes().includes("192.0.2.9/32"))
+    },
+  )
 }
 
 const routesRequest = (replyTo: Extract<BgpCommand, { kind: "routes" }>["replyTo"], name: string): BgpCommand => ({

@@ -8,7 +8,7 @@ const last = (spec: JsonObject, annotations: JsonObject = {}) => ({
   "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify({ metadata: { annotations }, spec }),
 })
 
-test("an apply replaces what it says, removes what it said before, and leaves what others wrote", (t) => {
+test("apply sets its fields, removes those it set before, and keeps those of other writers", (t) => {
   const present = {
     kind: "Service",
     metadata: {
@@ -37,7 +37,7 @@ test("an apply replaces what it says, removes what it said before, and leaves wh
 const service = (spec: JsonObject, name = "a") => ({ kind: "Service", metadata: { name, namespace: "default" }, spec })
 const families = (...all: JsonObject[]) => inferClusterFamilies(objectSet(all, "metallb-system"))
 
-test("the cluster's families are told from ServiceCIDRs, nodes, or Services", (t) => {
+test("the cluster's IP families are derived from ServiceCIDRs, nodes or Services", (t) => {
   const own = (...clusterIPs: string[]) => service({ clusterIPs }, "kubernetes")
   const node = (...podCIDRs: string[]) => ({ kind: "Node", metadata: { name: "n" }, spec: { podCIDRs } })
   const range = (...cidrs: string[]) => ({ kind: "ServiceCIDR", metadata: { name: "kubernetes" }, spec: { cidrs } })
@@ -53,7 +53,7 @@ test("the cluster's families are told from ServiceCIDRs, nodes, or Services", (t
   t.deepEqual(families(range("fd00::/108", "10.0.0.0/16")), { families: ["IPv6", "IPv4"], certain: true })
 })
 
-test("a Service gets the cluster IPs that its policy means, and keeps those it has", (t) => {
+test("a Service gets cluster IPs according to its policy, and keeps existing ones", (t) => {
   const spec = (given: JsonObject, both = true, before?: JsonObject) =>
     applyServiceDefaults(service(given), both ? ["IPv4", "IPv6"] : ["IPv4"], before && service(before))["spec"]
   const type = "LoadBalancer"
@@ -71,7 +71,7 @@ test("a Service gets the cluster IPs that its policy means, and keeps those it h
   t.like(spec({ clusterIP: "None" }), { clusterIP: "None" })
 })
 
-test("what is no LoadBalancer any more has no status", (t) => {
+test("a Service that is no longer a LoadBalancer loses its status", (t) => {
   const status = { loadBalancer: { ingress: [{ ip: "10.0.0.1" }] } }
   t.deepEqual(applyServiceDefaults({ ...service({ type: "LoadBalancer" }), status }, ["IPv4"])["status"], status)
   t.deepEqual(applyServiceDefaults({ ...service({ type: "ClusterIP" }), status }, ["IPv4"])["status"], {

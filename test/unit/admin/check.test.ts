@@ -19,12 +19,12 @@ const check = (objects: readonly JsonObject[], minor = 34, forbidden: readonly s
 ]
 const told = (...objects: readonly JsonObject[]) => check(objects).map(({ fate, what }) => `${fate} ${what}`)
 
-test("nothing stands in the way", (t) => {
+test("a compatible installation has no blocker", (t) => {
   t.deepEqual(told(machine("n1"), machine("n2", "linux", "arm64")), [])
   t.is(describeFindings([]), "Troupe would work in this cluster")
 })
 
-test("what has to be done first", (t) => {
+test("blockers are listed", (t) => {
   const pod = named("Pod", "proxy", { spec: { hostNetwork: true, containers: [{ ports: [{ containerPort: 7946 }] }] } })
   const proxy = named("ConfigMap", "kube-proxy", { data: { "config.conf": "mode: ipvs\n" } })
   t.deepEqual(told({ ...pod, status: { phase: "Succeeded" } }), [])
@@ -44,7 +44,7 @@ test("what has to be done first", (t) => {
   )
 })
 
-test("what is good to know", (t) => {
+test("notes are listed", (t) => {
   t.deepEqual(told(machine("w1", "windows")), ["different Node w1"])
   t.deepEqual(told(named("DaemonSet", "calico-node")), ["different Calico"])
   t.deepEqual(told(named("CustomResourceDefinition", "ciliumbgpclusterconfigs.cilium.io")), ["different Cilium"])

@@ -96,7 +96,7 @@ test.serial("a health port is named by its host and port, also by an IPv6 addres
     t.is(await refused(at(wrong)), `--address ${wrong}: expected HOST:PORT`)
 })
 
-test.serial("a kubeconfig that is no lab's names a cluster", async (t) => {
+test.serial("a kubeconfig that belongs to no lab names a cluster", async (t) => {
   const file = path.join(temporaryDirectory(), "kubeconfig")
   t.deepEqual(await selectCluster({ kubeconfig: file, context: "prod" }), { kubeconfig: file, context: "prod" })
   t.regex(await refused(withDaemons({ socket: "/x", node: "a" }, async () => undefined)), /cannot be combined/)

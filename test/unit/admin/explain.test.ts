@@ -26,7 +26,7 @@ const explain = (...objects: JsonObject[]) => {
 const result = (explanation: ReturnType<typeof explain>) =>
   Object.fromEntries(explanation.allocation.pools.map(({ pool, result }) => [pool, result]))
 
-test("no such Service", (t) => t.is(explainService(set(), "default/web", options), undefined))
+test("a missing Service is reported", (t) => t.is(explainService(set(), "default/web", options), undefined))
 
 test("every pool is listed with its result", (t) => {
   const explained = explain(
@@ -129,7 +129,7 @@ test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
     t.deepEqual(bgp, { announces: false, reasons: ["no BGPAdvertisement of the pool covers this node"] })
 })
 
-test("BGP: local endpoints, peers, and a node without a speaker", (t) => {
+test("BGP shows local endpoints, peers, and a node without a speaker", (t) => {
   const { announcements } = explain(
     ...["n1", "n2", "n3", "n4"].map((name) => node(name)),
     ...nodes.map(speaker),

@@ -122,7 +122,7 @@ test("an invalid configuration moves nothing and lists its errors", (t) => {
   ])
 })
 
-test("an object that an API server refuses is not applied", (t) => {
+test("an object that an API server rejects is not applied", (t) => {
   const planned = change(everything, resource("IPAddressPool", "a", { addresses: 7 }))
   t.deepEqual(planned.objects, [{ object: "IPAddressPool metallb-system/a", change: "refused" }])
   t.like(planned.errors[0], { object: "IPAddressPool metallb-system/a", field: "spec.addresses" })

@@ -105,7 +105,7 @@ async function scraped(): Promise<ReadonlyMap<string, number>> {
 }
 
 requires(linux)(
-  "a speaker's sessions: troupe status bgp, and every metric of MetalLB's native and FRR modes, by a real scrape",
+  "a speaker's sessions appear in troupe status bgp and in every metric of MetalLB's native and FRR modes",
   async (t) => {
     const fake = await startFakePeer({ address, port: 1790, holdSeconds: 240 })
     const { server, end } = await environment(fake)

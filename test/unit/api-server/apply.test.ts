@@ -9,7 +9,7 @@ const applied = (spec: Json, metadata: Json = {}): Json => ({
 })
 const s = (manager: string, force = false) => `${services}/s?fieldManager=${manager}${force ? "&force=true" : ""}`
 
-test("what a manager no longer applies goes, unless another one owns it", async (t) => {
+test("a field that a manager no longer applies is removed, unless another manager owns it", async (t) => {
   const { http } = await server(t)
   await http.apply(
     s("a"),
@@ -99,7 +99,7 @@ test("a dry run shows the result and stores none of it", async (t) => {
   t.is((await http.get(`${services}/s`)).status, 404)
 })
 
-test("custom resources: keyed lists merge by key, others are one value", async (t) => {
+test("in custom resources, keyed lists merge by key and other lists are atomic", async (t) => {
   const peers = {
     type: "array",
     items: { type: "object", properties: { name: { type: "string" }, port: { type: "integer" } } },
@@ -126,7 +126,7 @@ test("custom resources: keyed lists merge by key, others are one value", async (
   t.is(clash.body.details.causes[0].field, ".spec.plain")
 })
 
-test("YAML is understood", async (t) => {
+test("a YAML body is accepted", async (t) => {
   const { http } = await server(t)
   const { status } = await http.apply(
     s("a"),

@@ -41,7 +41,7 @@ function note(watcher: Watcher, { type, object }: Line): void {
   else watcher.state.set(object.metadata.name, JSON.stringify(object))
 }
 
-test("every watcher ends with what a list shows", async (t) => {
+test("every watcher converges to the listed state", async (t) => {
   const { api, http } = await server(t, { bookmarkIntervalMs: 5 })
   const open = (selector: string, version: string) =>
     http.watch(`${configMaps}?allowWatchBookmarks=true&labelSelector=${selector}&resourceVersion=${version}`)

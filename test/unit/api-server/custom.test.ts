@@ -100,7 +100,7 @@ for (const [spec, field, reason, message] of faults) {
   })
 }
 
-test("defaults, pruning, open parts and either-or types", async (t) => {
+test("the schema applies defaults, pruning, preserved unknown fields and int-or-string types", async (t) => {
   const { http } = await server(t, { definitions: [definition("things", "Thing", schema)] })
   const { body } = await http.post(
     things,
@@ -220,7 +220,7 @@ for (const [name, rule, first, second, message] of rules) {
   })
 }
 
-test("rules that could not run are mentioned", async (t) => {
+test("rules that could not be evaluated are reported", async (t) => {
   const { http } = await server(t, {
     definitions: [
       definition("things", "Thing", { ...schema, "x-kubernetes-validations": [{ rule: "self.size < 5" }] }),
@@ -297,7 +297,7 @@ test("an object is written in one version and read in another, with a warning fo
   t.deepEqual(list.body.rows[0].cells, ["p", "192.0.2.3"])
 })
 
-test("a definition that is posted is served at once, and its objects go with it", async (t) => {
+test("a new CRD is served at once, and deleting it deletes its objects", async (t) => {
   const { http } = await server(t)
   const crds = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
   t.is((await http.get(things)).status, 404)
@@ -329,7 +329,7 @@ test("a definition that is posted is served at once, and its objects go with it"
   await watching.stop()
 })
 
-test("whole numbers keep every digit of an int64, however they come", async (t) => {
+test("integers keep int64 precision in every encoding", async (t) => {
   const properties = { most: { type: "integer", format: "int64" }, least: { type: "integer" } }
   const { http } = await server(t, { definitions: [definition("things", "Thing", { properties })] })
   const digits = '"most":9223372036854775807,"least":-9007199254740993'

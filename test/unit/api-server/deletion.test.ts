@@ -3,7 +3,7 @@ import { configMap, configMaps, server } from "./client.ts"
 
 const namespace = (name: string) => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } })
 
-test("a finalizer holds an object back until it is taken away", async (t) => {
+test("a finalizer blocks deletion until it is removed", async (t) => {
   const { http } = await server(t)
   await http.post(configMaps, configMap("a", {}, { finalizers: ["example.org/hold"] }))
   const first = await http.delete(`${configMaps}/a`)
@@ -20,7 +20,7 @@ test("a finalizer holds an object back until it is taken away", async (t) => {
   await watching.stop()
 })
 
-test("preconditions are kept", async (t) => {
+test("delete preconditions are enforced", async (t) => {
   const { http } = await server(t)
   const { body } = await http.post(configMaps, configMap("a"))
   const options = (preconditions: object) => ({ kind: "DeleteOptions", apiVersion: "v1", preconditions })
@@ -33,7 +33,7 @@ test("preconditions are kept", async (t) => {
   t.is((await http.delete(`${configMaps}/a`, options({ uid: body.metadata.uid }))).status, 200)
 })
 
-test("a namespace takes its content along, and waits for what is held", async (t) => {
+test("deleting a namespace deletes its objects and waits for their finalizers", async (t) => {
   const { http } = await server(t)
   await http.post("/api/v1/namespaces", namespace("demo"))
   const inside = "/api/v1/namespaces/demo/configmaps"
@@ -51,12 +51,12 @@ test("a namespace takes its content along, and waits for what is held", async (t
   t.is((await http.post("/api/v1/namespaces", namespace("demo"))).status, 201)
 })
 
-test("the namespaces of the cluster itself stay", async (t) => {
+test("system namespaces cannot be deleted", async (t) => {
   const { http } = await server(t)
   t.is((await http.delete("/api/v1/namespaces/default")).status, 403)
 })
 
-test("what is owned goes with its last owner", async (t) => {
+test("a dependent is deleted with its last owner", async (t) => {
   const { http } = await server(t)
   const owner = async (name: string) => (await http.post(configMaps, configMap(name))).body.metadata.uid
   const [a, b] = [await owner("a"), await owner("b")]
@@ -83,7 +83,7 @@ test("what is owned goes with its last owner", async (t) => {
   await watching.stop()
 })
 
-test("deletecollection takes what the selector names", async (t) => {
+test("deletecollection deletes the selected objects", async (t) => {
   const { http } = await server(t)
   for (const [name, on] of [
     ["a", "yes"],

@@ -3,7 +3,7 @@ import { type Body, configMap, configMaps, server, service, services } from "./c
 
 const names = (body: Body) => body.items.map((item) => item.metadata.name)
 
-test("pages together show the state at the first page, whatever happens meanwhile", async (t) => {
+test("paginated lists show a consistent snapshot despite concurrent writes", async (t) => {
   const { http } = await server(t)
   for (const name of ["a", "b", "c", "d", "e"]) await http.post(configMaps, configMap(name, { v: "old" }))
   const first = await http.get(`${configMaps}?limit=2`)
@@ -20,7 +20,7 @@ test("pages together show the state at the first page, whatever happens meanwhil
   t.is(third.body.metadata.resourceVersion, first.body.metadata.resourceVersion)
 })
 
-test("a page that comes too late is expired", async (t) => {
+test("an old continue token is expired", async (t) => {
   const { api, http } = await server(t)
   for (const name of ["a", "b"]) await http.post(configMaps, configMap(name))
   const first = await http.get(`${configMaps}?limit=1`)
@@ -31,7 +31,7 @@ test("a page that comes too late is expired", async (t) => {
   t.is(body.reason, "Expired")
 })
 
-test("an exact old version, a minimum one, and one that is not there yet", async (t) => {
+test("a list supports an exact, a minimum and a future resourceVersion", async (t) => {
   const { http } = await server(t)
   const { body } = await http.post(configMaps, configMap("a"))
   await http.post(configMaps, configMap("b"))
@@ -60,7 +60,7 @@ const selectors: readonly (readonly [selector: string, expected: readonly string
   ["", ["x", "y", "z"]],
 ]
 for (const [selector, expected] of selectors) {
-  test(`labels "${selector}"`, async (t) => {
+  test(`label selector "${selector}"`, async (t) => {
     const { http } = await server(t)
     for (const [name, labels] of [
       ["x", { a: "1" }],
@@ -74,7 +74,7 @@ for (const [selector, expected] of selectors) {
   })
 }
 
-test("fields: by name, by namespace, by type, and not", async (t) => {
+test("field selectors match name, namespace and type, and support negation", async (t) => {
   const { http } = await server(t)
   await http.post(services, service("a"))
   await http.post(services, service("b", { type: "ClusterIP" }))
@@ -90,7 +90,7 @@ test("fields: by name, by namespace, by type, and not", async (t) => {
   )
 })
 
-test("events: one store with two spellings, found by what they are about", async (t) => {
+test("both Event APIs share one store, and select by involved object", async (t) => {
   const { http } = await server(t)
   const about = { kind: "Service", namespace: "default", name: "web", uid: "u1" }
   await http.post("/api/v1/namespaces/default/events", {
@@ -140,7 +140,7 @@ test("events: one store with two spellings, found by what they are about", async
   t.deepEqual(table.body.rows[0].cells.slice(1, 4), ["Normal", "IPAllocated", "service/web"])
 })
 
-test("metadata alone, YAML, and what is not offered", async (t) => {
+test("metadata-only and YAML responses are served, and other formats are rejected", async (t) => {
   const { http } = await server(t)
   await http.post(configMaps, configMap("a", { x: "y" }))
   const list = await http.get(configMaps, {

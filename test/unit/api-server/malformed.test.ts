@@ -291,7 +291,7 @@ test("any JSON for any write gets a client error or works", async (t) => {
   t.is(api.counts().internalErrors, 0)
 })
 
-test("a client that goes away in the middle of its body is no error of ours", async (t) => {
+test("a client that disconnects in mid-body causes no server error", async (t) => {
   const { api, http } = await server(t)
   const url = new URL(api.url)
   const socket = connect(Number(url.port), url.hostname)
@@ -306,7 +306,7 @@ test("a client that goes away in the middle of its body is no error of ours", as
   t.is(api.counts().internalErrors, 0)
 })
 
-test("bytes that are no HTTP only end their own connection", async (t) => {
+test("bytes that are not HTTP close only their own connection", async (t) => {
   const { api, http } = await server(t)
   const url = new URL(api.url)
   for (const bytes of [

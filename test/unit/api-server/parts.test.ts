@@ -105,7 +105,7 @@ test("a protobuf body is decoded to JSON", (t) => {
   })
 })
 
-test("protobuf: cut off between two fields it is a shorter message, anywhere else it is refused", (t) => {
+test("protobuf that is truncated between fields decodes, and is rejected anywhere else", (t) => {
   const ends = envelope.map((_, i) => Buffer.concat(envelope.slice(0, i + 1)).length)
   for (const length of sent.keys()) {
     const cut = sent.subarray(0, length)
@@ -114,7 +114,7 @@ test("protobuf: cut off between two fields it is a shorter message, anywhere els
   }
 })
 
-test("Events end after their time, and beyond their number", async (t) => {
+test("Events expire by age and by count", async (t) => {
   let nowMs = Date.parse("2026-01-01T00:00:00Z")
   const { api, http } = await server(t, { nowMs: () => nowMs, eventSeconds: 60, maxEvents: 3 })
   const events = "/api/v1/namespaces/default/events"

@@ -92,7 +92,7 @@ for (const [name, patch] of [
   ["an unknown operation", { op: "increase", path: "/a" }],
   ["a path without a slash", { op: "add", path: "a", value: 0 }],
 ] as const) {
-  test(`JSON patch refuses ${name}`, (t) => {
+  test(`JSON patch rejects ${name}`, (t) => {
     t.throws(() => jsonPatch({ a: 1, l: [1] }, [patch]), { message: /rejected our request/ })
   })
 }
@@ -128,14 +128,14 @@ test("strategic merge: fields are removed, retained and replaced by directive", 
   t.deepEqual(patched({ $retainKeys: ["type"], type: "NodePort" }), { spec: { type: "NodePort" } })
 })
 
-test("strategic merge: sets of words grow, and shrink by directive", (t) => {
+test("strategic merge: string sets grow, and shrink by directive", (t) => {
   const target = { metadata: { finalizers: ["a", "b"] } }
   const patched = (patch: object) => strategicMergePatch(serviceSchema, target, { metadata: patch })
   t.deepEqual(patched({ finalizers: ["b", "c"] }), { metadata: { finalizers: ["a", "b", "c"] } })
   t.deepEqual(patched({ "$deleteFromPrimitiveList/finalizers": ["a"] }), { metadata: { finalizers: ["b"] } })
 })
 
-test("strategic merge: a kind without a schema knows the lists every kind has", (t) => {
+test("strategic merge: a kind without a schema still merges the common metadata lists", (t) => {
   const target = { spec: { containers: [{ name: "a", image: "1" }, { name: "b" }], args: ["x", "y"] } }
   const patch = { spec: { containers: [{ name: "a", image: "2" }], args: ["z"] } }
   t.deepEqual(strategicMergePatch(undefined, target, patch), {

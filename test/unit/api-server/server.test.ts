@@ -12,7 +12,7 @@ async function directory(t: { teardown(end: () => Promise<void>): void }): Promi
   return made
 }
 
-test("what was written is there after a restart: objects, versions, definitions, allocations, owners", async (t) => {
+test("objects, versions, CRDs, allocations and owners survive a restart", async (t) => {
   const persistTo = path.join(await directory(t), "state.json")
   const things = "/apis/example.org/v1/namespaces/default/things"
   const first = await startEmbeddedApi({ listen: [{}], definitions: [definition("things", "Thing", {})], persistTo })
@@ -45,7 +45,7 @@ test("what was written is there after a restart: objects, versions, definitions,
   t.is((await two.get(`${things}/a`)).status, 404)
 })
 
-test("a state file that is none of ours is refused and left alone", async (t) => {
+test("a foreign state file is rejected and not modified", async (t) => {
   const persistTo = path.join(await directory(t), "state.json")
   await writeFile(persistTo, '{"something":"else"}')
   await t.throwsAsync(startEmbeddedApi({ listen: [{}], definitions: [], persistTo }), { message: /does not hold/ })
@@ -68,7 +68,7 @@ test("a Unix socket and a TCP address show the same cluster", async (t) => {
   t.is((JSON.parse(text) as { metadata: { name: string } }).metadata.name, "a")
 })
 
-test("a token is asked for where one was set", async (t) => {
+test("a configured token is required", async (t) => {
   const { http } = await server(t, { bearerToken: "secret" })
   const refused = await http.get(configMaps)
   t.is(refused.status, 401)
@@ -76,7 +76,7 @@ test("a token is asked for where one was set", async (t) => {
   t.is((await http.get(configMaps, { authorization: "Bearer secret" })).status, 200)
 })
 
-test("chaos: errors, resets and delays where they are asked for, and nowhere else", async (t) => {
+test("chaos injects errors, resets and delays only where configured", async (t) => {
   const { api, http } = await server(t)
   await http.post(configMaps, configMap("a"))
   Object.assign(api.chaos, {
@@ -109,7 +109,7 @@ test("a full store rejects new objects", async (t) => {
   t.is(body.reason, "InsufficientStorage")
 })
 
-test("seeds, and objects without HTTP", async (t) => {
+test("objects can be seeded and accessed without HTTP", async (t) => {
   const seeds = [
     { apiVersion: "v1", kind: "Namespace", metadata: { name: "lab" } },
     configMap("a", { x: "1" }, { namespace: "lab" }),
@@ -155,7 +155,7 @@ test("of two concurrent writes, one succeeds and one conflicts", async (t) => {
   )
 })
 
-test("discovery of before aggregation agrees with the aggregated one", async (t) => {
+test("legacy discovery agrees with aggregated discovery", async (t) => {
   const { http } = await server(t, { definitions: [definition("things", "Thing", {})] })
   const aggregated = await http.get("/apis", {
     accept: "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList",

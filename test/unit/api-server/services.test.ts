@@ -113,7 +113,7 @@ const refused: readonly (readonly [name: string, spec: Record<string, unknown>, 
   ],
 ]
 for (const [name, spec, message] of refused) {
-  test(`refuse: ${name}`, async (t) => {
+  test(`reject: ${name}`, async (t) => {
     const { http } = await server(t)
     const { status, body } = await http.post(services, service("s", spec))
     t.is(status, 422)
@@ -129,7 +129,7 @@ test("a port of the wrong JSON type is a bad request", async (t) => {
   t.regex(body.message, /^Service in version "v1" cannot be handled as a Service: json: cannot unmarshal string/)
 })
 
-test("unknown fields: refused, warned about or dropped, as the client asks", async (t) => {
+test("unknown fields are rejected, warned about or dropped according to fieldValidation", async (t) => {
   const { http } = await server(t)
   const strict = await http.post(`${services}?fieldValidation=Strict`, service("s", { wrong: 1 }))
   t.is(strict.status, 400)
@@ -145,7 +145,7 @@ test("unknown fields: refused, warned about or dropped, as the client asks", asy
   t.is(ignored.headers.get("warning"), null)
 })
 
-test("dual-stack: two families when asked for, one when not, and back", async (t) => {
+test("a Service switches between single-stack and dual-stack on request", async (t) => {
   const { http } = await server(t, { serviceCidrs: ["10.96.0.0/16", "fd00:96::/112"] })
   const single = await http.post(services, service("single"))
   t.deepEqual(single.body.spec.ipFamilies, ["IPv4"])
@@ -172,7 +172,7 @@ test("PreferDualStack on a single-stack cluster is single", async (t) => {
   t.is(body.spec.ipFamilyPolicy, "PreferDualStack")
 })
 
-test("addresses and node ports are given once and free again after a delete", async (t) => {
+test("cluster IPs and node ports are unique, and are released on delete", async (t) => {
   const { http } = await server(t, { serviceCidrs: ["10.96.0.0/29"], nodePorts: [30_000, 30_002] })
   const made = []
   for (const name of ["a", "b", "c"]) made.push((await http.post(services, service(name))).body.spec)
@@ -192,7 +192,7 @@ test("addresses and node ports are given once and free again after a delete", as
   t.is(again.body.spec.ports[0].nodePort, made[1]?.ports[0].nodePort ?? 0, "the only one left")
 })
 
-test("a client that puts back its own copy without the allocated values keeps them", async (t) => {
+test("an update that omits allocated values keeps them", async (t) => {
   const { http } = await server(t)
   const first = await http.post(services, service("s"))
   const { status, body } = await http.put(`${services}/s`, service("s", { selector: { a: "b" } }))
@@ -201,7 +201,7 @@ test("a client that puts back its own copy without the allocated values keeps th
   t.deepEqual(body.spec.ports, first.body.spec.ports)
 })
 
-test("the cluster address and the class of a LoadBalancer do not change", async (t) => {
+test("the cluster IP and the class of a LoadBalancer are immutable", async (t) => {
   const { http } = await server(t)
   await http.post(services, service("s", { loadBalancerClass: "example.org/one" }))
   const address = await http.merge(`${services}/s`, { spec: { clusterIP: "10.96.9.9", clusterIPs: ["10.96.9.9"] } })
@@ -210,7 +210,7 @@ test("the cluster address and the class of a LoadBalancer do not change", async 
   t.regex(other.body.message, /spec.loadBalancerClass: Invalid value: "example.org\/two": may not change once set/)
 })
 
-test("Local traffic policy comes with a health check port, and goes with it", async (t) => {
+test("a health check port is allocated only while the traffic policy is Local", async (t) => {
   const { http } = await server(t)
   const { body } = await http.post(services, service("s", { externalTrafficPolicy: "Local" }))
   t.true((body.spec.healthCheckNodePort ?? 0) >= 30_000)
@@ -262,7 +262,7 @@ for (const [name, spec, message] of [
     'spec.clusterIPs[0]: Invalid value: "10.96.7.7": expected an IPv6 value as indicated by `ipFamilies[0]`',
   ],
 ] as const) {
-  test(`refuse on a dual-stack cluster: ${name}`, async (t) => {
+  test(`reject on a dual-stack cluster: ${name}`, async (t) => {
     const { http } = await server(t, dual)
     const { body } = await http.post(services, service("s", { ...spec }))
     t.is(body.message, `Service "s" is invalid: ${message}`)

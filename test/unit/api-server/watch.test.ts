@@ -55,7 +55,7 @@ test("an object that enters or leaves a selector is added or deleted", async (t)
   await watching.stop()
 })
 
-test("a version whose successors are forgotten gets 410 in the stream, and the stream ends", async (t) => {
+test("a watch from a compacted version gets 410 in the stream, and the stream ends", async (t) => {
   const { http } = await server(t, { historyEvents: 3 })
   const { body } = await http.post(configMaps, configMap("a"))
   for (const x of ["1", "2", "3", "4"]) await http.merge(`${configMaps}/a`, { data: { x } })
@@ -68,7 +68,7 @@ test("a version whose successors are forgotten gets 410 in the stream, and the s
   t.is(watching.lines[0]?.object.reason, "Expired")
 })
 
-test("exactly the last events are kept", async (t) => {
+test("the watch history keeps exactly the latest events", async (t) => {
   const { http } = await server(t, { historyEvents: 3 })
   const versions: string[] = []
   for (const name of ["a", "b", "c", "d", "e"]) {
@@ -147,7 +147,7 @@ test("a watch as a Table names the columns once", async (t) => {
   await watching.stop()
 })
 
-test("a namespace's watch does not see its neighbours", async (t) => {
+test("a namespaced watch does not see other namespaces", async (t) => {
   const { http } = await server(t)
   const watching = await http.watch("/api/v1/namespaces/kube-system/configmaps")
   await http.post(configMaps, configMap("a"))
@@ -157,7 +157,7 @@ test("a namespace's watch does not see its neighbours", async (t) => {
   await watching.stop()
 })
 
-test("a watcher that does not read is cut off, others go on", async (t) => {
+test("a watcher that does not read is disconnected, and others continue", async (t) => {
   const { api, http } = await server(t, { watchBufferBytes: 512 * 1024 })
   const url = new URL(api.url)
   const stuck = connect(Number(url.port), url.hostname)

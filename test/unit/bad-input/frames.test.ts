@@ -20,7 +20,7 @@ function sender(environment: Environment, heard: (bytes: Uint8Array) => void = (
   return { mac: link.mac, send: (frame: Uint8Array) => void opened.value.send(frame) }
 }
 
-test("thousands of bad frames", async (t) => {
+test("speakers survive thousands of malformed frames", async (t) => {
   const vip6 = ip("2001:db8::10")
   const it = cluster(1, { ipv6: true, addresses: [web, vip6] })
   await it.settled()
@@ -44,7 +44,7 @@ test("thousands of bad frames", async (t) => {
   t.true((dropped["malformed"] ?? 0) > 0, JSON.stringify(dropped))
 })
 
-test("our own frame come back, and another's in our name, get no answer", async (t) => {
+test("a reflected own frame and a frame with a spoofed source get no reply", async (t) => {
   const it = cluster(1)
   await it.settled()
   await it.answeredBy("charlie", 1000)
@@ -63,7 +63,7 @@ test("our own frame come back, and another's in our name, get no answer", async 
   t.deepEqual([dropped?.["own-frame"], dropped?.["group-sender"]], [20, 20])
 })
 
-test("an interface without an IPv4 address answers ARP, and watches", async (t) => {
+test("an interface without an IPv4 address answers ARP and monitors leaders", async (t) => {
   const it = cluster(1, { environmentOf: (_, environment) => withoutIpv4(environment) })
   await it.settled()
   await it.answeredBy("charlie", 1000)

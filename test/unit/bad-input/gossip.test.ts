@@ -65,7 +65,7 @@ function scene(seed: number) {
 
 const both = ["10.0.0.1", "10.0.0.2"]
 
-test("a ring with another key on the same network: neither hears of the other, and each counts what it hears", async (t) => {
+test("two rings with different keys on one network stay separate, and count each other's packets", async (t) => {
   const { sim, start, crashes } = scene(1)
   const all = [...both, "10.0.0.3"]
   const a = start("a", "10.0.0.1", { secretKey: "one" }, all)
@@ -82,7 +82,7 @@ test("a ring with another key on the same network: neither hears of the other, a
   t.deepEqual(crashes, [])
 })
 
-test("a member with our name: the name stays where it was, and both are told", async (t) => {
+test("a duplicate node name stays with its first holder, and both nodes report the conflict", async (t) => {
   const { sim, start, crashes } = scene(2)
   const a = start("a", "10.0.0.1", {}, both)
   const b = start("b", "10.0.0.2", {}, both)
@@ -103,7 +103,7 @@ test("a member with our name: the name stays where it was, and both are told", a
 
 for (const secretKey of ["one", undefined]) {
   const how = secretKey === undefined ? "without a key" : "with a key"
-  test(`thousands of bad datagrams and streams, ${how}: the ring goes on`, async (t) => {
+  test(`the ring survives thousands of malformed datagrams and streams, ${how}`, async (t) => {
     const { sim, start, crashes } = scene(3)
     const over = secretKey === undefined ? {} : { secretKey }
     const a = start("a", "10.0.0.1", over, both)
@@ -134,7 +134,7 @@ for (const secretKey of ["one", undefined]) {
   })
 }
 
-test("one datagram that calls a node dead for ever: the ring does not believe it, and says so", async (t) => {
+test("a forged dead message at the highest incarnation is ignored and logged", async (t) => {
   const { sim, start, crashes } = scene(5)
   const nodes = both.map((address, i) => start(["a", "b"][i] ?? "", address, {}, both))
   await sim.runFor(5000)

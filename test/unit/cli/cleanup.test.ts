@@ -22,7 +22,7 @@ const lease = (holderIdentity: string, renewTime: string) => ({
   spec: { holderIdentity, renewTime },
 })
 
-test("cleanup lists what is left, removes it with --yes, and leaves what others wrote", async (t) => {
+test("cleanup lists leftovers, removes them with --yes, and keeps foreign objects", async (t) => {
   const { server } = await embeddedCluster(t)
   const file = path.join(temporaryDirectory(), "config")
   fs.writeFileSync(file, kubeconfig(server.url))

@@ -301,31 +301,37 @@ test.serial("size limits keep the newest logs and report omissions", async (t) =
   )
 })
 
-requires(linux).serial("without a cluster: this host and a daemon's socket, or one sentence", async (t) => {
-  const { directory, controller, kubeconfig } = await stage().then((set) => {
-    t.teardown(set.close)
-    return set
-  })
-  const daemon = controller("one")
-  await until(async () => (await daemon.debugGet("/healthz")) === "ok\n", 60_000)
-  const gone = kubeconfig(`http://127.0.0.1:${await nobodysPort()}`)
-  const socket = path.join(directory, "one.sock")
-  const ran = await collected(["--kubeconfig", gone, "--out", "here.tar.gz", "--local", "--socket", socket], directory)
-  t.is(ran.code, 0, ran.error)
-  const files = await unpacked(fs.readFileSync(path.join(directory, "here.tar.gz")))
-  t.regex(files.get("daemons/one/metrics.txt") ?? "", /^metallb_k8s_client_config_loaded_bool /m)
-  const errors = files.get("errors.txt") ?? ""
-  t.regex(errors, /^the cluster: nothing listens at http:\/\/127\.0\.0\.1:\d+ \(connection refused\)$/m)
-  t.regex(files.get("local/interface-settings.txt") ?? "", /^lo\.arp_ignore = \d+$/m)
+requires(linux).serial(
+  "without a cluster, collect reads this host and a daemon's socket, or prints a one-line error",
+  async (t) => {
+    const { directory, controller, kubeconfig } = await stage().then((set) => {
+      t.teardown(set.close)
+      return set
+    })
+    const daemon = controller("one")
+    await until(async () => (await daemon.debugGet("/healthz")) === "ok\n", 60_000)
+    const gone = kubeconfig(`http://127.0.0.1:${await nobodysPort()}`)
+    const socket = path.join(directory, "one.sock")
+    const ran = await collected(
+      ["--kubeconfig", gone, "--out", "here.tar.gz", "--local", "--socket", socket],
+      directory,
+    )
+    t.is(ran.code, 0, ran.error)
+    const files = await unpacked(fs.readFileSync(path.join(directory, "here.tar.gz")))
+    t.regex(files.get("daemons/one/metrics.txt") ?? "", /^metallb_k8s_client_config_loaded_bool /m)
+    const errors = files.get("errors.txt") ?? ""
+    t.regex(errors, /^the cluster: nothing listens at http:\/\/127\.0\.0\.1:\d+ \(connection refused\)$/m)
+    t.regex(files.get("local/interface-settings.txt") ?? "", /^lo\.arp_ignore = \d+$/m)
 
-  for (const [args, sentence] of [
-    [["--kubeconfig", "/nowhere"], /^troupe: kubeconfig \/nowhere does not exist\n$/],
-    [["--kubeconfig", gone, "--out", "/nowhere/x.tar.gz"], /^troupe: \/nowhere\/x\.tar\.gz cannot be written: /],
-    [["--since", "soon"], /^troupe: --since soon: expected a duration/],
-    [["--max-size", "0"], /^troupe: --max-size 0: expected a number of MiB\nSee 'troupe collect --help'.\n$/],
-  ] as const) {
-    const refused = await collected(args, directory)
-    t.is(refused.code, 1)
-    t.regex(refused.error, sentence)
-  }
-})
+    for (const [args, sentence] of [
+      [["--kubeconfig", "/nowhere"], /^troupe: kubeconfig \/nowhere does not exist\n$/],
+      [["--kubeconfig", gone, "--out", "/nowhere/x.tar.gz"], /^troupe: \/nowhere\/x\.tar\.gz cannot be written: /],
+      [["--since", "soon"], /^troupe: --since soon: expected a duration/],
+      [["--max-size", "0"], /^troupe: --max-size 0: expected a number of MiB\nSee 'troupe collect --help'.\n$/],
+    ] as const) {
+      const refused = await collected(args, directory)
+      t.is(refused.code, 1)
+      t.regex(refused.error, sentence)
+    }
+  },
+)

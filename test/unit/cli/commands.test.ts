@@ -38,7 +38,7 @@ const present = [
   endpoints("web", ...nodes),
 ]
 
-test("a capture that cannot begin leaves the file of the last one alone", async (t) => {
+test("a capture that fails to start keeps the previous file", async (t) => {
   const file = path.join(temporaryDirectory(), "last.pcapng")
   fs.writeFileSync(file, "frames")
   const ran = await troupe(["capture", "192.0.2.1", "--kubeconfig", "/nowhere/config", "-w", file])
@@ -46,7 +46,7 @@ test("a capture that cannot begin leaves the file of the last one alone", async 
   t.is(fs.readFileSync(file, "utf8"), "frames")
 })
 
-test("config check: exit codes, text and JSON, standard input and directories", async (t) => {
+test("config check reads standard input and directories, prints text or JSON, and sets the exit code", async (t) => {
   const good = await troupe(
     ["config", "check", "-f", "-"],
     yaml(pool("a", ["10.0.0.0/24"]), resource("L2Advertisement", "l2")),
@@ -87,7 +87,7 @@ test("a file with nothing to check is an error", async (t) => {
   })
 })
 
-test("plan from files: text, JSON, and the exit code for a change", async (t) => {
+test("plan reads files, prints text or JSON, and signals a change by its exit code", async (t) => {
   const directory = temporaryDirectory()
   const state = path.join(directory, "state.yaml")
   fs.writeFileSync(state, yaml(...present))
@@ -105,7 +105,7 @@ test("plan from files: text, JSON, and the exit code for a change", async (t) =>
   t.like(JSON.parse(clash.out), { valid: false, services: [] })
 })
 
-test("a cluster instead of files: the same answers", async (t) => {
+test("a cluster gives the same results as files", async (t) => {
   const server = await startEmbeddedApi({ listen: [{}], definitions, conversions })
   t.teardown(() => server.close())
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } })

@@ -26,7 +26,7 @@ ${spec.replace(/^/gm, "  ")}
 const l2 = resource("L2Advertisement", "all", "{}")
 const pool = (name: string, addresses: string) => resource("IPAddressPool", name, `addresses: [${addresses}]`)
 
-test("a valid file", (t) => t.deepEqual(check(pool("a", "10.0.0.0/24") + l2), []))
+test("a valid file passes", (t) => t.deepEqual(check(pool("a", "10.0.0.0/24") + l2), []))
 
 test("each error has file, line, object, field and rule", (t) => {
   t.deepEqual(
@@ -70,7 +70,7 @@ items:
   )
 })
 
-test("the configuration as a whole: MetalLB's texts at the line of the field", (t) => {
+test("cross-object errors have MetalLB's messages and the line of the field", (t) => {
   t.deepEqual(check(pool("a", "10.0.0.0/24") + pool("b", "10.0.0.128-10.0.0.129") + l2), [
     '14 IPAddressPool metallb-system/b spec.addresses: CIDR "10.0.0.128/31" in pool "b" overlaps with already defined CIDR "10.0.0.0/24"\nthe other one is IPAddressPool metallb-system/a, f:7',
   ])
@@ -91,7 +91,7 @@ test("a status in a manifest is dropped, as an API server drops it", (t) => {
   t.deepEqual(check(text), [])
 })
 
-test("local preferences that clash are found without a Node among the files", (t) => {
+test("conflicting local preferences are found without a Node among the files", (t) => {
   const advertisement = (name: string, more: string) =>
     resource("BGPAdvertisement", name, `ipAddressPools: [a]\n${more}`)
   const peer = resource("BGPPeer", "p", "{myASN: 1, peerASN: 2, peerAddress: 10.9.9.9}", "v1beta2")
@@ -154,7 +154,7 @@ stringData: {password: very-secret}
   t.deepEqual(all, [])
 })
 
-test("text for FRR does nothing where FRR does not run", (t) => {
+test("FRR configuration text has no effect without FRR", (t) => {
   const extras = (namespace: string, text: string) => `
 apiVersion: v1
 kind: ConfigMap
@@ -168,7 +168,7 @@ data: {extras: ${text}}
   t.deepEqual(check(extras("metallb-system", '""') + extras("elsewhere", "route-map x")), [])
 })
 
-test("a secret is in no output", (t) => {
+test("no output contains a secret", (t) => {
   const text = `
 apiVersion: metallb.io/v1beta2
 kind: BGPPeer
@@ -203,7 +203,7 @@ test("valid but suspicious settings give warnings", (t) => {
   )
 })
 
-test("old versions, removed kinds and the old ConfigMap", (t) => {
+test("old versions, removed kinds and the legacy ConfigMap are reported", (t) => {
   t.deepEqual(
     check(
       resource("BGPPeer", "p", "{myASN: 1, peerASN: 2, peerAddress: 10.9.9.9}") +
@@ -226,7 +226,7 @@ data:
   )
 })
 
-test("files that are no manifests", (t) => {
+test("files that are not manifests are reported", (t) => {
   for (const [text, expected] of [
     ["a: [\n", "2: not YAML: Flow sequence in block collection must be sufficiently indented and end with a ]"],
     ["a: 1\na: 2\n", "2: not YAML: Map keys must be unique"],
@@ -238,7 +238,7 @@ test("files that are no manifests", (t) => {
   t.deepEqual(check("---\n# nothing\n---\n"), [])
 })
 
-test("the same name twice, also across a List in JSON", (t) => {
+test("a duplicate name is reported, also inside a JSON List", (t) => {
   const one = { apiVersion: "metallb.io/v1beta1", kind: "L2Advertisement", metadata: { name: "a" } }
   const text = JSON.stringify(
     { apiVersion: "metallb.io/v1beta1", kind: "L2AdvertisementList", items: [one, one] },

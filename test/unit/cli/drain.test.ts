@@ -62,13 +62,13 @@ test("a second drain needs no force", async (t) => {
   t.deepEqual(drained, [true])
 })
 
-test("a speaker that does not answer", async (t) => {
+test("a speaker that does not respond is reported", async (t) => {
   const { ask, drained } = speaker(undefined)
   t.is((await ask("POST"))?.status, 503)
   t.deepEqual(drained, [])
 })
 
-test("the drain in words, a line for each Service and protocol", (t) => {
+test("the drain status has one line for each Service and protocol", (t) => {
   t.is(
     describeDrain({
       ...statusOf(

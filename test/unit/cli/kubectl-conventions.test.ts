@@ -68,7 +68,7 @@ test("get prints tables", async (t) => {
   t.regex((await troupe("get nodes")).out, /\nworker-07 NotReady 0 0 0\/2\n/)
 })
 
-test("a tenant gets the Services of the own namespace, and the names of the missing rights", async (t) => {
+test("a tenant gets the Services of its own namespace, and the missing permissions", async (t) => {
   const gateway = http.createServer(({ url = "" }, response) => {
     if (url.startsWith("/api/v1/namespaces/payments/")) http.get(server.url + url, (answer) => answer.pipe(response))
     else response.writeHead(403).end()
@@ -82,7 +82,7 @@ test("a tenant gets the Services of the own namespace, and the names of the miss
   t.regex(err, /missing right: list servicel2statuses\.metallb\.io in namespace/)
 })
 
-test("a usage error points to the help of its command, and two targets are refused", async (t) => {
+test("a usage error points to the help of its command, and two targets are rejected", async (t) => {
   for (const [line, message] of [
     ["status bgp --nope", /unknown option.*See 'troupe status bgp --help'/s],
     ["get pods", /Unknown resource type "pods".*See 'troupe get --help'/s],

@@ -31,7 +31,7 @@ const configMap = (name: string, namespace: string, data: JsonObject): JsonObjec
   data,
 })
 
-test("MetalLB by manifests, native: nothing stands in the way, and the next command is there", (t) => {
+test("a native MetalLB from manifests has no blocker, and the next command is shown", (t) => {
   const found = check(...installedMetalLB())
   t.like(found, { ready: true, next: "kubectl apply -f troupe-1.2.3.yaml", installed: { version: "v0.16.1" } })
   t.deepEqual(
@@ -60,7 +60,7 @@ Nothing was changed. The next command:
   )
 })
 
-test("values of the Helm release that our chart ignores, refuses or does not know", (t) => {
+test("Helm values that Troupe's chart ignores, rejects or does not know are reported", (t) => {
   const values = {
     speaker: {
       bgpDebounceTimeout: 3000,
@@ -90,7 +90,7 @@ test("values of the Helm release that our chart ignores, refuses or does not kno
   t.true(check(...installedMetalLB({ values: { speaker: { logLevel: "debug" } } })).ready)
 })
 
-test("a frr-k8s of people's own stays, with its sessions", (t) => {
+test("a separately installed frr-k8s stays, with its sessions", (t) => {
   const values = { frrk8s: { enabled: true, external: true, namespace: "frr-k8s-system" } }
   const found = check(...installedMetalLB({ values, bgp: "frr-k8s" }), frrConfiguration("mine"))
   t.true(found.ready)
@@ -111,7 +111,7 @@ test("the FRR sidecar and bgpextras stay if the release enables them", (t) => {
   ])
 })
 
-test("FRR configuration of people's own, and the line that keeps it", (t) => {
+test("custom FRR configuration is reported with the setting that keeps it", (t) => {
   const objects = [
     ...installedMetalLB({ values: {}, bgp: "frr-k8s" }),
     frrDefinition("frrconfigurations"),
@@ -134,7 +134,7 @@ test("FRR configuration of people's own, and the line that keeps it", (t) => {
   )
 })
 
-test("MetalLB by Argo CD, which renders the chart itself: its manifests would be a second load balancer", (t) => {
+test("for MetalLB rendered by Argo CD, the check warns that its manifests would be a second load balancer", (t) => {
   const installed = installedMetalLB({ rendered: true, bgp: "frr-k8s" })
   const found = check(...installed, frrDefinition("frrconfigurations"), frrConfiguration("mine"))
   t.regex(found.next, /^Replace MetalLB's chart with troupe-1.2.3.tgz where it is rendered/)
@@ -191,7 +191,7 @@ test("competing load balancers and obstacles to ARP are reported", (t) => {
   t.deepEqual(changes(...installedMetalLB(), daemonSet("kube-vip-ds", {}, { image: vip.image, env: [] })), [])
 })
 
-test("pools that we refuse, addresses that would change, a class that the manifests do not have", (t) => {
+test("invalid pools, changing addresses and a class that the manifests lack are reported", (t) => {
   t.deepEqual(changes(...installedMetalLB(), pool("b", ["10.0.0.0/30"])).slice(0, 1), [
     `first IPAddressPool ${installNamespace}/b`,
   ])
@@ -201,7 +201,7 @@ test("pools that we refuse, addresses that would change, a class that the manife
   ])
 })
 
-test("a subchart: the check names what a direct upgrade deletes, and says to change the dependency", (t) => {
+test("for a subchart, the check lists what a direct upgrade deletes and advises changing the dependency", (t) => {
   const found = check(
     ...installedMetalLB({
       values: {},
@@ -266,7 +266,7 @@ test("variables and Pod fields that are lost are named, without the value of a v
   t.notRegex(JSON.stringify(check(...objects)), /hunter2/)
 })
 
-test("a memory limit that is too low comes with the one that is needed", (t) => {
+test("a memory limit that is too low is reported with the required one", (t) => {
   const remedy = (memory: string) => {
     const speaker = { resources: { limits: { memory } } }
     return check(...installedMetalLB({ speaker, values: { speaker } })).findings.find(({ fate }) => fate === "first")
@@ -330,13 +330,13 @@ test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
   t.is(fateOf('go_goroutines{job="etcd"} > 500'), undefined)
 })
 
-test("without MetalLB: how to install", (t) => {
+test("without MetalLB, the check explains how to install", (t) => {
   const found = check()
   t.like(found, { ready: true, findings: [] })
   t.regex(describeMigration(found), /^There is no MetalLB in this cluster\.\n[^]*\n {2}helm install metallb /)
 })
 
-test("from a real API server, with an exit code, and nothing is written", async (t) => {
+test("the check reads a real API server, sets the exit code, and writes nothing", async (t) => {
   const server = await startEmbeddedApi({ listen: [{}], definitions })
   t.teardown(() => server.close())
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: installNamespace } })

@@ -25,7 +25,7 @@ const fault = (text: string, onlyData = true): string => {
   return result.ok ? "" : result.error
 }
 
-test("every section, as MetalLB's converter writes it", (t) => {
+test("every section converts as with MetalLB's converter", (t) => {
   const { yaml, changes } = migrated(
     `peers:
 - my-asn: 64512
@@ -274,7 +274,7 @@ test("invalid and duplicate names fail the conversion", (t) => {
   t.regex(fault(pools("pool_")), /^IPAddressPool metallb-system\/pool-: Invalid value: /)
 })
 
-test("any text gives resources or a sentence", (t) => {
+test("arbitrary text gives resources or an error message", (t) => {
   const words = fc.constantFrom(
     "peers:",
     "address-pools:",

@@ -70,7 +70,7 @@ requires(linux)("a full disk is an error", async (t) => {
   })
 })
 
-test("without a command: the help, on standard output, and exit code 0", async (t) => {
+test("without a command, the help goes to standard output with exit code 0", async (t) => {
   for (const args of [[], ["config"]]) {
     const { code, out, error } = await ended(start(args))
     t.is(error, "")
@@ -85,7 +85,7 @@ const all = (command: TroupeCommand): readonly TroupeCommand[] => [
 ]
 const program = troupeProgram(() => undefined)
 
-test("every help fits a terminal of 80 columns, and every command of ours says its exit codes", (t) => {
+test("every help text fits 80 columns, and every command lists its exit codes", (t) => {
   for (const command of all(program)) {
     let said = ""
     command.configureOutput({ writeOut: (text) => void (said += text), getOutHelpWidth: () => 80 })

@@ -24,7 +24,7 @@ test("a field that is undefined is absent, every other value stays", (t) => {
   t.deepEqual(values, { zero: 0, no: false, empty: "", nothing: null })
 })
 
-test("what is undefined also removes the field of an object that was spread before it", (t) => {
+test("undefined also removes a field of an object that was spread earlier", (t) => {
   const before: Route = { prefix: "192.0.2.10/32", med: 5 }
   const after: Route = omitUndefined({ ...before, med: unknownMed })
   t.deepEqual(after, { prefix: "192.0.2.10/32" })
@@ -43,7 +43,7 @@ test("types: each of several shapes keeps its own fields", (t) => {
 })
 
 // What TypeScript must refuse. `npm run check -- types` fails where it does not.
-test("types: a field that must be there cannot be undefined, missing or misspelt", (t) => {
+test("types: a required field cannot be undefined, missing or misspelt", (t) => {
   const wrong: Route[] = [
     // @ts-expect-error: a route has a prefix
     omitUndefined({ prefix: undefined, med: 5 }),

@@ -12,7 +12,7 @@ import { machines, pool, service } from "../../support/cli/small-cluster.ts"
 const hostile = `\u001b[2J\u009b2J\u001b]0;title\u0007\r\u202e${"x".repeat(240_000)}`
 const acts = /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/u
 
-test("explain and plan print it as text, in lines that can be read", async (t) => {
+test("explain and plan print untrusted text as readable plain lines", async (t) => {
   const directory = temporaryDirectory()
   const annotations = {
     "metallb.io/loadBalancerIPs": hostile,
@@ -34,7 +34,7 @@ test("explain and plan print it as text, in lines that can be read", async (t) =
   }
 })
 
-test("a log line has it as text, cut, and is JSON", (t) => {
+test("a log line has untrusted text truncated and stays valid JSON", (t) => {
   const file = path.join(temporaryDirectory(), "log")
   const log = jsonLog("info", fs.openSync(file, "w"))
   log.info(hostile, {

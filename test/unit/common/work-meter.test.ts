@@ -13,7 +13,7 @@ function metered() {
 const filled = ({ bounds, counts }: Histogram) =>
   Object.fromEntries(counts.flatMap((count, i) => (count === 0 ? [] : [[bounds[i] ?? "+Inf", count]])))
 
-test("a key waits once, however often it is added, and its time counts from the first", (t) => {
+test("a key is queued once, and its wait counts from the first add", (t) => {
   const { meter, pass } = metered()
   for (const key of ["a", "a", "b"]) meter.add(key)
   pass(50)
@@ -26,7 +26,7 @@ test("a key waits once, however often it is added, and its time counts from the 
   t.is(meter.read().queueSeconds.sum, 0.5)
 })
 
-test("what is under way is seen before it ends, and counted by what became of it", (t) => {
+test("work in progress is visible before it ends, and is counted by result", (t) => {
   const { meter, pass } = metered()
   meter.begin("a")
   pass(2_000)
@@ -44,7 +44,7 @@ test("what is under way is seen before it ends, and counted by what became of it
   t.deepEqual(filled(meter.read().reconcileSeconds), { 1: 1, 3: 1 })
 })
 
-test("what is larger than every bound is counted, what was dropped is not", (t) => {
+test("a duration above every bucket is counted, and dropped work is not", (t) => {
   const { meter, pass } = metered()
   meter.begin("slow")
   pass(5_000_000)

@@ -18,7 +18,7 @@ const texts = (...bgpAdvertisements: ConfigurationFacts["bgpAdvertisements"]): s
   return result.ok ? [] : result.error.map(({ object, field, text }) => `${object.name} ${field}: ${text}`)
 }
 
-test("MED and prepend of a BGPAdvertisement", (t) => {
+test("a BGPAdvertisement gets MED and prepend from annotations", (t) => {
   const annotations = { "troupe.dev/med": "4294967295", "troupe.dev/as-path-prepend": "32" }
   const result = compile({ ...around, bgpAdvertisements: [advertisement("a", annotations)] })
   const [read] = (result.ok && result.value.pools.get("p")?.bgpAdvertisements) || []
@@ -40,7 +40,7 @@ for (const [name, value, rule] of [
     ]))
 
 for (const name of ["troupe.dev/med", "troupe.dev/as-path-prepend"]) {
-  test(`${name}: two values for the same routes`, (t) => {
+  test(`${name}: two values for the same routes conflict`, (t) => {
     const [a, b] = [advertisement("a", { [name]: "1" }), advertisement("b", { [name]: "2" })]
     t.deepEqual(texts(a, b), [`b metadata.annotations: invalid ${name} 2: advertisement a says 1 of the same routes`])
     t.deepEqual(texts(a, { ...b, spec: { aggregationLength: 24 } }), [], "other prefixes")
@@ -192,7 +192,7 @@ for (const [annotations, spec, text] of [
     "troupe.dev/import-prefixes and vrf are both set, which is not supported",
   ],
 ] as const)
-  test(`peer refused: ${text}`, (t) => {
+  test(`a peer is rejected: ${text}`, (t) => {
     const secrets = [secret("k", "geheim"), secret("opaque", "geheim", "Opaque"), secret("empty", undefined)]
     const result = readPeer(annotations, spec, secrets)
     t.deepEqual(result.ok ? [] : result.error.map(({ text }) => text), [`parsing peer p ${text}`])

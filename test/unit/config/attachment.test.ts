@@ -84,7 +84,7 @@ for (const [what, first, second, kept] of [
     )
   })
 
-test("preferences count for eligible nodes only, added up; a selector without terms is for every node", (t) => {
+test("preferences are summed for eligible nodes only, and an empty selector matches every node", (t) => {
   const preferredNodeSelectors = [
     { weight: 10, preference: {} },
     { weight: 5, preference: { matchLabels: { zone: "1" } } },
@@ -135,7 +135,7 @@ for (const [what, pool, first, second, stands] of [
     t.deepEqual(result({ pools: [pool], bgpAdvertisements }).faults, stands ? [] : [conflict])
   })
 
-test("two advertisements that are one and the same", (t) => {
+test("two identical advertisements are detected", (t) => {
   const same = [bgpNamed("a", { communities: ["1:1"] }), bgpNamed("a", { communities: ["1:1"] })]
   t.deepEqual(result({ pools: [v4], bgpAdvertisements: same }).faults, [
     "duplicate definition of bgpadvertisements. advertisement 1 and 2 are equal",
@@ -144,7 +144,7 @@ test("two advertisements that are one and the same", (t) => {
 
 // Errors are ordered by kind and rule, so the first is the one at which MetalLB stops.
 
-test("the rules of a peer, in MetalLB's order", (t) => {
+test("a peer's rules are checked in MetalLB's order", (t) => {
   const wrong = {
     myASN: 0,
     peerASN: 1,

@@ -48,7 +48,7 @@ for (const [addresses, text] of [
   test(`pool addresses ${JSON.stringify(addresses)}`, (t) =>
     t.deepEqual(faults({ pools: [poolNamed("p", { addresses })] }), [`parsing address pool p: ${text}`]))
 
-test("blocks may not overlap, in name order of pools, also within one", (t) => {
+test("blocks may not overlap within or across pools, which are checked in name order", (t) => {
   t.deepEqual(
     faults({
       pools: [
@@ -65,7 +65,7 @@ test("blocks may not overlap, in name order of pools, also within one", (t) => {
   )
 })
 
-test("serviceAllocation resolves namespaces; an empty one is for every Service", (t) => {
+test("serviceAllocation resolves namespaces, and an empty one matches every Service", (t) => {
   const { pools } = compiled({
     namespaces: [
       { name: "x", labels: { team: "red" } },
@@ -86,7 +86,7 @@ test("serviceAllocation resolves namespaces; an empty one is for every Service",
   t.is(pools.get("open")?.allocation, undefined)
 })
 
-test("serviceAllocation errors", (t) => {
+test("an invalid serviceAllocation is rejected", (t) => {
   const bad = { matchExpressions: [{ key: "", operator: "invalid" }] }
   t.deepEqual(
     faults({
@@ -116,7 +116,7 @@ const pools = [
 ]
 const zone = (value: string) => [{ matchLabels: { zone: value } }]
 
-test("layer 2 advertisements: pools, nodes, interfaces, scores", (t) => {
+test("a layer 2 advertisement resolves pools, nodes, interfaces and scores", (t) => {
   const snapshot = compiled({
     nodes,
     pools,
@@ -187,7 +187,7 @@ test("L2Advertisement errors name the field", (t) => {
   )
 })
 
-test("BGP advertisements: communities from aliases and literals, sorted, each once", (t) => {
+test("a BGP advertisement resolves aliases and literals to sorted, unique communities", (t) => {
   const snapshot = compiled({
     nodes,
     pools,
@@ -263,7 +263,7 @@ for (const [text, transient] of [
   ["70000:1", undefined],
   ["small:1:2:3", undefined],
 ] as const)
-  test(`community ${text} of a BGP advertisement: ${transient ? "an alias may come" : "wrong for good"}`, (t) => {
+  test(`community ${text} of a BGP advertisement: ${transient ? "transient error" : "permanent error"}`, (t) => {
     const bgpAdvertisements = [bgpNamed("b", { communities: [text] })]
     const result = compile({ ...nothing, nodes, pools, bgpAdvertisements })
     t.deepEqual(result.ok ? [] : result.error.map((fault) => fault.transient), [transient])
@@ -295,7 +295,7 @@ test("two LOCAL_PREFs conflict only if they apply to the same route", (t) => {
   t.deepEqual(two({}, { serviceSelectors: [{}] }), [])
 })
 
-test("Community objects", (t) => {
+test("Community objects are validated", (t) => {
   const communities = [
     communityNamed("y", {
       communities: [
@@ -313,7 +313,7 @@ test("Community objects", (t) => {
 
 const good = { myASN: 64500, peerASN: 64501, peerAddress: "192.0.2.1" }
 
-test("a peer with every default", (t) => {
+test("a minimal peer gets every default", (t) => {
   t.deepEqual(compiled({ peers: [peerNamed("p", good)] }).peers, [
     {
       name: "p",
@@ -378,7 +378,7 @@ test("no error contains a password", (t) => {
   t.notRegex(faults({ peers }).join("\n"), /hunter2/)
 })
 
-test("seen from a node, peers and BGP advertisements for others do not count; layer 2 ones do", (t) => {
+test("a node's view omits peers and BGP advertisements of other nodes, but keeps layer 2 ones", (t) => {
   const facts = {
     nodes,
     pools,

@@ -30,7 +30,7 @@ for (const [text, want] of table)
   test(`annotation ${JSON.stringify(text)}`, (t) => t.deepEqual(elections(text), [want]))
 
 for (const text of ["", "Sticky", "sticky,", "sticky spread", "random", "sticky,random"]) {
-  test(`${JSON.stringify(text)} is a fault that names object, annotation and what is allowed`, (t) => {
+  test(`${JSON.stringify(text)} gives an error that names the object, the annotation and the allowed values`, (t) => {
     const result = compiled(text)
     t.deepEqual(result.ok ? [] : result.error, [
       {
@@ -42,6 +42,6 @@ for (const text of ["", "Sticky", "sticky,", "sticky spread", "random", "sticky,
   })
 }
 
-test("advertisements that differ in the policy alone are two; with the same one they are one", (t) => {
+test("advertisements are distinct if only their policies differ, and are merged otherwise", (t) => {
   t.deepEqual(elections("sticky", undefined, "sticky"), [["sticky"], undefined])
 })

@@ -29,16 +29,16 @@ for (const [more, says] of [
   [{ dynamicASN: "internal", peerASN: 0 }, "dynamicASN set"],
   [{ localASN: 64999 }, "localASN set"],
 ] as const satisfies readonly (readonly [Partial<BGPPeerSpec>, string])[]) {
-  test(`MetalLB's native mode refuses: ${says}`, (t) => {
+  test(`MetalLB's native mode rejects: ${says}`, (t) => {
     t.is(
       texts({ peers: [peer("p", more)] }, { mode: "metallb-native" })[0],
       `peer 10.0.0.1 has ${says} on native bgp mode`,
     )
   })
-  test(`FRR takes it: ${says}`, (t) => t.deepEqual(inMode("frr", { peers: [peer("p", more)] }), []))
+  test(`FRR mode accepts: ${says}`, (t) => t.deepEqual(inMode("frr", { peers: [peer("p", more)] }), []))
 }
 
-test("MetalLB's native mode: interfaces print an empty address, BFD names both, a keepalive time of 0 is none", (t) => {
+test("MetalLB's native mode prints an empty address for interfaces, names both objects for BFD, and treats keepalive 0 as unset", (t) => {
   const { peerAddress: _, ...unnumbered } = peer("p", { interface: "eth0" }).spec
   t.deepEqual(inMode("metallb-native", { peers: [peerNamed("p", unnumbered), peer("q", { bfdProfile: "bfd" })] }), [
     "peer  has interface set on native bgp mode",
@@ -63,7 +63,7 @@ for (const [advertisements, refused] of [
     t.false(texts(facts, { mode: "frr" }).includes(text))
   })
 
-test("MetalLB's native mode and large communities", (t) => {
+test("MetalLB's native mode rejects large communities", (t) => {
   const facts = {
     communities: [
       communityNamed("names", {
@@ -179,7 +179,7 @@ test("a peer's references must exist, unless Secrets are not watched", (t) => {
   t.deepEqual(found({ bfdProfiles, passwordSecrets: [{ name: "s", type, password: new SecretText("x") }] }), [])
 })
 
-test("BFD echo does not go with IPv6 routes", (t) => {
+test("BFD echo cannot be combined with IPv6 routes", (t) => {
   const bfdProfiles = [profile("echo", { echoMode: true }), profile("plain")]
   const peers = [peer("p", { bfdProfile: "echo" }), peer("q", { bfdProfile: "plain", peerAddress: "10.0.0.2" })]
   const with_ = (advertisement: Parameters<typeof bgpNamed>[1], pool = dual) =>
@@ -192,7 +192,7 @@ test("BFD echo does not go with IPv6 routes", (t) => {
   t.deepEqual(with_({}, poolNamed("dual", { addresses: ["10.0.0.0/24"] })), [])
 })
 
-test("two equal advertisements; the same name with another content is none", (t) => {
+test("equal advertisements are duplicates, and the same name with other content is not", (t) => {
   const bgpAdvertisements = [bgpNamed("a", {}), bgpNamed("b", {}), bgpNamed("b", {}), bgpNamed("b", { localPref: 0 })]
   t.deepEqual(texts({ bgpAdvertisements }), [
     "duplicate definition of bgpadvertisements. advertisement 2 and 3 are equal",

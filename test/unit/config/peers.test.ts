@@ -55,7 +55,7 @@ for (const [spec, want] of [
   test(`peer ${JSON.stringify(spec)}`, (t) =>
     t.deepEqual(read(spec), { name: "p", nodeSelectors: [], session: { ...plain, ...want } }))
 
-test("an unnumbered peer goes by its interface, and gets both address families", (t) => {
+test("an unnumbered peer is identified by its interface, and gets both address families", (t) => {
   const session = { ...plain, address: "eth0", interface: "eth0", families: ["ipv4", "ipv6"] }
   t.deepEqual(read({ peerAddress: "", interface: "eth0" })?.session, session)
 })
@@ -74,13 +74,13 @@ for (const [spec, text] of [
   // MetalLB's rules come first.
   [{ connectTime: "0s", sourceAddress: "s" }, 'invalid source IP "s"'],
 ] as const)
-  test(`fault of peer ${JSON.stringify(spec)}`, (t) => t.is(fault(spec), `parsing peer p ${text}`))
+  test(`a peer is rejected: ${JSON.stringify(spec)}`, (t) => t.is(fault(spec), `parsing peer p ${text}`))
 
 const annotated = (text: string) => {
   const peers = [{ ...peerNamed("p", good), annotations: { "troupe.dev/ttl-security-hops": text } }]
   return compile({ ...nothing, peers })
 }
-test("TTL security by annotation", (t) => {
+test("an annotation enables TTL security", (t) => {
   for (const hops of [1, 7, 254]) {
     const result = annotated(String(hops))
     t.is(result.ok ? result.value.peers[0]?.session.ttlSecurityHops : undefined, hops)
@@ -92,7 +92,7 @@ test("TTL security by annotation", (t) => {
   }
 })
 
-test("a password from a Secret: the same object for the same text, and nothing to read in it", (t) => {
+test("a password from a Secret gives the same opaque object for the same text", (t) => {
   const secret = (name: string, text: string): SecretFacts => ({
     name,
     type: "kubernetes.io/basic-auth",

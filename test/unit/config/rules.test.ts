@@ -10,7 +10,7 @@ const texts = (facts: Partial<ConfigurationFacts>): string[] => {
   return result.ok ? [] : result.error.map(({ text }) => text)
 }
 
-test("pool names: there is one, and once", (t) => {
+test("a pool name is required and unique", (t) => {
   t.deepEqual(texts({ pools: [poolNamed("", { addresses: ["10.0.0.0/24"] })] }), [
     "parsing address pool : missing pool name",
   ])
@@ -44,7 +44,7 @@ for (const [what, selectors, text] of [
     t.deepEqual(texts({ peers: [peer] }), [`parsing peer p ${text}`])
   })
 
-test("a peer's node selector that cannot be read", (t) => {
+test("an invalid node selector of a peer is an error", (t) => {
   const nodeSelectors = [{ matchExpressions: [{ key: "", operator: "invalid" }] }]
   const peer = peerNamed("p", { nodeSelectors, myASN: 1, peerASN: 2, peerAddress: "10.0.0.1" })
   t.deepEqual(texts({ peers: [peer] }), [

@@ -50,7 +50,7 @@ test("canonical text orders terms by key", (t) => {
   )
 })
 
-test("Go's quoting", (t) => {
+test("strings are quoted as in Go", (t) => {
   t.is(quote('a"b\\\n\u0000\u00e9\u200b'), '"a\\"b\\\\\\n\\x00\u00e9\\u200b"')
 })
 

@@ -22,7 +22,7 @@ const session = (name: string, state: SessionReport["state"], prefixesSent: numb
   transport: omitUndefined({ remote: { address: "192.0.2.1", port: 179 }, authentication: "none", vrf }),
 })
 
-test("two sessions with one address and port: up when both are, counts together; another VRF is another peer", async (t) => {
+test("sessions with one address and port share a series, which is up only if both are, and another VRF gets its own", async (t) => {
   const sessions = [
     session("from-a", "established", 3),
     session("from-b", "active", 0),

@@ -115,7 +115,7 @@ for (const [what, args, sentence] of [
   ["an unknown command", ["juggle"], /unknown command 'juggle'/],
   ["nobody to ask", ["actors", "--socket=/nowhere.sock"], /^troupe: no response from \/nowhere.sock: /],
 ] as const) {
-  test.serial(`${what}: one sentence on standard error, exit code 1, no stack`, async (t) => {
+  test.serial(`${what}: one line on standard error, exit code 1, no stack trace`, async (t) => {
     const { code, error } = await daemon(...args).ended
     t.is(code, 1)
     t.regex(error, sentence)
@@ -139,7 +139,7 @@ test.serial("start-up errors are logged with MetalLB's messages", async (t) => {
   }
 })
 
-test.serial("METALLB_BGP_TYPE as MetalLB has it, with its errors", (t) => {
+test.serial("METALLB_BGP_TYPE has MetalLB's values and errors", (t) => {
   const run = (backend: string, ...more: string[]) => {
     const args = [main, "speaker", ...quiet, "--node-name=a", "--kubeconfig=/nowhere", ...more]
     return spawnSync(process.execPath, args, {
@@ -175,7 +175,7 @@ test.serial("--help names the flags and exits 0", async (t) => {
   t.regex(out, /--ml-bindaddr text/)
 })
 
-test.serial("an API server that is down at start is waited for; SIGTERM ends it in order", async (t) => {
+test.serial("the daemon waits for an API server that is down at start, and SIGTERM stops it gracefully", async (t) => {
   t.timeout(60_000)
   // A port that is free now; the API server comes up on it later.
   const placeholder = await startEmbeddedApi({ listen: [{ host: "127.0.0.1", port: 0 }], definitions })
@@ -306,7 +306,7 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
   t.is((await controller.ended).code, 0)
 })
 
-requires(linux).serial("the health port answers while the rest of the start takes its time", async (t) => {
+requires(linux).serial("the health port answers during a slow start", async (t) => {
   // Credentials come from a program that waits until it may go on.
   const go = path.join(directory, "go")
   const file = kubeconfig("http://127.0.0.1:9")

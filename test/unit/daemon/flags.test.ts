@@ -40,12 +40,12 @@ for (const [name, args, env, error] of [
   ["boolean", ["--ml-wan-config=maybe"], {}, 'invalid value "maybe" for flag -ml-wan-config: must be true or false'],
   ["no flag", ["serve"], {}, 'unexpected argument "serve": flags begin with - or --'],
 ] as const) {
-  test(`refused with one sentence: ${name}`, (t) => {
+  test(`a one-line error is printed for: ${name}`, (t) => {
     t.deepEqual(parse(args, env), { ok: false, error })
   })
 }
 
-test("MetalLB's name for the same thing is the same flag", (t) => {
+test("MetalLB's flag name is an alias", (t) => {
   t.is(parsed(["--gratuitous-arp-interval=30"]).number("layer2-repeat-seconds"), 30)
   t.is(parsed([], { METALLB_GRATUITOUS_ARP_INTERVAL: "30" }).number("layer2-repeat-seconds"), 30)
 })

@@ -15,7 +15,7 @@ test.before(async () => {
 })
 test.after.always(() => at.close())
 
-test("a key that is mounted is read from its file, to the byte", async (t) => {
+test("a mounted key is read from its file byte for byte", async (t) => {
   fs.writeFileSync(path.join(at.directory, "secretkey"), Buffer.from([0x61, 0xff, 0x0a]))
   const flagsOf = (directory: string) => ({
     text: (name: string) => (name === "ml-secret-key-path" ? directory : "memberlist"),
@@ -43,7 +43,7 @@ async function listens(): Promise<boolean> {
   return connected.finally(() => socket.destroy())
 }
 
-test("a speaker waits for the gossip key, follows a new one, and refuses capture and probes without a token", async (t) => {
+test("a speaker waits for the gossip key, follows a new one, and rejects capture and probes without a token", async (t) => {
   const speaker = startDaemon({
     directory: at.directory,
     name: "speaker",

@@ -8,7 +8,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 const session = (address: string, imported?: SessionReport["imported"]): SessionReport =>
   omitUndefined({ address, port: 179, transport: {}, imported }) as unknown as SessionReport
 
-test("imports, listeners and the kernel's copy", async (t) => {
+test("metrics cover imported routes, listeners and kernel routes", async (t) => {
   const rejected = { ...emptyRejectionCounts(), filtered: 7, loop: 1 }
   const sessions = [session("192.0.2.1", { accepted: 3, maximum: 10, surplus: false, rejected }), session("192.0.2.2")]
   const listeners = [

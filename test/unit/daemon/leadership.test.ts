@@ -46,7 +46,7 @@ test("a 401 is retried and does not count as a denial of the Lease", async (t) =
   await api.close()
 })
 
-test("a controller that loses the right to the Lease is not ready until the right is back", async (t) => {
+test("a controller that loses access to the Lease is not ready until access returns", async (t) => {
   const api = await fakeApi()
   let isForbidden = false
   for (let i = 0; i < 1_000; i++) api.intercept(() => isForbidden, status(403, "Forbidden", "leases is forbidden"))

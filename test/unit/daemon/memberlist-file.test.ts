@@ -26,11 +26,11 @@ const whole = {
 const read = (change: Readonly<Record<string, unknown>> = {}) =>
   parseMemberlistSettings(JSON.stringify({ ...whole, ...change }))
 
-test("MetalLB's defaults written out are the LAN profile", (t) => {
+test("MetalLB's explicit defaults equal the LAN profile", (t) => {
   t.deepEqual(read(), { ok: true, value: settingsOf("lan") })
 })
 
-test("every key counts, in any case", (t) => {
+test("every key is applied, regardless of case", (t) => {
   const { ProbeInterval, ...rest } = whole
   const result = parseMemberlistSettings(JSON.stringify({ ...rest, probeinterval: "250ms", GossipNodes: 5 }))
   t.deepEqual(result, { ok: true, value: { ...settingsOf("lan"), probeIntervalMs: 250, gossipNodes: 5 } })

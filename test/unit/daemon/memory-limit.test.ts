@@ -1,7 +1,7 @@
 import test from "ava"
 import { checkMemoryLimit } from "../../../daemon/memory-limit.ts"
 
-test("a speaker complains of a memory limit that is too small for it, as MetalLB's 100Mi, and of no other", (t) => {
+test("a speaker warns only about a memory limit that is too low, such as MetalLB's 100Mi", (t) => {
   t.regex(
     checkMemoryLimit(100 * 2 ** 20) ?? "",
     /^the memory limit of this Pod is 100 MiB, and a speaker needs 128 MiB/,

@@ -84,7 +84,7 @@ function read(bytes: Uint8Array) {
   return { samples, types, first: strings[0], period: one(profile, 12), durationNs: one(profile, 10) }
 }
 
-test("a profile in pprof's format: strings, functions and locations once each", (t) => {
+test("a pprof profile lists each string, function and location once", (t) => {
   const outer = { function: "outer", file: "a.ts", line: 3 }
   const bytes = encodeProfile({
     valueTypes: [

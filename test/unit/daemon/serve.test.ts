@@ -62,7 +62,7 @@ test("local and remote clients are distinguished", async (t) => {
   await close()
 })
 
-test("a port in use is a sentence that names it", async (t) => {
+test("the error for a port in use names the port", async (t) => {
   const blocker = http.createServer().listen(0, "127.0.0.1")
   await new Promise((resolve) => blocker.once("listening", resolve))
   const { port } = blocker.address() as { port: number }

@@ -24,7 +24,7 @@ for (const [what, options] of [
   ["this Node", []],
   ["a Node without process.execve", ["--import=data:text/javascript,process.execve=undefined"]],
 ] as const) {
-  test.serial(`by ${what}: signals to the whole process group, twice, end a controller in order`, async (t) => {
+  test.serial(`started by ${what}, a controller stops gracefully on two signals to its process group`, async (t) => {
     const flags = [`--namespace=${namespace}`, `--kubeconfig=${at.kubeconfig()}`, "--webhook-mode=disabled"]
     const ports = ["--port=0", "--health-probe-port=0", `--debug-socket=${path.join(at.directory, "group.sock")}`]
     const child = spawn(process.execPath, [...options, program, "controller", ...flags, ...ports], {

@@ -61,7 +61,7 @@ requires(linux).serial("idle connections do not block active clients, and one ad
   t.true(ofSource >= 40 && ofSource + ofAll >= 7 * 110 - 500, `${ofSource} and ${ofAll}`)
 })
 
-test("a connection whose headers do not come is closed after seconds", async (t) => {
+test("a connection that sends no headers is closed after a few seconds", async (t) => {
   const server = await opened(t)
   const [socket] = await openIdleClients(t, server.port, 1, "GET / HTTP/1.1\r\n")
   await until(() => socket?.closed === true, 30_000)
@@ -83,7 +83,7 @@ test("incomplete bodies share a budget: the oldest is dropped, and a fast client
   t.is(server.refused().get("bodies"), 7)
 })
 
-test("a request is refused by its headers, before its body comes", async (t) => {
+test("a request is rejected on its headers before its body arrives", async (t) => {
   const refuse = ({ path }: { readonly path: string }) => (path === "/there" ? undefined : text("not there", 404))
   const server = await opened(t, { limitBytes: 1000, budgetBytes: 1000, refuse })
   const answered = async (head: string) => {

@@ -32,7 +32,7 @@ for (const [name, content] of [
   ["no list", "announcedInterfacesToExclude: eth0\n"],
   ["no YAML", "a: [\n"],
 ] as const) {
-  test(`excluded interfaces: ${name} stops the start with a sentence that names the file`, (t) => {
+  test(`excluded interfaces: ${name} stops the start with an error that names the file`, (t) => {
     const file = written(`${name}.yaml`, content)
     const error = t.throws(() => excludedInterfaces(file))
     t.regex(error.message, /^failed to parse announcedInterfacesToExclude from configMap: /)

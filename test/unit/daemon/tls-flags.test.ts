@@ -20,7 +20,7 @@ test("all flags are converted to Node's options, ignoring blanks", (t) => {
 })
 
 for (const id of [23, 24, 25, 29, 4587, 4588, 4589]) {
-  test(`curve ${id} is one that this Node has`, (t) => {
+  test(`curve ${id} is supported by this Node`, (t) => {
     const settings = parseTlsSettings("", String(id), "VersionTLS13")
     if (!settings.ok) return t.fail(settings.error)
     t.notThrows(() => createSecureContext(settings.value))
@@ -58,7 +58,7 @@ for (const [suites, curves, version, error] of [
   ["", "", "1.2", 'parsing tls-min-version: unknown tls version "1.2"'],
   ["x", "x", "x", "parsing tls-cipher-suites: Cipher suite x not supported or doesn't exist"],
 ] as const) {
-  test(`refused as MetalLB does: ${suites} | ${curves} | ${version}`, (t) => {
+  test(`rejected as in MetalLB: ${suites} | ${curves} | ${version}`, (t) => {
     t.deepEqual(parseTlsSettings(suites, curves, version), { ok: false, error })
   })
 }

@@ -32,7 +32,7 @@ for (const [name, present, claims, expected] of rows) {
   })
 }
 
-test("a condition that is good when it is True says False while something is wrong", (t) => {
+test("a condition with positive polarity is False during a problem", (t) => {
   const message = "default/web does not answer at 192.0.2.10: the ARP replies of bravo are probably lost on the way"
   const wrong = conditionToWrite(reachable, undefined, [{ reason: "NoReply", message, fresh: true }])
   t.deepEqual(wrong, { status: "False", reason: "NoReply", message })
@@ -44,7 +44,7 @@ test("a condition that is good when it is True says False while something is wro
   t.like(conditionToWrite(reachable, wrong, [own]), { status: "True" })
 })
 
-test("a thousand speakers that report the same are counted in one go, not once for each of them", (t) => {
+test("identical reports of a thousand speakers are aggregated in one pass", (t) => {
   let looks = 0
   const report: Claim = {
     get reason() {

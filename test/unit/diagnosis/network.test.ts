@@ -300,7 +300,7 @@ for (const [name, [cause, network, line]] of Object.entries(faults))
     t.true(found.fix.length + found.candidates.length > 0)
   })
 
-test("the user may not read BGP sessions: the condition of the Service says what speakers reported", (t) => {
+test("without access to BGP sessions, the Service's condition gives the speakers' reports", (t) => {
   const message = `default/web does not answer at ${address}: the BGP session to tor (192.0.2.1)`
   const condition = { type: "troupe.dev/Reachable", status: "False", reason: "NoSession", message }
   const said = { ...web, status: { ...objectAt(web, "status"), conditions: [condition] } }
@@ -347,7 +347,7 @@ const byRouter = (outcome: ConnectionAttempt, back = returnPath(true)): NetworkE
   ),
 })
 
-test("the router has a session and no route", (t) => {
+test("a router with a session but without the route is detected", (t) => {
   const found = judge(routed, byRouter(unreachable))
   t.is(found.cause, "router-has-no-route")
   t.is(
@@ -356,10 +356,10 @@ test("the router has a session and no route", (t) => {
   )
 })
 
-test("packets are lost behind the router", (t) =>
+test("packet loss behind the router is detected", (t) =>
   t.is(judge(routed, byRouter(silent)).cause, "router-does-not-forward"))
 
-test("reverse path filter: certain for a client that is named, probable where packets were dropped", (t) => {
+test("a reverse path filter is certain for a named client, and probable if packets were dropped", (t) => {
   const filtered = byRouter(silent, returnPath(false, 9))
   const named = judge(routed, filtered, "203.0.113.2")
   t.like(named, { cause: "reverse-path-filter", certainty: "certain" })
@@ -373,7 +373,7 @@ test("reverse path filter: certain for a client that is named, probable where pa
   t.is(judge(routed, byRouter(accepted), "203.0.113.2").state, "works")
 })
 
-test("the commands for an interface work for a VLAN, too: its name has a dot", (t) => {
+test("the suggested commands work for a VLAN interface with a dot in its name", (t) => {
   const [arriving] = returnPath(false, 9).arriving
   const vlan = { ...returnPath(false, 9), arriving: arriving ? [{ ...arriving, interface: "eth0.100" }] : [] }
   const filtered = judge(routed, byRouter(silent, vlan), "203.0.113.2")
@@ -398,7 +398,7 @@ test("an address outside the nodes' subnets works only if a client has resolved 
   t.is(judge(layer2, segment({ ...outside, clients: ["10.0.0.1"] })).state, "works")
 })
 
-test("no return route to the client", (t) => {
+test("a missing return route to the client is detected", (t) => {
   const found = judge(routed, byRouter(accepted), "198.18.0.1")
   t.is(found.cause, "no-return-route")
 })

@@ -349,7 +349,7 @@ for (const [name, [cause, objects, line]] of Object.entries(faults))
     t.true(found.fix.length + found.candidates.length > 0)
   })
 
-test("a controller that does not run, and one that does not write", (t) => {
+test("a controller that does not run is distinguished from one that does not write", (t) => {
   const waiting = [...healthy, service("web")]
   t.like(judge(waiting, { controller: "does-not-run" }), {
     cause: "controller-does-not-run",
@@ -358,7 +358,7 @@ test("a controller that does not run, and one that does not write", (t) => {
   t.like(judge(waiting), { cause: "controller-does-not-write", certainty: "probable" })
 })
 
-test("the advice names objects that are there, however Troupe was installed", (t) => {
+test("the advice names existing objects for every installation method", (t) => {
   const commands = (objects: readonly JsonObject[]) => judge(objects).fix.flatMap(({ run = [] }) => run)
   // The chart calls the Deployment by the name of its release.
   t.deepEqual(commands([...healthy, service("web")]), [
@@ -370,7 +370,7 @@ test("the advice names objects that are there, however Troupe was installed", (t
   t.deepEqual(elsewhere.fix[0]?.run, `kubectl -n ${installNamespace} edit bgpadvertisements`)
 })
 
-test("a speaker runs on a node whatever other Pods of the namespace do there", (t) => {
+test("a node's speaker is found regardless of the namespace's other Pods on it", (t) => {
   const pod = (name: string, component: string, nodeName: string) => ({
     apiVersion: "v1",
     kind: "Pod",
@@ -392,7 +392,7 @@ test("an invalid configuration is a warning while the previous one works", (t) =
   t.regex(found.warnings.join(), /^the configuration is invalid \(BGPPeer tor: /)
 })
 
-test("healthy and unmanaged Services", (t) => {
+test("healthy and unmanaged Services raise no alarm", (t) => {
   t.like(judge([...healthy, web]), { state: "unknown" })
   t.like(judge([...routed, session("n1", "Established", "")]), { state: "unknown" })
   t.like(judge([...healthy, service("web", { spec: { loadBalancerClass: "x/y" } })]), { state: "unmanaged" })

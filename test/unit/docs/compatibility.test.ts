@@ -5,14 +5,14 @@ const page = fs.readFileSync(new URL("../../../docs/compatibility.md", import.me
 const ruleByRule = page.slice(page.indexOf("## Rule by rule"))
 const rows = ruleByRule.split("\n").filter((line) => /^\| (?!rule \|)[^-]/.test(line))
 
-test("every test that the page names is there", (t) => {
+test("every test file that the page names exists", (t) => {
   const named = [...ruleByRule.matchAll(/`([\w./-]+\.test\.ts)`/g)].map(([, file]) => file ?? "")
   t.true(named.length > 50)
   const missing = [...new Set(named)].filter((file) => !fs.existsSync(new URL(`../../${file}`, import.meta.url)))
   t.deepEqual(missing, [])
 })
 
-test("every rule says how it is here and what shows it; only what is not there has no test", (t) => {
+test("every rule states Troupe's behaviour and names a test, unless it is not implemented", (t) => {
   t.true(rows.length > 80)
   for (const row of rows) {
     const cells = row.split(" | ").map((cell) => cell.replaceAll("|", "").trim())

@@ -4,7 +4,7 @@ import { causes } from "../../../diagnosis/diagnosis.ts"
 
 const page = fs.readFileSync(new URL("../../../docs/diagnose.md", import.meta.url), "utf8")
 
-test("every cause has its row, and every row a cause", (t) => {
+test("the documented causes match the implemented ones", (t) => {
   const rows = page.split("\n").flatMap((line) => /\| `(?!cause`)([a-z0-9-]+)` \|$/.exec(line)?.[1] ?? [])
   t.deepEqual(rows.toSorted(), causes.toSorted())
 })

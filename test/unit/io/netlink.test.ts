@@ -22,7 +22,7 @@ const mac = [2, 0, 0, 0, 0, 10]
 const link = (flags: number, ...attributes: readonly number[][]) =>
   view([0, 0, 1, 0, ...little(7), ...little(flags), 0, 0, 0, 0, ...attributes.flat()])
 
-test("a link with its name, MAC and flags", (t) => {
+test("a link is decoded with its name, MAC and flags", (t) => {
   t.deepEqual(decodeLink(link(0x11043, attribute(3, text("eth0.100")), attribute(1, mac))), {
     index: 7,
     name: "eth0.100",
@@ -35,7 +35,7 @@ test("a link with its name, MAC and flags", (t) => {
   })
 })
 
-test("up means administratively and with carrier", (t) => {
+test("a link is up only if it is enabled and has carrier", (t) => {
   const up = (flags: number) => decodeLink(link(flags, attribute(3, text("a"))))?.up
   t.deepEqual([up(0), up(1), up(0x10000), up(0x10001)], [false, false, false, true])
 })
@@ -48,13 +48,13 @@ test("a bridge port has a master, an interface without ARP says so, a tunnel has
   t.is(decodeLink(link(8, attribute(3, text("lo"))))?.loopback, true)
 })
 
-test("without a name it is no link", (t) => t.is(decodeLink(link(1)), undefined))
+test("a link without a name is ignored", (t) => t.is(decodeLink(link(1)), undefined))
 
 const address = (prefix: number, flags: number, ...attributes: readonly number[][]) =>
   view([2, prefix, flags, 0, ...little(7), ...attributes.flat()])
 const linkLocal = [0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xfe, 0, 0, 10]
 
-test("addresses of both families; ours, not the peer's, on a point-to-point link", (t) => {
+test("addresses of both families are decoded, with the local one on a point-to-point link", (t) => {
   t.deepEqual(decodeAddress(address(32, 0, attribute(1, [10, 0, 0, 2]), attribute(2, [10, 0, 0, 1]))), {
     index: 7,
     address: "10.0.0.1",
@@ -64,7 +64,7 @@ test("addresses of both families; ours, not the peer's, on a point-to-point link
   t.is(decodeAddress(address(64, 0, attribute(1, linkLocal)))?.address, "fe80::ff:fe00:a")
 })
 
-test("tentative: detection is not over, or it found a duplicate; the wide flags count where they are", (t) => {
+test("an address is tentative during and after failed duplicate detection, and IFA_FLAGS takes precedence", (t) => {
   const tentative = (...a: Parameters<typeof address>) => decodeAddress(address(...a))?.tentative
   t.is(tentative(64, 0x40, attribute(1, linkLocal)), true)
   t.is(tentative(64, 0x08, attribute(1, linkLocal)), true)
@@ -73,19 +73,19 @@ test("tentative: detection is not over, or it found a duplicate; the wide flags 
   t.is(tentative(64, 0, attribute(1, linkLocal), attribute(8, little(0x240))), true)
 })
 
-test("an attribute that claims more than there is ends the list", (t) => {
+test("an attribute with an excessive length ends the list", (t) => {
   const body = address(24, 0, attribute(1, [10, 0, 0, 2]), [200, 0, 2, 0, 9, 9, 9, 9])
   t.is(decodeAddress(body)?.address, "10.0.0.2")
 })
 
-test("a link that left its bridge is not gone", (t) => {
+test("a link that leaves its bridge is not reported as deleted", (t) => {
   const body = link(1, attribute(3, text("p")))
   t.is(deletedLink(body), 7)
   body.setUint8(0, 7)
   t.is(deletedLink(body), undefined)
 })
 
-test("several messages in a datagram, up to one whose length cannot be", (t) => {
+test("a datagram's messages are decoded up to one with an invalid length", (t) => {
   const message = (type: number, body: readonly number[], length = body.length + 16) => [
     ...little(length),
     type,
@@ -113,7 +113,7 @@ test("a dump request is a whole message, and an error is a negated errno", (t) =
   t.is(readNetlinkError(view([0xff, 0xff, 0xff, 0xff])), -1)
 })
 
-test("any bytes are read without an exception", (t) => {
+test("decoding arbitrary bytes never throws", (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       for (const { body } of splitNetlinkMessages(bytes)) {

@@ -57,7 +57,7 @@ function rights(
   )
 }
 
-test("deploy/rbac.yaml grants all rights that MetalLB's own programs need", (t) => {
+test("deploy/rbac.yaml grants all permissions that MetalLB's own programs need", (t) => {
   const rules = grantedRules()
   const refused = calls.filter((call) => !rules.some((granted) => allows(granted, call)))
   t.deepEqual(refused, [])

@@ -5,7 +5,7 @@ import test from "ava"
 import { ownCommand } from "../../../lab/view.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
-test("the command that is shown leads to this program from any directory", (t) => {
+test("the printed command runs this program from any directory", (t) => {
   const program = fileURLToPath(new URL("../../../bin/troupe.mjs", import.meta.url))
   const [own, other] = [temporaryDirectory(), temporaryDirectory()]
   fs.symlinkSync(program, path.join(own, "troupe"))

@@ -2,7 +2,7 @@ import test from "ava"
 import { parseRoutes } from "../../../lab/router.ts"
 import { routerEvents } from "../../../lab/router-log.ts"
 
-test("birdc's table: several paths of one prefix, other prefixes, both families, and noise", (t) => {
+test("birdc's table is parsed with multiple paths, other prefixes, both families and noise", (t) => {
   const out = `BIRD 2.0.12 ready.
 Table master4:
 198.51.100.1/32      unicast [node1 05:51:03.100] * (100) [AS64512i]
@@ -30,7 +30,7 @@ Table master6:
 
 const at = "2026-11-24 08:25:39.086661 <TRACE>"
 
-test("BIRD's log: a graceful restart changes nothing", (t) => {
+test("a graceful restart in BIRD's log is not a route change", (t) => {
   const log = `${at} node1: Connection closed
 ${at} node1: Neighbor graceful restart detected
 ${at} node1: State changed to start
@@ -43,7 +43,7 @@ ${at} node1: Neighbor graceful restart done
   t.deepEqual(routerEvents(log, ["198.51.100.1/32", "2001:db8:2::1/128"]), { changes: [], restarts: 1 })
 })
 
-test("BIRD's log: a route that goes and comes, with and without a word in brackets", (t) => {
+test("added and removed routes in BIRD's log are parsed, with or without a bracketed state", (t) => {
   const log = `${at} node1.ipv4 > removed [replaced] 198.51.100.1/32 0L 6G unicast
 ${at} kernel4.ipv4 < replaced 198.51.100.1/32 0L 4G unicast
 ${at} node1.ipv6 > removed [sole] 2001:db8:2::1/128 0L 4G unicast

@@ -21,14 +21,14 @@ test("text, bytes and number of an address agree with ipaddr.js", (t) => {
   )
 })
 
-test("any text is an address or nothing, as ipaddr.js sees strict ones", (t) => {
+test("arbitrary text parses exactly like a strict address in ipaddr.js", (t) => {
   for (const text of ["01.2.3.4", "1.2.3", "1.2.3.4.5", "fe80::1%eth0", "::1::", "1:2:3:4:5:6:7", "", " 1.1.1.1"])
     t.is(parseIp(text), undefined, text)
   t.is(parseIp("::ffff:1.2.3.4"), "1.2.3.4" as Ip)
   t.is(parseIp("FC00:0:0:0:0:0:0:1"), "fc00::1" as Ip)
 })
 
-test("prefixes contain what ipaddr.js says they contain", (t) => {
+test("prefix containment agrees with ipaddr.js", (t) => {
   fc.assert(
     fc.property(anyIp, anyIp, fc.nat(128), (a, b, n) => {
       const family: Family = a.includes(":") ? "ipv6" : "ipv4"
@@ -42,7 +42,7 @@ test("prefixes contain what ipaddr.js says they contain", (t) => {
   )
 })
 
-test("a range's blocks cover it exactly, in order, and no fewer would do", (t) => {
+test("a range converts to the minimal sorted list of blocks that covers it exactly", (t) => {
   fc.assert(
     fc.property(
       fc.constantFrom<Family>("ipv4", "ipv6"),
@@ -68,7 +68,7 @@ test("a range's blocks cover it exactly, in order, and no fewer would do", (t) =
   )
 })
 
-test("the whole of each family is one block; backwards and mixed is none", (t) => {
+test("a whole family is one block, and a reversed or mixed range is invalid", (t) => {
   const texts = (from: string, to: string) =>
     prefixesOfRange(parseIp(from) as Ip, parseIp(to) as Ip)?.map(({ text }) => text)
   t.deepEqual(texts("0.0.0.0", "255.255.255.255"), ["0.0.0.0/0"])

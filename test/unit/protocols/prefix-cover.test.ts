@@ -27,7 +27,7 @@ for (const [given, want] of [
 ] as const)
   test(`${given.join(" ")} is ${want.join(" ")}`, (t) => t.deepEqual(covered(...given), [...want]))
 
-test("exactly the same addresses, in no more prefixes", (t) => {
+test("the cover has exactly the same addresses and no more prefixes", (t) => {
   const small = fc
     .tuple(fc.nat(255), fc.integer({ min: 26, max: 32 }))
     .map(([a, length]) => prefix(`10.0.0.${a}/${length}`))

@@ -130,7 +130,7 @@ test("a failing start is retried until shutdown, and `stop` is not called for it
   t.false(events.includes("a stops"))
 })
 
-test("in real time too, a start that always fails leaves the thread its timers", async (t) => {
+test("in real time, a start that always fails does not starve the thread's timers", async (t) => {
   const { system } = start()
   let attempts = 0
   const failing = scripted({
@@ -173,7 +173,7 @@ test("`stop` is called after a crash, with the last good state", async (t) => {
   t.deepEqual(stopped, [2, 0])
 })
 
-test("what fails while stopping is contained: a throw, a rejection, a handler that fails late", async (t) => {
+test("a throw, a rejection and a late handler failure during a stop are contained", async (t) => {
   const { sim, system, log } = simulated()
   let stops = 0
   const bad = (stop: () => void | Promise<void>) => scripted({ stop })
@@ -213,7 +213,7 @@ test("a stop waits for the handler in flight, but not longer than shutdownMs", a
   t.true(sim.nowMs() - startMs < 600)
 })
 
-test("one handler of an actor at a time, whatever restarts around it", async (t) => {
+test("an actor runs one handler at a time, even across restarts", async (t) => {
   for (let seed = 1; seed <= 30; seed++) {
     const { sim, system } = simulated(seed)
     const inside = new Map<string, number>()
@@ -287,7 +287,7 @@ test("too many restarts crash the parent, and at the top they end the system", a
   t.is(system.counters().restarts, 10 + 2 * 11)
 })
 
-test("restart types: permanent comes back from its own stop, transient does not, temporary never", async (t) => {
+test("a permanent child restarts after a normal stop, a transient one does not, and a temporary one never restarts", async (t) => {
   const { sim, system } = simulated()
   const { events, member } = recorder()
   const all = (["permanent", "transient", "temporary"] as const).map((restart) =>
@@ -363,7 +363,7 @@ test("`started` is sent after each start, with a reference that survives restart
   await sim.settle(system.stop(), { withinMs })
 })
 
-test("ids may be any text: a namespaced name, an IPv6 address", async (t) => {
+test("an id may be any text, such as a namespaced name or an IPv6 address", async (t) => {
   const environment = simulated()
   for (const id of ["default/web", "2001:db8::1", "a!2f!b", "a/b", "ü"]) {
     const ref = environment.system.spawn({ id, actor: scripted({}), config: undefined })
@@ -399,7 +399,7 @@ test("the tree shows running and restarting actors and their errors; a kill is a
   await sim.settle(system.stop(), { withinMs })
 })
 
-test("threads given as inline actors run in the same thread, for the simulator", async (t) => {
+test("inline thread definitions run in the same thread, for the simulator", async (t) => {
   const environment = simulated()
   const parent = scripted({
     start: (context) =>

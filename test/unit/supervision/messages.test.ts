@@ -40,7 +40,7 @@ function listening(mailbox?: MailboxLimits) {
   return { ...environment, heard, ref, stop }
 }
 
-test("messages arrive in order, urgent ones first, while one is being handled none", async (t) => {
+test("messages arrive in order, urgent ones first, and one at a time", async (t) => {
   const { sim, system, ref, heard, stop } = listening()
   await sim.runFor(1)
   system.send(ref, async (context) => {
@@ -58,7 +58,7 @@ for (const [overflow, kept, dropped] of [
   ["drop-newest", ["1", "2", "3"], ["4", "5"]],
   ["drop-oldest", ["3", "4", "5"], ["1", "2"]],
 ] as const) {
-  test(`a full mailbox: ${overflow}, counted, each a dead letter`, async (t) => {
+  test(`a full mailbox with ${overflow} counts each dropped message as a dead letter`, async (t) => {
     const environment = listening({ capacity: 3, overflow })
     const { sim, system, ref, heard, dead, stop } = environment
     await sim.runFor(1)
@@ -92,7 +92,7 @@ test("a timer is not lost to a full mailbox", async (t) => {
   await stop()
 })
 
-test("falsy messages are messages", async (t) => {
+test("falsy messages are delivered", async (t) => {
   const { sim, system } = simulated()
   const heard: unknown[] = []
   const actor: Actor<undefined, undefined, unknown> = {
@@ -137,7 +137,7 @@ test("messages to unknown, stopped and stale actors are dead letters; uid 0 surv
   await stop()
 })
 
-test("timers: set again or cancelled, the old message does not arrive even when it is already queued", async (t) => {
+test("resetting or cancelling a timer discards its message, even if it is already queued", async (t) => {
   const { sim, system, ref, heard, stop } = listening()
   await sim.runFor(1)
   system.send(ref, async (context) => {
@@ -167,7 +167,7 @@ test("timers die with their actor and do not reach its successor", async (t) => 
   await stop()
 })
 
-test("a periodic timer keeps its beat and leaves out what a slow handler missed", async (t) => {
+test("a periodic timer keeps its schedule and skips ticks that a slow handler missed", async (t) => {
   const { sim, system, ref, heard, stop } = listening()
   await sim.runFor(1)
   system.send(ref, (context) => {
@@ -259,7 +259,7 @@ function answering(how: (question: Question, context: Context<Question>) => void
 }
 const question = (replyTo: ActorRef<string>): Question => ({ replyTo })
 
-test("ask: an answer; a time-out, after which the answer is a dead letter", async (t) => {
+test("ask returns a reply or times out, and a late reply is a dead letter", async (t) => {
   const { sim, system, dead } = simulated()
   let delayMs = 10
   const ref = system.spawn(
@@ -295,7 +295,7 @@ test("ask fails immediately if the target is missing or crashes, even during a s
   await sim.settle(system.stop(), { withinMs })
 })
 
-test.serial("100 000 asks at once all get their own answer", async (t) => {
+test.serial("100,000 concurrent asks each get their own reply", async (t) => {
   const { system } = start()
   const ref = system.spawn({
     id: "echo",
@@ -323,7 +323,7 @@ for (const [costMs, mostMs] of [
   [1, 6],
   [50, 202],
 ] as const) {
-  test(`a thousand busy actors at ${costMs} ms a message leave the event loop after ${mostMs} ms at most`, (t) => {
+  test(`a thousand busy actors at ${costMs} ms a message yield to the event loop within ${mostMs} ms`, (t) => {
     let nowMs = 0
     let turns: (() => void)[] = []
     const environment: Environment = {
@@ -374,13 +374,13 @@ test("logs carry the actor's path; a crash is logged with its reason", async (t)
   t.like(log.lines[1], { level: "error", message: "actor crashed", fields: { actor: "/a", error: "boom" } })
 })
 
-test("after stop the process ends by itself, with timers, asks, sockets and a thread in use before", (t) => {
+test("after stop the process exits, although timers, asks, sockets and a thread were in use", (t) => {
   const module = new URL("./threads/whole-process.ts", import.meta.url).pathname
   const run = spawnSync(process.execPath, [module], { encoding: "utf8", timeout: 60_000 })
   t.deepEqual([run.status, run.stdout.trim(), run.stderr], [0, "stopped", ""])
 })
 
-test.serial("a thread that is stopped while it loads native code does not take the process with it", (t) => {
+test.serial("stopping a thread while it loads native code does not crash the process", (t) => {
   const module = new URL("./threads/early-end.ts", import.meta.url).pathname
   const run = spawnSync(process.execPath, [module], { encoding: "utf8", timeout: 90_000 })
   t.deepEqual([run.status, run.stdout.trim(), run.stderr], [0, "stopped", ""])

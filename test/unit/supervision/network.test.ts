@@ -39,7 +39,7 @@ for (const address of ["127.0.0.1", "::1"]) {
   )
 }
 
-test("UDP bound to :: speaks IPv4 under IPv4 addresses", async (t) => {
+test("UDP bound to :: reports IPv4 peers with IPv4 addresses", async (t) => {
   const got: string[] = []
   const [wide, narrow] = [await udp("::", got), await udp("127.0.0.1", got)]
   narrow.send(Buffer.from("in"), { address: "127.0.0.1", port: wide.local.port })
@@ -50,7 +50,7 @@ test("UDP bound to :: speaks IPv4 under IPv4 addresses", async (t) => {
   narrow.close()
 })
 
-test("UDP failures are values: address in use, not ours, nonsense; a failed send comes to `error`", async (t) => {
+test("UDP bind failures are returned as values, and a failed send calls `error`", async (t) => {
   const handlers = { datagram() {}, error() {} }
   const errors: string[] = []
   const port = await udp("127.0.0.1", [], errors)
@@ -148,7 +148,7 @@ test("TCP stays half-open only with an `ended` handler", async (t) => {
   listener.close()
 })
 
-test("TCP failures: refused, timed out, bad port, a name for an address, a source that is not ours; one closed each", async (t) => {
+test("each TCP failure (refused, timeout, bad port, host name, foreign source) calls `closed` once", async (t) => {
   const listener = await listen("127.0.0.1", () => ear().handlers)
   const { port } = listener.local
   listener.close()
@@ -209,7 +209,7 @@ requires(linux)("TCP source address is used; destroy closes both sides", async (
   )
 })
 
-test("the addresses beside ours: VLANs on one card have one link-local address, and its zone tells them apart", (t) => {
+test("VLANs on one NIC share a link-local address, and the zone distinguishes them", (t) => {
   const interfaces = {
     eth0: [{ address: "192.0.2.1" }, { address: "2001:db8::1" }, { address: "fe80::1" }],
     "eth0.100": [{ address: "fe80::1" }, { address: "2001:db8:100::1" }],
@@ -220,7 +220,7 @@ test("the addresses beside ours: VLANs on one card have one link-local address, 
   t.deepEqual(findInterfaceAddresses("192.0.2.9", undefined, interfaces), [])
 })
 
-test("a delay longer than Node's timers take does not fire at once", async (t) => {
+test("a delay above Node's timer limit does not fire at once", async (t) => {
   let rang = false
   const cancel = timers.after(2 ** 33, () => {
     rang = true
@@ -234,7 +234,7 @@ test("a delay longer than Node's timers take does not fire at once", async (t) =
   cancel()
 })
 
-test("random numbers fill their range; packets without a port are an error in words", (t) => {
+test("random numbers cover their range, and packet I/O without a port gives a descriptive error", (t) => {
   const drawn = Array.from({ length: 2_000 }, () => random.u32())
   t.true(Math.min(...drawn) < 2 ** 28 && Math.max(...drawn) > 2 ** 32 - 2 ** 28)
   t.is(new Set(drawn).size > 1_990, true)

@@ -77,7 +77,7 @@ test("the exit of an unknown child changes nothing", (t) => {
   t.deepEqual(onExit(before, "d", crash, 10, middle), [before, []])
 })
 
-test("more restarts than the intensity allows within the window: give up, and not one sooner", (t) => {
+test("the supervisor gives up exactly when restarts exceed the intensity within the window", (t) => {
   let now = supervisor({ intensity: { restarts: 3, withinMs: 1_000 } }, abc)
   for (const atMs of [0, 400, 800]) {
     const [next, effects] = onExit(now, "a", crash, atMs, middle)
@@ -127,7 +127,7 @@ test("jitter stays within its share, and neither input nor children are changed"
   )
 })
 
-test("unlimited intensity remembers nothing", (t) => {
+test("unlimited intensity stores no restart times", (t) => {
   const before = supervisor({ intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 1_000 } }, abc)
   t.deepEqual(onExit(before, "a", crash, 10, middle)[0].recentMs, [])
 })

@@ -64,7 +64,7 @@ async function greetings(seed: number): Promise<readonly string[]> {
   return sim.trace
 }
 
-test("the same seed gives the same run, another seed another", async (t) => {
+test("the same seed gives the same run, and another seed a different one", async (t) => {
   const different = new Set<string>()
   for (let seed = 1; seed <= 100; seed++) {
     const [first, second] = [await greetings(seed), await greetings(seed)]
@@ -75,7 +75,7 @@ test("the same seed gives the same run, another seed another", async (t) => {
   t.is(different.size, 100)
 })
 
-test("hours pass in no time, and a wait that is in vain names the seed", async (t) => {
+test("virtual hours pass instantly, and a failed wait names the seed", async (t) => {
   const sim = simulate(42)
   const environment = sim.environment("a")
   const rang: number[] = []
@@ -99,7 +99,7 @@ async function openUdp(sim: Simulator, environment: Environment, address: string
   return opened.value
 }
 
-test("datagrams: partitions cut, pauses delay, loss loses, a killed host is silent until it starts anew", async (t) => {
+test("datagrams are subject to partitions, pauses and loss, and a killed host is silent until it restarts", async (t) => {
   const sim = simulate(1)
   const got: string[] = []
   const a = await openUdp(sim, sim.environment("a"), "0.0.0.0", [])
@@ -154,7 +154,7 @@ function dial(environment: Environment, port: number, timeoutMs = 1_000): Talk {
   return { events, connection }
 }
 
-test("streams: in order through loss and a short partition, refused, timed out, reset by a restart", async (t) => {
+test("streams stay in order through loss and a short partition, and can be refused, time out or be reset", async (t) => {
   const sim = simulate(2, { network: { loss: 0.3 } })
   const [a, b] = [sim.environment("a"), sim.environment("b")]
   const heard: string[] = []
@@ -200,7 +200,7 @@ test("streams: in order through loss and a short partition, refused, timed out, 
   await sim.runUntil(() => second.events.at(-1) === "closed ECONNRESET", { withinMs: 60_000 })
 })
 
-test("frames: to all, to one, to a joined group; not to oneself, not over a dead link", (t) => {
+test("broadcast, unicast and multicast frames are delivered, but not to the sender or over a dead link", (t) => {
   const sim = simulate(3)
   const heard: string[] = []
   const join = (host: string) => {

@@ -105,7 +105,7 @@ for (const [kind, error] of [
   ["late-throw", "TypeError: thrown later"],
   ["late-reject", "rejected later"],
 ] as const) {
-  test.serial(`a thread that ends by ${kind} is restarted, told again, and the reason is known`, async (t) => {
+  test.serial(`a thread that ends by ${kind} is restarted with its state, and the reason is reported`, async (t) => {
     const environment = withThread(t)
     await until(() => environment.started.length === 1)
     environment.system.send(worker, { kind: "add", by: 5 })
@@ -128,7 +128,7 @@ test.serial("a thread that hangs is terminated and restarted", async (t) => {
   await environment.system.stop()
 })
 
-test.serial("a thread that hangs shows as unreachable, and can be killed before its silence is up", async (t) => {
+test.serial("a hung thread shows as unreachable, and can be killed before its timeout", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
   environment.system.send(worker, { kind: "hang" })
@@ -138,7 +138,7 @@ test.serial("a thread that hangs shows as unreachable, and can be killed before 
   t.is((await nodeAt(environment, "/parent/worker"))?.lastError, "enough")
 })
 
-test.serial("this thread being busy is not held against a worker", async (t) => {
+test.serial("a busy parent thread does not make a worker count as hung", async (t) => {
   const environment = withThread(t, { silentMs: 500 })
   await until(() => environment.started.length === 1)
   const endMs = performance.now() + 1_500
@@ -221,7 +221,7 @@ test.serial("killing a thread actor terminates its worker", async (t) => {
   await environment.system.stop()
 })
 
-test.serial("what a busy thread cannot take is refused, and flow resumes afterwards", async (t) => {
+test.serial("a busy thread rejects excess messages, and the flow resumes afterwards", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
   const { system } = environment
@@ -236,7 +236,7 @@ test.serial("what a busy thread cannot take is refused, and flow resumes afterwa
   await system.stop()
 })
 
-test.serial("what cannot be cloned is one dead letter and harms no other message", async (t) => {
+test.serial("a message that cannot be cloned is one dead letter and affects no other message", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
   const { system } = environment
@@ -260,7 +260,7 @@ test.serial("a thread whose start fails is retried, and can be stopped meanwhile
   t.is(environment.system.counters().actors, 0)
 })
 
-test.serial("a stop does not wait for a thread that hangs, at work or at its start", async (t) => {
+test.serial("a stop does not wait for a thread that hangs in a handler or in its start", async (t) => {
   const atWork = withThread(t, { shutdownMs: 200 })
   await until(() => atWork.started.length === 1)
   atWork.system.send(worker, { kind: "hang" })
@@ -274,7 +274,7 @@ test.serial("a stop does not wait for a thread that hangs, at work or at its sta
   }
 })
 
-test.serial("a thread whose configuration comes later starts then, and after a crash at once", async (t) => {
+test.serial("a thread waits for its first configuration, and restarts at once after a crash", async (t) => {
   let arrives: (config: WorkerConfig) => void = () => {}
   const config = new Promise<WorkerConfig>((resolve) => {
     arrives = resolve
@@ -295,7 +295,7 @@ test.serial("a thread whose configuration comes later starts then, and after a c
   t.is(never.system.counters().actors, 0)
 })
 
-test.serial("a module that does not exist is a crash, not the end of the process", async (t) => {
+test.serial("a missing module crashes the actor and not the process", async (t) => {
   const running = start()
   const parent: Actor<undefined, undefined, never> = {
     kind: "parent",
@@ -312,7 +312,7 @@ test.serial("a module that does not exist is a crash, not the end of the process
   t.is(running.system.counters().actors, 0)
 })
 
-requires(linux).serial("a thread that sleeps in a system call answers, lives on, is restarted and stops", async (t) => {
+requires(linux).serial("a thread that blocks in a system call still replies, restarts and stops", async (t) => {
   const running = start()
   t.teardown(() => running.system.stop())
   let started = 0

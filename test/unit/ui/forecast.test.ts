@@ -28,7 +28,7 @@ const pool = {
   ],
 }
 
-test("a pool that has lost one address and got three in four days is full after twenty-four", (t) => {
+test("a pool that released one address and assigned three in four days is full after twenty-four", (t) => {
   const past = [
     told(0, "address-freed", "192.0.2.9"),
     told(1, "address-given", "192.0.2.2"),
@@ -40,7 +40,7 @@ test("a pool that has lost one address and got three in four days is full after 
   t.is(estimateFullInMs(pool, past, 4 * dayMs), 24 * dayMs)
 })
 
-test("a pool that does not grow has no such day, and a short past tells nothing", (t) => {
+test("there is no forecast for a pool that does not grow or for a short history", (t) => {
   t.is(
     estimateFullInMs(pool, [told(0, "address-given", "192.0.2.2"), told(1, "address-freed", "192.0.2.9")], 4 * dayMs),
     undefined,

@@ -55,7 +55,7 @@ test("untrusted text cannot move the cursor or add lines", (t) => {
 /** Colours alone: anything else is left in. */
 const stripColours = (line: string): string => line.replaceAll(/\p{Cc}\[\d+m/gu, "")
 
-test("at the end of the list nothing scrolls on: one key leads back", (t) => {
+test("scrolling stops at the end of the list, and one key moves back", (t) => {
   const many = model(Array.from({ length: 60 }, (_, i) => service(`web-${i + 10}`)))
   const first = (state: ViewState) => drawn({ model: many }, state).find((line) => line.includes("web-"))
   const end = after(...Array.from({ length: 30 }, () => "page-down"))
@@ -115,7 +115,7 @@ test("announcing nodes and problems are shown and can be filtered", (t) => {
   t.deepEqual(names(after("/", "p", "escape")), ["shop", "web"])
 })
 
-test("one can scroll to the last Service, and no further", (t) => {
+test("scrolling ends at the last Service", (t) => {
   const services = Array.from({ length: 100 }, (_, i) => service(`web-${i}`))
   const shown = { model: model(services) }
   t.true(drawn(shown)[3]?.includes("NAME (1-"))
@@ -124,13 +124,13 @@ test("one can scroll to the last Service, and no further", (t) => {
   t.true(end.some((line) => line.includes("web-99 ")))
 })
 
-test("what tenants write cannot act on the terminal", (t) => {
+test("tenant-supplied text cannot control the terminal", (t) => {
   const problem = "\x1b[2Jgone"
   const lines = screen({ model: model([service("web", { problem })]), events: [] }, initialViewState, usual)
   t.false(lines.join("").includes("\x1b[2J"))
 })
 
-test("keys that arrive together all count; those that send a sequence have a name", (t) => {
+test("keys that arrive in one chunk are all handled, and escape sequences are named", (t) => {
   t.deepEqual(parseKeys("ks?"), ["k", "s", "?"])
   t.deepEqual(parseKeys("\x1b[Aq\x1b[6~\x1b"), ["up", "q", "page-down", "escape"])
   t.deepEqual(parseKeys("\x1b[17~é\r"), ["é", "enter"])

@@ -13,7 +13,7 @@ function get(port: string, path: string, headers: http.OutgoingHttpHeaders): Pro
   })
 }
 
-test("on port 80 browsers leave the port out of the host's name", (t) => {
+test("on port 80, a Host header without the port is accepted", (t) => {
   const status = (port: number, host: string, origin = "") => {
     const header = (name: string) => ({ host, origin, authorization: "Bearer x" })[name] ?? ""
     const head = { method: "GET", path: "/api/model", query: new URLSearchParams(), local: true, header }

@@ -43,7 +43,7 @@ function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Lay
   return buildViewModel(objectSet(all, home), { ...rules, answering }).services[0]
 }
 
-test("the model says why a Service is not reached", (t) => {
+test("the model gives the reason why a Service is unreachable", (t) => {
   const [up, down] = [speaker("node-1", true), speaker("node-1", false)]
   const layer2 = status("ServiceL2Status", { node: "node-1" })
   const bgp = status("ServiceBGPStatus", { node: "node-1", peers: ["router"] })
@@ -59,7 +59,7 @@ test("the model says why a Service is not reached", (t) => {
   t.is(problem(up, addressed, bgp), undefined)
 })
 
-test("an address that was taken over is seen there before that is written down", (t) => {
+test("a take-over is shown before its status object is written", (t) => {
   const moves = new Takeovers(() => undefined)
   const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
   const by = { component: "speaker", by: "node-2" } as const
@@ -71,7 +71,7 @@ test("an address that was taken over is seen there before that is written down",
   t.is(moves.answering.size, 0)
 })
 
-test("nodes with their address in one subnet are on one segment, whatever other interfaces they have", (t) => {
+test("nodes with addresses in one subnet share a segment, regardless of their other interfaces", (t) => {
   const at = (name: string, address: string): JsonObject => ({
     ...node(name),
     status: { addresses: [{ type: "InternalIP", address }] },
@@ -95,7 +95,7 @@ test("nodes with their address in one subnet are on one segment, whatever other 
   )
 })
 
-test("a node without power is seen to be gone while Kubernetes still calls it ready", (t) => {
+test("a powered-off node is shown as down while Kubernetes still reports it as Ready", (t) => {
   const report = (
     name: string,
     silent: readonly string[],

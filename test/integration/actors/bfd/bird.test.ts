@@ -31,7 +31,7 @@ interface Snapshot {
 /** Scheduling on a machine that does other things too; far below the second that an idle session would take. */
 const slackMs = 700
 
-live("one hop: up, intervals as agreed, loss of the link and of the peer seen in time, up again", async (t) => {
+live("single-hop: the session negotiates intervals, detects link and peer loss in time, and recovers", async (t) => {
   const net = network("one")
   const bird = await net.bird("client", `${interval} ${neighbour}`)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
@@ -73,7 +73,7 @@ live("one hop: up, intervals as agreed, loss of the link and of the peer seen in
   t.true(last.counters.pathLosses >= first.counters.pathLosses + 2)
 })
 
-live("ten seconds at 50 ms × 3 with the main thread blocked: no flap", async (t) => {
+live("a 50 ms × 3 session does not flap while the main thread is blocked for ten seconds", async (t) => {
   const net = network("block")
   await net.bird("client", `${interval} ${neighbour}`)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
@@ -95,7 +95,7 @@ live("ten seconds at 50 ms × 3 with the main thread blocked: no flap", async (t
   }
 })
 
-live("10 ms: up and steady", async (t) => {
+live("a session with a 10 ms interval stays up", async (t) => {
   const net = network("fast")
   await net.bird("client", `interface "eth0" { interval 10 ms; multiplier 50; }; ${neighbour}`)
   const fast = { transmitInterval: 10, receiveInterval: 10, detectMultiplier: 50 }
@@ -158,7 +158,7 @@ live("after a local pause, the diagnostic is that the peer signaled Down", async
   await net.reached(direct, isUp)
 })
 
-live("IPv6: global, and link-local through its interface", async (t) => {
+live("IPv6 sessions come up with global and link-local addresses", async (t) => {
   const net = network("six")
   const linkLocal = { host: "fe80::ff:fe00:a", client: "fe80::ff:fe00:b" }
   await net.bird("client", `${interval} neighbor ${address.host6} dev "eth0"; neighbor ${linkLocal.host} dev "eth0";`)
@@ -173,7 +173,7 @@ live("IPv6: global, and link-local through its interface", async (t) => {
   t.pass()
 })
 
-live("several hops: port 4784, TTL below the minimum refused, at the minimum up", async (t) => {
+live("multihop: the session uses port 4784 and enforces the minimum TTL", async (t) => {
   const net = network("far")
   const bird = await net.bird(
     "far",
@@ -196,7 +196,7 @@ live("several hops: port 4784, TTL below the minimum refused, at the minimum up"
   await net.reached(far, isUp)
 })
 
-live("killed: the thread and a session's actor come back and the session with them; no socket is lost", async (t) => {
+live("the session recovers from a killed thread or actor without leaking a socket", async (t) => {
   const net = network("kill")
   await net.bird("client", `${interval} ${neighbour}`)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })

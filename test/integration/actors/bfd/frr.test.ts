@@ -64,7 +64,7 @@ live("single-hop: the session comes up, detects a paused FRR, and reports its Ad
   t.is(down.counters.pathLosses, before.counters.pathLosses)
 })
 
-live("10 ms: up and steady", async (t) => {
+live("a session with a 10 ms interval stays up", async (t) => {
   const net = network("frrfast")
   const fast = ["transmit-interval 10", "receive-interval 10", "detect-multiplier 50"]
   const frr = await net.frr("client", peer(...fast))
@@ -80,7 +80,7 @@ live("10 ms: up and steady", async (t) => {
   t.regex(frr.vtysh("show bfd peers"), /Detect-multiplier: 50/)
 })
 
-live("passive on our side: FRR begins", async (t) => {
+live("a passive session comes up when FRR starts it", async (t) => {
   const net = network("passive")
   const sessions = [{ ...direct, profile: { ...profile, passiveMode: true } }]
   net.send({ kind: "sessions", sessions })
@@ -90,7 +90,7 @@ live("passive on our side: FRR begins", async (t) => {
   await net.reached(direct, isUp)
 })
 
-live("several hops: the minimum TTL of 254 that both have by default allows one router", async (t) => {
+live("multihop: the default minimum TTL of 254 allows one router in between", async (t) => {
   const net = network("frrfar")
   const frr = await net.frr("far", [
     "bfd",
@@ -105,7 +105,7 @@ live("several hops: the minimum TTL of 254 that both have by default allows one 
   t.deepEqual(net.report()?.dropped, {})
 })
 
-live("echo both ways through the other's kernel; when FRR's no longer forwards, the session falls", async (t) => {
+live("Echo works in both directions, and the session goes down when FRR's kernel stops forwarding", async (t) => {
   const net = network("echo")
   // A high multiplier tolerates kernels that return Echo packets late under load.
   const patient = { ...profile, echoMode: true, detectMultiplier: 20 }

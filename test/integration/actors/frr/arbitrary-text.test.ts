@@ -109,7 +109,7 @@ ava("no BGPPeer field can inject a line or a token into frr.conf", (t) => {
   t.true(told > 100, `${told} could be told`)
 })
 
-requires("vtysh")("FRR takes every such file", (t) => {
+requires("vtysh")("FRR accepts every generated file", (t) => {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   t.teardown(() => rmSync(directory, { recursive: true }))
   const file = path.join(directory, "frr.conf")

@@ -15,7 +15,7 @@ import { frrAndRouter, routeAt, routesAt } from "../../../support/frr/network.ts
 const found = await findApiServerBinaries()
 const test = requires(frrSidecar, kubeApiServerProgram, frrK8sBuild)
 
-test("frr-k8s itself: routes at the router, sessions and refusals back, nothing left at the end", async (t) => {
+test("real frr-k8s advertises the routes, reports sessions and errors, and is cleaned up at the end", async (t) => {
   t.timeout(600_000)
   if (typeof found === "string") return t.fail(found)
   const site = await frrAndRouter((end) => t.teardown(end))

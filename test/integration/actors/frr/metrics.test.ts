@@ -12,7 +12,7 @@ import { frrAndRouter } from "../../../support/frr/network.ts"
 const test = requires(frrSidecar)
 const main = path.resolve(import.meta.dirname, "../../../../cli/main.ts")
 
-test("troupe frr-metrics: FRR's numbers by MetalLB's names, for those with the right", async (t) => {
+test("troupe frr-metrics serves FRR's counters under MetalLB's names to authorized clients", async (t) => {
   t.timeout(180_000)
   const site = await frrAndRouter((end) => t.teardown(end))
   const commands = [

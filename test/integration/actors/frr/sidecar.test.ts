@@ -11,7 +11,7 @@ import { frrAndRouter, routeAt } from "../../../support/frr/network.ts"
 
 const test = requires(frrSidecar)
 
-test("routes reach the router through FRR, and a file that FRR refuses leaves them", async (t) => {
+test("routes reach the router through FRR, and stay if FRR rejects a file", async (t) => {
   t.timeout(180_000)
   const site = await frrAndRouter((end) => t.teardown(end))
   // The router takes only packets that have crossed no other one.

@@ -81,7 +81,7 @@ live("arping finds exactly one MAC, by broadcast and by unicast", async (t) => {
   )
 })
 
-live("an address that is not announced here gets silence", async (t) => {
+live("an address that this node does not announce gets no reply", async (t) => {
   const speaker = await start([...everywhere(vip), { ip: "192.0.2.101", interfaces: ["eth7"] }])
   t.deepEqual(await arping("192.0.2.99", "-c", "1"), [])
   t.deepEqual(await arping("192.0.2.101", "-c", "1"), [])
@@ -107,7 +107,7 @@ live("a client's kernel reaches a service address of both families", async (t) =
   t.regex(await wire.onClient("ip", "neigh", "show", vip6), new RegExp(`lladdr ${Wire.hostMac}`))
 })
 
-live("a new address is announced in both forms, and a neighbour with the old MAC takes the new one", async (t) => {
+live("a new address is announced by request and reply, and a neighbour updates its cached MAC", async (t) => {
   const stale = ["lladdr", "02:00:00:00:00:ee", "dev", "eth0", "nud", "stale"]
   for (const ip of [vip, vip6]) await wire.onClient("ip", "neigh", "replace", ip, ...stale)
   const tcpdump = wire.watch("sh", "-c", "exec tcpdump -l -n -e -i eth0 'arp or icmp6[0] = 136' 2>&1")
@@ -123,7 +123,7 @@ live("a new address is announced in both forms, and a neighbour with the old MAC
   }
 })
 
-live("five bursts for each new address; a table that repeats it begins none", async (t) => {
+live("a new address gets five bursts, and repeating it in a table starts none", async (t) => {
   const speaker = await start()
   await reported(speaker, ({ gratuitousSent }) => gratuitousSent[vip] === 10 && gratuitousSent[vip6] === 5)
   table(speaker, everywhere(vip, vip6))
@@ -146,7 +146,7 @@ live("an interface that goes down and comes up answers and announces again", asy
   t.deepEqual((await reported(speaker, () => true)).interfaces, ["eth0"])
 })
 
-live("an interface that is deleted and made again answers again", async (t) => {
+live("a recreated interface answers again", async (t) => {
   const speaker = await start()
   wire.unplug()
   await speaker.line<Line>(({ msg }) => msg === "deleted ARP responder for interface")
@@ -159,7 +159,7 @@ live("an interface that is deleted and made again answers again", async (t) => {
   t.is(await ndisc6(vip6), Wire.hostMac)
 })
 
-live("interfaces come and go by themselves; excluded ones are not there", async (t) => {
+live("added and removed interfaces are detected, and excluded ones are ignored", async (t) => {
   const speaker = await start()
   await wire.onHost("ip", "link", "add", "skip0", "type", "veth", "peer", "name", "eth1")
   const report = await reported(speaker, ({ interfaces }) => interfaces.includes("eth1"))
@@ -182,14 +182,14 @@ live("ndisc6 finds exactly one MAC, and none where nothing is announced", async 
   t.is(await ndisc6(vip6), undefined)
 })
 
-live("another host that wants our IPv6 address finds that it is taken", async (t) => {
+live("another host's duplicate address detection fails for an announced IPv6 address", async (t) => {
   await start()
   await wire.onClient("sysctl", "-qw", "net.ipv6.conf.eth0.accept_dad=1")
   await wire.onClient("ip", "addr", "add", `${vip6}/64`, "dev", "eth0")
   t.true(await until(async () => (await wire.onClient("ip", "addr", "show", "dev", "eth0")).includes("dadfailed")))
 })
 
-live("a killed interface actor is back with its table", async (t) => {
+live("a killed interface actor restarts with its table", async (t) => {
   const speaker = await start()
   tell(speaker, { kind: "kill", path: "/speaker/layer2/eth0" })
   await speaker.line<Line>(({ msg }) => msg === "deleted NDP responder for interface")
@@ -201,7 +201,7 @@ live("a killed interface actor is back with its table", async (t) => {
   t.like(layer2?.children[0], { path: "/speaker/layer2/eth0", kind: "interface", restarts: 1 })
 })
 
-live("a terminated thread is back with its table and leaves no descriptor behind", async (t) => {
+live("a terminated thread restarts with its table and leaks no descriptor", async (t) => {
   const speaker = await start()
   await answered()
   const { descriptors } = await tree(speaker)
@@ -238,7 +238,7 @@ live("a bridge answers with its own MAC, its ports do not", async (t) => {
   t.true(await until(async () => (await arping(vip, "-c", "1")).join() === Wire.hostMac))
 })
 
-live("another MAC on the same interface: announced, and answered with", async (t) => {
+live("a changed interface MAC is announced and used in replies", async (t) => {
   const speaker = await start()
   t.true(await answered())
   speaker.lines.length = 0
@@ -270,13 +270,13 @@ for (const [option, which] of [
   })
 }
 
-live("on request addresses are announced again and again", async (t) => {
+live("periodic announcements repeat if enabled", async (t) => {
   const speaker = await start(everywhere(vip), { repeatSeconds: 1 })
   const report = await reported(speaker, ({ gratuitousSent }) => (gratuitousSent[vip] ?? 0) >= 14)
   t.is((report.gratuitousSent[vip] ?? 0) % 2, 0)
 })
 
-requires(prerequisites, vlanDevices).serial("a VLAN without addresses answers inside it", async (t) => {
+requires(prerequisites, vlanDevices).serial("a VLAN interface without addresses answers within its VLAN", async (t) => {
   const vlan = ["type", "vlan", "id", "100"]
   for (const on of [wire.onHost, wire.onClient]) {
     await on("ip", "link", "add", "link", "eth0", "name", "eth0.100", ...vlan)

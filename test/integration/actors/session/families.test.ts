@@ -40,7 +40,7 @@ const peer = (
   routes: desired,
 })
 
-live("BIRD speaks IPv4 only: IPv6 routes are named as unsaid, IPv4 ones go out", async (t) => {
+live("with an IPv4-only BIRD, IPv4 routes are sent and IPv6 routes are reported as not advertised", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { asn: 64513, peerAsn: ourAsn })
   await bird.start()
@@ -55,7 +55,7 @@ live("BIRD speaks IPv4 only: IPv6 routes are named as unsaid, IPv4 ones go out",
   await bird.stop()
 })
 
-live("10,000 IPv6 routes arrive whole", async (t) => {
+live("all of 10,000 IPv6 routes arrive", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { asn: 64513, peerAsn: ourAsn, families: ["ipv6"], over: "ipv6" })
   await bird.start()

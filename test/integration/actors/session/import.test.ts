@@ -175,7 +175,7 @@ const answers = (target: string): boolean =>
   spawnSync("ip", ["netns", "exec", client, "ping", "-c", "1", "-W", "1", target]).status === 0
 const seen = (): string => `${table()}${table("-6")}${rules()}${rules("-6")}`
 
-test("a default and a /24 from BIRD: in the table, with a rule; answers leave the way the questions came; gone on stop", async (t) => {
+test("routes from BIRD are installed with a rule, carry the return traffic, and are removed on stop", async (t) => {
   const bird = router(links[0], 64513, ["0.0.0.0/0", "203.0.113.0/24", "::/0", "2001:db8:c::/48"])
   await begin(t, bird)
   t.false(answers("198.51.100.7"), "the node's own default route leads to nobody")
@@ -212,7 +212,7 @@ test("a default and a /24 from BIRD: in the table, with a rule; answers leave th
   t.notRegex(seen(), /179/)
 })
 
-test("the session is lost: its routes go; killed outright: they stay, and the next speaker takes them away", async (t) => {
+test("routes are removed with their session, and the next speaker removes those of a killed one", async (t) => {
   const bird = router(links[0], 64513, ["0.0.0.0/0", "::/0"])
   await begin(t, bird)
   const first = startOnNode(t)
@@ -242,7 +242,7 @@ test("the session is lost: its routes go; killed outright: they stay, and the ne
   t.notRegex(seen(), /proto 179/)
 })
 
-test("two peers with the same prefix share it; the better one alone has it; a lost one leaves it to the other", async (t) => {
+test("equal routes from two peers use ECMP, a better route wins, and a lost one falls back to the other", async (t) => {
   const first = router(links[0], 64513, ["0.0.0.0/0", "10.1.0.0/16"])
   const second = router(
     links[1],
@@ -282,7 +282,7 @@ test("filtered, looped and reflected routes are rejected and counted by reason",
   await speaker.shutDown()
 })
 
-test("other sources, such as Pods: by the table where the main one has only a default for them", async (t) => {
+test("other sources, such as Pods, use imported routes where the main table has only a default route", async (t) => {
   const bird = router(links[0], 64513, ["0.0.0.0/0"])
   await begin(t, bird)
   address(node, "lo", "10.244.1.2/32")
@@ -300,7 +300,7 @@ test("other sources, such as Pods: by the table where the main one has only a de
 })
 
 const many = Array.from({ length: 20 }, (_, i) => `10.9.${i}.0/24`)
-test("more than the maximum, warn: the session stays, so many are taken and no more", async (t) => {
+test("above the prefix limit with warn, the session stays up and further routes are ignored", async (t) => {
   const bird = router(links[0], 64513, many)
   await begin(t, bird)
   const speaker = startOnNode(t)
@@ -318,7 +318,7 @@ test("more than the maximum, warn: the session stays, so many are taken and no m
   await speaker.shutDown()
 })
 
-test("more than the maximum, shutdown: Cease/Maximum Number of Prefixes Reached, and it stays down", async (t) => {
+test("above the prefix limit with shutdown, the session ends with Cease/Maximum Number of Prefixes Reached and stays down", async (t) => {
   const bird = router(links[0], 64513, many)
   await begin(t, bird)
   const speaker = startOnNode(t)
@@ -335,7 +335,7 @@ test("more than the maximum, shutdown: Cease/Maximum Number of Prefixes Reached,
   await speaker.shutDown()
 })
 
-test("next hop out of reach: not installed, and named; taken as soon as there is a way", async (t) => {
+test("a route with an unreachable next hop is reported, and installed once the next hop is reachable", async (t) => {
   const bird = router(links[0], 64513, ["10.1.0.0/16"], "export filter { bgp_next_hop = 10.77.0.1; accept; };")
   await begin(t, bird)
   ip("-n", node, "route", "add", "unreachable", "10.77.0.0/16")
@@ -362,7 +362,7 @@ test("next hop out of reach: not installed, and named; taken as soon as there is
   await speaker.shutDown()
 })
 
-test("an unnumbered peer of a node that forwards: IPv6 and IPv4 by its link-local address (RFC 8950)", async (t) => {
+test("a forwarding node imports IPv6 and IPv4 routes via the link-local address of an unnumbered peer (RFC 8950)", async (t) => {
   address(node, "up1", "fe80::1/64")
   address(one, "to-node", "fe80::2/64")
   // So that one of two is ours, and it is the one that BIRD expects.
@@ -396,7 +396,7 @@ protocol radv { interface "to-node" { min ra interval 3; max ra interval 4; }; }
   await speaker.shutDown()
 })
 
-withFrr("FRR announces: a default of its own accord and a network", async (t) => {
+withFrr("a default route and a network from FRR are imported", async (t) => {
   const frr = new Frr(links[0], {
     asn: 64513,
     peerAsn: 64512,
@@ -417,7 +417,7 @@ withFrr("FRR announces: a default of its own accord and a network", async (t) =>
   await speaker.shutDown()
 })
 
-test("GoBGP announces, internal: its LOCAL_PREF decides against another internal peer", async (t) => {
+test("LOCAL_PREF from GoBGP decides between two internal peers", async (t) => {
   const gobgp = new GoBgp(links[1], { asn: 64512, peerAsn: 64512, families: ["ipv4"] })
   const bird = router(links[0], 64512, ["0.0.0.0/0"], "export filter { bgp_local_pref = 50; accept; };")
   await begin(t, gobgp, bird)

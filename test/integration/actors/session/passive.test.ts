@@ -84,7 +84,7 @@ for (const [title, extra, settings, over] of [
     "ipv6",
   ],
 ] as const)
-  test(`BIRD connects to us: ${title}`, (t) =>
+  test(`a passive session accepts BIRD: ${title}`, (t) =>
     theyConnect(
       t,
       (link, connectTo) => new Bird(link, omitUndefined({ ...external, connectTo, extra, over })),
@@ -92,14 +92,14 @@ for (const [title, extra, settings, over] of [
       over === "ipv6",
     ))
 
-test("GoBGP connects to us, with a password", (t) =>
+test("a passive session with a password accepts GoBGP", (t) =>
   theyConnect(
     t,
     (link, connectTo) => new GoBgp(link, { ...external, connectTo, neighbour: `auth-password = "${password}"` }),
     { password },
   ))
 
-withFrr("FRR connects to us, with a password", (t) =>
+withFrr("a passive session with a password accepts FRR", (t) =>
   theyConnect(
     t,
     (link, connectTo) => new Frr(link, { ...external, connectTo, extra: `neighbor ${link.ours} password ${password}` }),
@@ -175,7 +175,7 @@ for (const [title, routerId] of [
   ["ours is the higher identifier", "250.0.0.1"],
   ["theirs is the higher identifier", "1.0.0.1"],
 ] as const)
-  test(`both sides connect at the same time: one session comes of it; ${title}`, async (t) => {
+  test(`a connection collision results in one session: ${title}`, async (t) => {
     const link = addLink()
     const port = await freePort()
     const bird = new Bird(link, { ...external, connectTo: port })
@@ -216,7 +216,7 @@ withAo("TCP-AO works between an active and a passive speaker, and a wrong key ge
   await Promise.all([connecting.system.stop(), waiting.system.stop()])
 })
 
-test("TCP-AO where the kernel has none: idle, with the version that it takes", async (t) => {
+test("without kernel support for TCP-AO, the session stays Idle and names the required version", async (t) => {
   const speaker = startSpeaker({ parts: { network: { ...network, tcpAo: false } } })
   const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
   const { passive: _, listenPort: _port, ...session } = passive("router", "100.127.0.1", 1, { authentication }).session

@@ -96,7 +96,7 @@ for (const internal of [false, true]) {
   })
 }
 
-live("without graceful restart the same watch sees the routes leave", async (t) => {
+live("without graceful restart, the routes are withdrawn during a restart", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { asn: 64513, peerAsn: 64512, families, extra: "graceful restart off;" })
   await bird.start()
@@ -114,7 +114,7 @@ live("without graceful restart the same watch sees the routes leave", async (t) 
   await bird.stop()
 })
 
-live("BIRD: the whole process is killed and started again; the routes never leave", async (t) => {
+live("with graceful restart, BIRD keeps the routes while the process is killed and restarted", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { asn: 64513, peerAsn: 64512, families, extra: "graceful restart aware;" })
   await bird.start()

@@ -26,7 +26,7 @@ const peer = (
   routes,
 })
 
-test("BIRD, external: next hop, AS path and communities arrive; LOCAL_PREF does not", async (t) => {
+test("eBGP with BIRD carries next hop, AS path and communities, but no LOCAL_PREF", async (t) => {
   const bird = new Bird(addLink(), { asn: 4200000001, peerAsn: 4200000000 })
   await bird.start()
   const speaker = startSpeaker()
@@ -52,7 +52,7 @@ test("BIRD, external: next hop, AS path and communities arrive; LOCAL_PREF does 
   await bird.stop()
 })
 
-test("BIRD, internal, on another port: LOCAL_PREF always, AS path empty, router id as configured", async (t) => {
+test("iBGP with BIRD on a custom port carries LOCAL_PREF, an empty AS path and the configured router ID", async (t) => {
   const bird = new Bird(addLink(), { asn: 64512, peerAsn: 64512, port: 1790 })
   await bird.start()
   const speaker = startSpeaker()
@@ -67,7 +67,7 @@ test("BIRD, internal, on another port: LOCAL_PREF always, AS path empty, router 
   await bird.stop()
 })
 
-test("BIRD restarted: the session comes back by itself with the full set", async (t) => {
+test("after a BIRD restart, the session reconnects and sends all routes", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()
@@ -85,7 +85,7 @@ test("BIRD restarted: the session comes back by itself with the full set", async
   await bird.stop()
 })
 
-test("BIRD killed outright and started again", async (t) => {
+test("the session recovers after BIRD is killed and restarted", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()
@@ -100,7 +100,7 @@ test("BIRD killed outright and started again", async (t) => {
   await bird.stop()
 })
 
-test("a killed session actor reconnects; the session beside it keeps its routes and its age", async (t) => {
+test("a killed session actor reconnects, and another session keeps its routes and uptime", async (t) => {
   const first = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   const second = new GoBgp(addLink(), { asn: 64513, peerAsn: 64512 })
   await Promise.all([first.start(), second.start()])
@@ -119,7 +119,7 @@ test("a killed session actor reconnects; the session beside it keeps its routes 
   await Promise.all([first.stop(), second.stop()])
 })
 
-test("BIRD falls silent: Hold Timer Expired after the negotiated 3 s; back when it wakes", async (t) => {
+test("a paused BIRD causes Hold Timer Expired after the negotiated 3 s, and the session recovers when it resumes", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512, holdSeconds: 3 })
   await bird.start()
   const speaker = startSpeaker()
@@ -142,7 +142,7 @@ test("BIRD falls silent: Hold Timer Expired after the negotiated 3 s; back when 
   await bird.stop()
 })
 
-test("we fall silent: BIRD's hold timer expires; a speaker that wakes reconnects", async (t) => {
+test("a paused speaker expires BIRD's hold timer, and reconnects when it resumes", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512, holdSeconds: 3 })
   await bird.start()
   const program = fileURLToPath(new URL("speaker-program.ts", import.meta.url))
@@ -194,7 +194,7 @@ test("a wrong ASN in BIRD's configuration is reported with its NOTIFICATION", as
   await bird.stop()
 })
 
-test("BIRD's prefix limit: Cease/Maximum Number of Prefixes Reached", async (t) => {
+test("exceeding BIRD's prefix limit is reported as Cease/Maximum Number of Prefixes Reached", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512, channel: "import limit 2 action disable;" })
   await bird.start()
   const speaker = startSpeaker()
@@ -206,7 +206,7 @@ test("BIRD's prefix limit: Cease/Maximum Number of Prefixes Reached", async (t) 
   await bird.stop()
 })
 
-test("settings changed: a new session with the new hold time, and the routes", async (t) => {
+test("a changed hold time restarts the session, which sends its routes again", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()
@@ -221,7 +221,7 @@ test("settings changed: a new session with the new hold time, and the routes", a
   await bird.stop()
 })
 
-test("GoBGP restarted: back with the full set", async (t) => {
+test("after a GoBGP restart, the session reconnects and sends all routes", async (t) => {
   const gobgp = new GoBgp(addLink(), { asn: 64513, peerAsn: 64512 })
   await gobgp.start()
   const speaker = startSpeaker()
@@ -238,7 +238,7 @@ test("GoBGP restarted: back with the full set", async (t) => {
   await gobgp.stop()
 })
 
-test("10,000 routes arrive whole, and half of them go again", async (t) => {
+test("all of 10,000 routes arrive, and half of them are withdrawn", async (t) => {
   const bird = new Bird(addLink(), { asn: 64513, peerAsn: 64512 })
   await bird.start()
   const speaker = startSpeaker()

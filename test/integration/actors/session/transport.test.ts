@@ -61,7 +61,7 @@ for (const [title, extra, settings, hint] of [
   ["a password that the peer does not have", "", { password: "hunter2" }, /a wrong or missing password on either side/],
   ["no password", `password "${password}";`, {}, /^failed to connect to [\d.]+ port 179: no answer .* within 2000 ms/],
 ] as const)
-  test(`BIRD, ${title}: silence, and a reason for it; right settings bring it up`, async (t) => {
+  test(`BIRD, ${title}: the session stays down with a reason, and comes up with the right settings`, async (t) => {
     const link = addLink()
     const bird = new Bird(link, { ...external, extra })
     await bird.start()
@@ -92,7 +92,7 @@ for (const [title, extra, settings, hint] of [
     /no answer to ours \(TTL security on one side only|peer sent NOTIFICATION Hold Timer Expired/,
   ],
 ] as const)
-  test(`TTL security that ${title}: it does not last, and we say what it looks like`, async (t) => {
+  test(`TTL security that ${title}: the session fails and reports the probable cause`, async (t) => {
     const link = addLink()
     const bird = new Bird(link, { ...external, extra })
     await bird.start()
@@ -114,7 +114,7 @@ for (const [title, extra, settings, hint] of [
     await bird.stop()
   })
 
-test("another password restarts that session and no other", async (t) => {
+test("a changed password restarts only that session", async (t) => {
   const [first, second] = [addLink(), addLink()]
   const birds = [new Bird(first, { ...external, extra: `password "one";` }), new Bird(second, external)] as const
   for (const bird of birds) await bird.start()
@@ -134,7 +134,7 @@ test("another password restarts that session and no other", async (t) => {
   await birds[1].stop()
 })
 
-test("in a worker thread, as the daemon has it: password and TTL security", async (t) => {
+test("password and TTL security work in a worker thread, as in the daemon", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { ...external, extra: `password "${password}"; ttl security on;` })
   await bird.start()
@@ -210,7 +210,7 @@ for (const [wanted, options, refusal] of [
     await bird.stop()
   })
 
-test("a keepalive time of its own: one a second, though the hold time is 90", async (t) => {
+test("a configured keepalive time of one second applies with a hold time of 90", async (t) => {
   const link = addLink()
   const bird = new Bird(link, external)
   await bird.start()
@@ -224,7 +224,7 @@ test("a keepalive time of its own: one a second, though the hold time is 90", as
   await bird.stop()
 })
 
-test("connect time: tries in even distance, not ever farther apart", async (t) => {
+test("a configured connect time gives a constant retry interval without backoff", async (t) => {
   const link = addLink()
   const speaker = start()
   const beganMs = performance.now()
@@ -237,7 +237,7 @@ test("connect time: tries in even distance, not ever farther apart", async (t) =
   await speaker.system.stop()
 })
 
-test("unnumbered: the router is found by its Router Advertisement; IPv4 and IPv6 routes go there", async (t) => {
+test("an unnumbered router is discovered by its Router Advertisement and receives IPv4 and IPv6 routes", async (t) => {
   const link = addLink()
   const device = deviceOf(link.ours)
   ip("addr", "add", "fe80::1/64", "dev", device, "nodad")
@@ -278,7 +278,7 @@ test("unnumbered: the router is found by its Router Advertisement; IPv4 and IPv6
 
 const withVrf = requires(birdRouter, vrfDevices).serial
 
-withVrf("in a VRF: reached there, and nowhere else", async (t) => {
+withVrf("a peer in a VRF is reachable only through that VRF", async (t) => {
   const link = addLink()
   const vrf = `tv${process.pid}`
   ip("link", "add", vrf, "type", "vrf", "table", "1234")

@@ -62,7 +62,7 @@ const external = (more: string, bfd = "on"): string => `protocol bgp speaker {
 }
 `
 
-live("BIRD, unnumbered: BFD watches whom BGP has found on the link, and takes BGP down", async (t) => {
+live("unnumbered BIRD: BFD monitors the neighbor that BGP discovered, and takes BGP down", async (t) => {
   const net = network("bulink")
   tell(net, { peerAddress: "", interface: "eth0" })
   await sees(net, "a session that finds nobody", ({ lastError = "" }) => lastError.includes("no Router Advertisement"))
@@ -86,7 +86,7 @@ protocol bgp speaker {
   await sees(net, "both up again", isUp)
 })
 
-liveFrr("FRR, unnumbered: both sides watch the link-local address of the other", async (t) => {
+liveFrr("unnumbered FRR: each side monitors the other's link-local address", async (t) => {
   const net = network("fulink")
   const frr = await net.frr(
     "client",
@@ -110,7 +110,7 @@ liveFrr("FRR, unnumbered: both sides watch the link-local address of the other",
   await sees(net, "BGP down by BFD", lostByBfd)
 })
 
-liveFrr("FRR, internal: one hop on the link, several off it, without being told", async (t) => {
+liveFrr("internal FRR: BFD selects single-hop on the link and multihop off it automatically", async (t) => {
   const bgp = (own: string): readonly string[] => [
     "router bgp 64500",
     ` bgp router-id ${own}`,
@@ -129,7 +129,7 @@ liveFrr("FRR, internal: one hop on the link, several off it, without being told"
   }
 })
 
-live("BIRD, internal and off the link: several hops, down by BFD when the way is cut", async (t) => {
+live("internal BIRD off the link: multihop BFD takes BGP down when the path is cut", async (t) => {
   const net = network("bifar")
   const bird = await net.bird(
     "far",
@@ -150,7 +150,7 @@ live("BIRD, internal and off the link: several hops, down by BFD when the way is
   await sees(net, "BGP down by BFD", lostByBfd)
 })
 
-live("bound as for a VRF: BFD has sockets of its own there, beside those of the default one", async (t) => {
+live("BFD opens separate sockets for a peer that is bound to a device, as for a VRF", async (t) => {
   // Any device will do to be bound to; that packets of a real VRF come to such a socket, only a VRF can show.
   const net = network("bvrf")
   await net.bird("client", interval, external(""))
@@ -160,7 +160,7 @@ live("bound as for a VRF: BFD has sockets of its own there, beside those of the 
   await sees(net, "BGP down by BFD", lostByBfd)
 })
 
-requires(birdRouter, vrfDevices).serial("in a VRF: BGP and BFD, up and down", async (t) => {
+requires(birdRouter, vrfDevices).serial("BGP and BFD come up and go down in a VRF", async (t) => {
   const net = network("vrf")
   const inside = (...command: readonly string[]) => net.wire.onHost("ip", ...command)
   await inside("link", "add", "red", "type", "vrf", "table", "100")
@@ -173,7 +173,7 @@ requires(birdRouter, vrfDevices).serial("in a VRF: BGP and BFD, up and down", as
   await sees(net, "BGP down by BFD", lostByBfd)
 })
 
-live("another profile: BFD agrees on it with the peer, and the BGP session does not notice", async (t) => {
+live("a changed BFD profile is negotiated without affecting the BGP session", async (t) => {
   const net = network("bprof")
   const bird = await net.bird("client", interval, external(""))
   tell(net, { peerAddress: address.client })

@@ -63,7 +63,7 @@ async function downAfterMs(net: Network, fromMs: number): Promise<number> {
   return (first?.sinceMs ?? Number.NaN) - fromMs
 }
 
-live("link down: BGP goes down by BFD, not by its hold time, and is back with the link", async (t) => {
+live("on link loss, BFD takes BGP down before the hold time, and both recover with the link", async (t) => {
   const { net, bird } = await watched("blink")
   const cutMs = Date.now()
   net.link("down")
@@ -77,7 +77,7 @@ live("link down: BGP goes down by BFD, not by its hold time, and is back with th
   t.true(await until(() => hasRoute(bird)))
 })
 
-live("the router stands still: BGP goes down by BFD, and is back when it goes on", async (t) => {
+live("BFD takes BGP down while the router is paused, and both recover when it resumes", async (t) => {
   const { net, bird } = await watched("bstill")
   const stopMs = Date.now()
   process.kill(bird.program.pid, "SIGSTOP")
@@ -89,7 +89,7 @@ live("the router stands still: BGP goes down by BFD, and is back when it goes on
   t.true(await until(() => hasRoute(bird)))
 })
 
-live("the speaker stands still: the router drops its route long before the hold time", async (t) => {
+live("the router drops the route of a paused speaker long before the hold time", async (t) => {
   const { net, bird } = await watched("bself")
   const stopMs = Date.now()
   process.kill(net.speaker.pid, "SIGSTOP")

@@ -198,7 +198,7 @@ for (const encrypted of [true, false]) {
 }
 
 live(
-  "without a key, a node of ours is called dead for ever: ours do not believe it, real ones forget it",
+  "without a key, a forged dead message at the highest incarnation is ignored by Troupe but removes the node from memberlist",
   async (t) => {
     t.timeout(240_000)
     const { us, them, all } = await mixed(false)
@@ -222,24 +222,27 @@ live(
   },
 )
 
-live("three nodes: who is killed, of either kind, is dropped after the shortest suspicion", async (t) => {
-  t.timeout(120_000)
-  const trio = [await ours("ours-a", true), await ours("ours-b", true), await theirs("real-a", true)] as const
-  trio[0].join(trio[2])
-  trio[1].join(trio[2])
-  await agree(trio)
-  const killedAt = Date.now()
-  trio[2].kill()
-  const rest = [trio[0], trio[1]]
-  await until(
-    () => rest.every((peer) => !peer.members().includes("real-a")),
-    () => "",
-    40_000,
-  )
-  within(t, "kill -9 of a real one, three nodes", rest, trio[2], killedAt)
-})
+live(
+  "of three nodes, a killed one of either implementation is removed after the minimum suspicion timeout",
+  async (t) => {
+    t.timeout(120_000)
+    const trio = [await ours("ours-a", true), await ours("ours-b", true), await theirs("real-a", true)] as const
+    trio[0].join(trio[2])
+    trio[1].join(trio[2])
+    await agree(trio)
+    const killedAt = Date.now()
+    trio[2].kill()
+    const rest = [trio[0], trio[1]]
+    await until(
+      () => rest.every((peer) => !peer.members().includes("real-a")),
+      () => "",
+      40_000,
+    )
+    within(t, "kill -9 of a real one, three nodes", rest, trio[2], killedAt)
+  },
+)
 
-live("a labelled ring, where only ours compresses", async (t) => {
+live("a mixed ring works with a label, and with compression only on Troupe's side", async (t) => {
   t.timeout(120_000)
   const flags = ["-label", "blue", "-compress=false", "-push-pull", "3s", "-key", hex(metallbKey(Buffer.from(secret)))]
   const config = { bindPort: 0, profile, secretKey: secret, label: "blue" }
@@ -261,7 +264,7 @@ live("a labelled ring, where only ours compresses", async (t) => {
   await agree([us, ...them])
 })
 
-live("the key that MetalLB makes of the same Secret since v0.16", async (t) => {
+live("a mixed ring works with the key that MetalLB derives from the Secret since v0.16", async (t) => {
   t.timeout(120_000)
   const [, key = new Uint8Array()] = metallbKeys(Buffer.from(secret))
   const newer = (name: string) => startReal(real.binary, name, nextAddress(), ["-push-pull", "3s", "-key", hex(key)])
@@ -295,31 +298,34 @@ requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
   t.deepEqual(complaints([them]), [])
 })
 
-live("another key: neither lets the other in, both say why, and a plain node is refused as well", async (t) => {
-  t.timeout(120_000)
-  const host = await theirs("real-a", true)
-  const stranger = await startOurs({
-    name: "stranger",
-    bindAddress: nextAddress(),
-    bindPort: 0,
-    profile,
-    secretKey: "other",
-  })
-  const plain = await ours("plain", false)
-  for (const peer of [stranger, plain]) peer.join(host)
-  const failed = (peer: OurPeer) => peer.log.some((line) => line.includes("partial join"))
-  await until(
-    () => failed(stranger) && failed(plain),
-    () => stranger.log.join("\n"),
-  )
-  host.join(stranger)
-  await until(
-    () => host.log.length > 0,
-    () => "no word",
-  )
-  t.deepEqual(
-    [host, stranger, plain].map((peer) => peer.members()),
-    [["real-a"], ["stranger"], ["plain"]],
-  )
-  t.false([...stranger.log, ...plain.log, ...host.log].some((line) => line.includes(secret)))
-})
+live(
+  "nodes with different keys reject each other and log the reason, and an unencrypted node is rejected too",
+  async (t) => {
+    t.timeout(120_000)
+    const host = await theirs("real-a", true)
+    const stranger = await startOurs({
+      name: "stranger",
+      bindAddress: nextAddress(),
+      bindPort: 0,
+      profile,
+      secretKey: "other",
+    })
+    const plain = await ours("plain", false)
+    for (const peer of [stranger, plain]) peer.join(host)
+    const failed = (peer: OurPeer) => peer.log.some((line) => line.includes("partial join"))
+    await until(
+      () => failed(stranger) && failed(plain),
+      () => stranger.log.join("\n"),
+    )
+    host.join(stranger)
+    await until(
+      () => host.log.length > 0,
+      () => "no word",
+    )
+    t.deepEqual(
+      [host, stranger, plain].map((peer) => peer.members()),
+      [["real-a"], ["stranger"], ["plain"]],
+    )
+    t.false([...stranger.log, ...plain.log, ...host.log].some((line) => line.includes(secret)))
+  },
+)

@@ -43,7 +43,7 @@ for (const [args, sentence] of [
   [["--witness=redis://h", "--witness-split=maybe"], /^witness-split: "maybe" is none of report, settle, fence$/],
   [["--witness=redis://h", "--witness-prefix=a b"], /^witness-prefix must be/],
 ] as const) {
-  test(`one sentence: ${args.join(" ")}`, async (t) => {
+  test(`invalid flags get a one-line error: ${args.join(" ")}`, async (t) => {
     const complaint = await t.throwsAsync(opened(args), { instanceOf: UserError })
     t.regex(complaint.message, sentence)
     t.notRegex(complaint.message, /hunter2/)
@@ -113,7 +113,7 @@ const lines = async (of: SpeakerMetrics): Promise<string[]> => {
   return text.split("\n").filter((line) => /^troupe_(witness|layer2_(election|sticky))/.test(line))
 }
 
-test("metrics: only where there is a witness, or a policy", async (t) => {
+test("metrics are exported only with a witness or a policy", async (t) => {
   t.deepEqual(await lines(metrics), [])
   t.deepEqual(await lines({ ...metrics, witness }), [
     "troupe_witness_up 1",

@@ -78,7 +78,7 @@ const kinds = {
 } as const
 for (const [kind, begin] of Object.entries(kinds)) {
   test.serial(
-    `${kind}: a claim is renewed in its epoch; the next is newer; both stand beside each other`,
+    `${kind}: a renewed claim keeps its epoch, a second claim gets a newer one, and both coexist`,
     async (t) => {
       const { make } = await begin()
       const [alpha, bravo] = [as(await make(), "alpha"), as(await make(), "bravo")]
@@ -103,24 +103,18 @@ for (const [kind, begin] of Object.entries(kinds)) {
     },
   )
 
-  test.serial(
-    `${kind}: a claim that nobody renews ends; who renews it too late begins anew in its epoch`,
-    async (t) => {
-      const { make } = await begin()
-      const [alpha, bravo] = [as(await make(), "alpha", 200), as(await make(), "bravo", 200)]
-      const first = await alpha.one(claim())
-      await until(
-        async () => ((await bravo.one(watch)).others.length === 0 ? true : undefined),
-        "the claim does not end",
-      )
-      t.is((await bravo.one(claim())).own?.epoch, 2)
-      const late = await alpha.one(claim(1))
-      t.is(late.own?.epoch, 1)
-      t.true((late.own?.sinceMs ?? 0) > (first.own?.sinceMs ?? 0))
-    },
-  )
+  test.serial(`${kind}: a claim expires without renewal, and a late renewal restarts it in its epoch`, async (t) => {
+    const { make } = await begin()
+    const [alpha, bravo] = [as(await make(), "alpha", 200), as(await make(), "bravo", 200)]
+    const first = await alpha.one(claim())
+    await until(async () => ((await bravo.one(watch)).others.length === 0 ? true : undefined), "the claim does not end")
+    t.is((await bravo.one(claim())).own?.epoch, 2)
+    const late = await alpha.one(claim(1))
+    t.is(late.own?.epoch, 1)
+    t.true((late.own?.sinceMs ?? 0) > (first.own?.sinceMs ?? 0))
+  })
 
-  test.serial(`${kind}: a claim that is renewed late, but lives, begins anew as well`, async (t) => {
+  test.serial(`${kind}: a claim that is renewed late but before it expires also restarts`, async (t) => {
     const { make } = await begin()
     const alpha = as(await make(), "alpha", 60_000)
     const first = await alpha.one(claim())
@@ -144,7 +138,7 @@ for (const [kind, begin] of Object.entries(kinds)) {
   })
 }
 
-test.serial("nothing stays in Redis of a claim that has ended", async (t) => {
+test.serial("an expired claim leaves no key in Redis", async (t) => {
   const redis = await server()
   await as(await store(redis.url), "alpha", 100).one(claim())
   const exists = () => redis.cli("EXISTS", `troupe:claims:${web}`)
@@ -152,7 +146,7 @@ test.serial("nothing stays in Redis of a claim that has ended", async (t) => {
   t.is(await redis.cli("EXISTS", `troupe:epoch:${web}`), "1", "but its epoch does")
 })
 
-test.serial("many addresses at once, of both families, and two clusters in one Redis", async (t) => {
+test.serial("one Redis serves many addresses of both families and two clusters", async (t) => {
   const redis = await server()
   const ips = Array.from({ length: 500 }, (_, i) => (i % 2 === 0 ? `198.18.${i >> 8}.${i & 255}` : `2001:db8::${i}`))
   const alpha = as(await store(redis.url), "alpha")
@@ -174,7 +168,7 @@ test.serial("foreign data under our keys is reported or removed", async (t) => {
   t.is((await alpha.one(claim(undefined, "192.0.2.12"))).own?.epoch, 1)
 })
 
-test.serial("a password: wrong, missing, right; and in no error", async (t) => {
+test.serial("wrong, missing and correct passwords are handled, and no error contains the password", async (t) => {
   const redis = await server("--requirepass", "s3cret/word")
   for (const [wrong, options] of [
     [`redis-wrong`, { password: "n0t-the-one" }],
@@ -194,7 +188,7 @@ test.serial("a password: wrong, missing, right; and in no error", async (t) => {
   t.is((await as(await store(redis.url, { password: "s3cret/word" }), "alpha").one(claim())).own?.epoch, 1)
 })
 
-test.serial("killed, it is refused at once; started again, it answers", async (t) => {
+test.serial("requests to a killed Redis fail at once, and succeed after its restart", async (t) => {
   const redis = await server()
   const alpha = as(await store(redis.url), "alpha")
   await alpha.one(claim())
@@ -215,7 +209,7 @@ test.serial("a request to a slow store times out within 1.5 s", async (t) => {
   await t.throwsAsync(alpha.one(claim(1)), { message: /timed out/ })
 })
 
-test.serial("TLS: checked against the file that was given, and not believed without", async (t) => {
+test.serial("TLS is verified against the configured CA file, and fails without it", async (t) => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-tls-"))
   t.teardown(() => fs.rmSync(directory, { recursive: true }))
   const [key, certificate] = [path.join(directory, "key.pem"), path.join(directory, "cert.pem")]
@@ -242,7 +236,7 @@ for (const [what, answer] of [
   ["speaks HTTP", "HTTP/1.1 400 Bad Request\r\n\r\n"],
   ["sends noise", "\u0000\u0001$*+:-\r\n*99999999\r\n"],
 ] as const) {
-  test.serial(`something else listens there, and ${what}`, async (t) => {
+  test.serial(`a request fails if another server listens on the port and ${what}`, async (t) => {
     const listener = createServer((socket) => {
       socket.on("error", () => undefined)
       if (answer !== undefined) socket.on("data", () => void socket.write(answer))

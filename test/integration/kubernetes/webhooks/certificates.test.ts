@@ -57,7 +57,7 @@ test("openssl verifies the server certificate against the CA, for its name and p
   await t.throwsAsync(verify("other.metallb-system.svc"))
 })
 
-test("openssl reads what MetalLB would have written: names, ten years, key uses", async (t) => {
+test("openssl reads the same names, ten-year validity and key usages as in MetalLB's certificates", async (t) => {
   const ca = await opensslText("ca", made.ca)
   t.regex(ca, /Subject: O ?= ?metallb, CN ?= ?cert/)
   t.regex(ca, /CA:TRUE/)
@@ -85,7 +85,7 @@ test("the certificate of /metrics is its own CA, for localhost", async (t) => {
 })
 
 const forName = async (name: string) => (await issueServerCertificate(made.ca, name, nowMs)).cert
-test("every reason for a renewal, and what it renews", async (t) => {
+test("each renewal reason renews the right certificates", async (t) => {
   const openssl = await selfMade()
   const rows: readonly (readonly [string, Pems, number, string, readonly string[]])[] = [
     ["all well", good, nowMs, "keep", []],
@@ -163,7 +163,7 @@ async function selfMade(): Promise<Pems> {
   return { "ca.crt": pem(ca), "ca.key": pem(caKey), "tls.crt": pem(server), "tls.key": pem(key) }
 }
 
-test("a key never appears in what is printed", (t) => {
+test("no output contains a private key", (t) => {
   for (const text of [inspect(made, { depth: 9 }), JSON.stringify(made), String(made.ca.key)]) {
     t.false(text.includes("PRIVATE KEY"))
   }

@@ -78,7 +78,7 @@ async function pair(seed: number, loss = 0): Promise<{ sim: Simulator; a: Node; 
 }
 
 for (let seed = 1; seed <= 20; seed++) {
-  test(`seed ${seed}: up; a cut is seen by both within the detection time; up again when it heals`, async (t) => {
+  test(`seed ${seed}: both sides detect a cut within the detection time, and recover when it heals`, async (t) => {
     const { sim, a, b } = await pair(seed)
     await sim.runUntil(() => a.session()?.detectionTimeMs === 150 && b.session()?.detectionTimeMs === 150, {
       withinMs: 5_000,
@@ -95,7 +95,7 @@ for (let seed = 1; seed <= 20; seed++) {
   })
 }
 
-test("a minute without loss: no flap, and no more packets than the interval allows", async (t) => {
+test("without loss, a session does not flap for a minute and keeps to its transmit interval", async (t) => {
   const { sim, a, b } = await pair(7)
   await sim.runFor(60_000)
   for (const { counters } of [a.session(), b.session()].flatMap((session) => session ?? [])) {
@@ -157,7 +157,7 @@ test("invalid settings are reported, and the session comes up after they are fix
   await sim.runUntil(() => a.session()?.state === "up" && b.session()?.state === "up", { withinMs: 10_000 })
 })
 
-test("more sessions than one thread takes are refused and counted, the others work", async (t) => {
+test("sessions beyond the thread's limit are rejected and counted, and the others work", async (t) => {
   const sim = simulate(8)
   const a = node(sim, "a", "10.0.0.1", "10.0.0.2")
   const many = Array.from({ length: 520 }, (_, at) => to(`10.0.${1 + (at >> 8)}.${at & 0xff}`, { passiveMode: true }))
@@ -166,7 +166,7 @@ test("more sessions than one thread takes are refused and counted, the others wo
   t.is(a.reports.at(-1)?.sessions.length, 512)
 })
 
-test("a session's actor that crashes puts the path in doubt on neither side", async (t) => {
+test("a crash of a session actor is not a path failure for either side", async (t) => {
   const { sim, a, b } = await pair(9)
   await sim.settle(a.system.kill("/bfd/10.0.0.2"), { withinMs: 5_000 })
   await sim.runUntil(() => b.session()?.state !== "up", { withinMs: 1_000 })
@@ -177,7 +177,7 @@ test("a session's actor that crashes puts the path in doubt on neither side", as
   }
 })
 
-test("killed again and again, both sides, by seed: it always comes back", async (t) => {
+test("the session always recovers from seeded kills on both sides", async (t) => {
   for (let seed = 100; seed < 105; seed++) {
     const { sim, a, b } = await pair(seed, 0.02)
     for (let round = 0; round < 5; round++) {
@@ -194,7 +194,7 @@ test("killed again and again, both sides, by seed: it always comes back", async 
   t.pass()
 })
 
-test("an interface is deleted and made anew: the session comes back, by a socket that is bound to the new one", async (t) => {
+test("after an interface is recreated, the session recovers with a socket bound to the new one", async (t) => {
   const sim = simulate(13, { network: { delayMs: steady } })
   const plain = sim.environment("a", { addresses: ["10.0.0.1"] })
   /** Counts how often there was an interface of that name. */

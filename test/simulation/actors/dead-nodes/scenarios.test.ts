@@ -5,7 +5,7 @@ import { runScenario } from "./scenario.ts"
 
 const scenarioCount = 60
 
-test(`seeds 1 to ${scenarioCount}`, async (t) => {
+test(`the invariants hold for seeds 1 to ${scenarioCount}`, async (t) => {
   const fencedAfterMs: number[] = []
   for (let seed = 1; seed <= scenarioCount; seed++) {
     const outcome = await runScenario(seed)

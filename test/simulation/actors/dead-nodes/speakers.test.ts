@@ -12,7 +12,7 @@ async function reportedAfterMs({ sim, api, hosts }: Cluster, node: string): Prom
   return sim.nowMs() - fromMs
 }
 
-test("each of seven nodes is reported within 0.6 s, although only three have to do with an address", async (t) => {
+test("each of seven nodes is reported within 0.6 s, although only three are candidates for an address", async (t) => {
   for (const [i, node] of hostNames(7).entries()) {
     const it = cluster(i + 1, { hosts: 7, nodeWatch: true })
     await it.settled()

@@ -22,7 +22,7 @@ function dice(seed: number): (sides: number) => number {
 }
 
 for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
-  test(`seed ${seed}: partitions, reboots, killed actors, changing routes; then every router has exactly its set`, async (t) => {
+  test(`seed ${seed}: after partitions, reboots, killed actors and route changes, every router has exactly its routes`, async (t) => {
     const roll = dice(seed)
     const sim = simulate(seed)
     const running = new Map<Router, SimulatedRouter>()

@@ -151,7 +151,7 @@ async function assertFullElections(it: Speaker): Promise<void> {
   }
 }
 
-test("changes, lost messages and crashes give the same tables as computing everything anew", async (t) => {
+test("changes, lost messages and crashes give the same tables as a full recomputation", async (t) => {
   t.timeout(300_000)
   let lost = 0
   const property = fc.asyncProperty(

@@ -96,7 +96,7 @@ const deaths = (machines: readonly Machine[]) =>
   )
 
 for (const seed of [1, 2, 3]) {
-  test(`seed ${seed}: a ring forms, loses power in one place, takes it back`, async (t) => {
+  test(`seed ${seed}: a ring forms, removes a powered-off node, and readmits it`, async (t) => {
     const { simulator, machines, boot, at, agreed } = ring(seed, 5)
     await simulator.runUntil(agreed, { withinMs: 3000 })
     await simulator.runFor(20_000)
@@ -113,7 +113,7 @@ for (const seed of [1, 2, 3]) {
     )
   })
 
-  test(`seed ${seed}: an actor that crashes is a member again before anyone misses it`, async (t) => {
+  test(`seed ${seed}: a crashed actor rejoins before any member removes it`, async (t) => {
     const { simulator, machines, at, agreed } = ring(seed, 4)
     await simulator.runUntil(agreed, { withinMs: 3000 })
     t.true(await simulator.settle(at(2).system.kill("/owner/gossip", "a test"), { withinMs: 1000 }))
@@ -138,7 +138,7 @@ for (const seed of [1, 2, 3]) {
     )
   })
 
-  test(`seed ${seed}: cut off for two minutes, then healed`, async (t) => {
+  test(`seed ${seed}: the ring recovers from a two-minute partition`, async (t) => {
     const { simulator, at, machines, agreed } = ring(seed, 4)
     await simulator.runUntil(agreed, { withinMs: 3000 })
     simulator.network.partition("m3")
@@ -159,7 +159,7 @@ for (const seed of [1, 2, 3]) {
   })
 }
 
-test("same seed, same run, to the packet", async (t) => {
+test("the same seed gives the same packets", async (t) => {
   const run = async () => {
     const { simulator } = ring(11, 4, 0.05)
     await simulator.runFor(60_000)

@@ -30,7 +30,7 @@ async function stays(it: Cluster, host: string, forMs: number, address = web): P
 const reasons = async (it: Cluster, host: string, service = 0): Promise<readonly string[]> =>
   (await it.status(host))?.services[service]?.layer2.reasons ?? []
 
-test("without a policy the leader that comes back has its address back", async (t) => {
+test("without a policy, a returning leader gets its address back", async (t) => {
   await bySeed({}, async (it) => {
     await it.answeredBy("charlie", 1000)
     await it.sim.runFor(claimedMs)
@@ -47,7 +47,7 @@ for (const [what, awayMs] of [
   ["long after gossip called it dead", 12_000],
   ["before gossip knows", 1000],
 ] as const) {
-  test(`sticky: the leader is killed and comes back ${what}; its successor keeps the address`, async (t) => {
+  test(`sticky: the successor keeps the address when the killed leader returns ${what}`, async (t) => {
     await bySeed({ policy: "sticky" }, async (it, seed) => {
       await it.answeredBy("charlie", 1000)
       await it.sim.runFor(claimedMs)
@@ -73,7 +73,7 @@ for (const [what, awayMs] of [
   })
 }
 
-test("sticky: a leader that hung and moves again finds its successor's claim", async (t) => {
+test("sticky: a hung leader that resumes respects its successor's claim", async (t) => {
   await bySeed({ policy: "sticky" }, async (it, seed) => {
     await it.answeredBy("charlie", 1000)
     await it.sim.runFor(claimedMs)
@@ -88,7 +88,7 @@ test("sticky: a leader that hung and moves again finds its successor's claim", a
   })
 })
 
-test("sticky: a cut of gossip moves nothing and leaves no claim behind", async (t) => {
+test("sticky: a gossip partition moves nothing and leaves no claim behind", async (t) => {
   await bySeed({ policy: "sticky" }, async (it) => {
     await it.answeredBy("charlie", 1000)
     await it.sim.runFor(claimedMs)
@@ -102,7 +102,7 @@ test("sticky: a cut of gossip moves nothing and leaves no claim behind", async (
   })
 })
 
-test("sticky: parted from the others in every way, both sides answer; healed, one of them keeps it", async (t) => {
+test("sticky: both sides of a full partition answer, and one keeps the address after it heals", async (t) => {
   await bySeed({ policy: "sticky" }, async (it, seed) => {
     await it.answeredBy("charlie", 1000)
     await it.sim.runFor(claimedMs)
@@ -120,7 +120,7 @@ test("sticky: parted from the others in every way, both sides answer; healed, on
   })
 })
 
-test("sticky: all restarted at once, the hash decides, and all agree", async (t) => {
+test("sticky: after a simultaneous restart of all speakers, all follow the hash", async (t) => {
   await bySeed({ policy: "sticky" }, async (it) => {
     it.sim.network.killProcess("charlie")
     await it.answeredBy("bravo", 1000)
@@ -135,7 +135,7 @@ test("sticky: all restarted at once, the hash decides, and all agree", async (t)
   })
 })
 
-test("sticky: an announcer that dies keeps its claims", async (t) => {
+test("sticky: a crashed announcer keeps its claims", async (t) => {
   await bySeed({ policy: "sticky" }, async (it) => {
     it.sim.network.killProcess("charlie")
     await it.answeredBy("bravo", 1000)
@@ -170,7 +170,7 @@ test("sticky: a node that was drained does not get its address back", async (t) 
   })
 })
 
-test("a speaker that is not ours in the ring: policies are off and the hash decides; without it they are on", async (t) => {
+test("policies are off while the ring has a foreign speaker, and on again without it", async (t) => {
   const it = cluster(1, { policy: "sticky", plainHosts: ["alpha"] })
   await it.settled()
   await it.sim.runFor(claimedMs)
@@ -206,7 +206,7 @@ async function answeredBy(it: Cluster): Promise<ReadonlyMap<Ip, string>> {
 const shares = (by: ReadonlyMap<Ip, string>): Readonly<Record<string, number>> =>
   Object.fromEntries([...Map.groupBy(by.values(), (host) => host)].map(([host, all]) => [host, all.length]))
 
-test("spread: evenly, and a node that goes and comes back moves its own addresses alone", async (t) => {
+test("spread: addresses are balanced, and a node that leaves and returns moves only its own", async (t) => {
   await bySeed({ policy: "spread", addresses: twelve }, async (it, seed) => {
     await it.sim.runFor(2000)
     const before = await answeredBy(it)
@@ -225,7 +225,7 @@ test("spread: evenly, and a node that goes and comes back moves its own addresse
   })
 })
 
-test("spread and sticky: placed evenly, then kept", async (t) => {
+test("spread and sticky: addresses are balanced once and then stay", async (t) => {
   await bySeed({ policy: "spread,sticky", addresses: twelve }, async (it, seed) => {
     await it.sim.runFor(claimedMs)
     t.deepEqual(shares(await answeredBy(it)), { alpha: 4, bravo: 4, charlie: 4 }, `seed ${seed}`)
@@ -239,7 +239,7 @@ test("spread and sticky: placed evenly, then kept", async (t) => {
   })
 })
 
-test("subnet-aware: only who is in the subnet, and what interfaces do is known at once", async (t) => {
+test("subnet-aware: only nodes in the subnet are candidates, and interface changes apply at once", async (t) => {
   const extra = { alpha: ["192.0.2.201"], bravo: ["192.0.2.202"] }
   await bySeed({ policy: "subnet-aware", extra }, async (it, seed) => {
     // By the hash it would be charlie.

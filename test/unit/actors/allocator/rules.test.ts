@@ -466,7 +466,7 @@ for (const [what, facts, want] of [
     true,
   ],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, boolean])[])
-  test(`reconciled: ${what}`, (t) => t.is(needsReconcile(service("ns/web", facts)), want))
+  test(`reconcile: ${what}`, (t) => t.is(needsReconcile(service("ns/web", facts)), want))
 
 // Log messages and keys match MetalLB's.
 

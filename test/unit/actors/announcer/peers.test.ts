@@ -10,7 +10,7 @@ const peer: Peer = { name: "p", nodeSelectors: [], session }
 const sessionsOf = (...peers: readonly Peer[]): SessionSettings[] =>
   desiredPeers({ peers, labels: { rack: "a" }, drained: false }, "worker-1").map((one) => one.session)
 
-test("a session has the text of its secrets, and a router id for where there is no IPv4 address", (t) => {
+test("a session has its resolved secrets, and a fallback router ID for nodes without an IPv4 address", (t) => {
   const settings: PeerSession = { ...session, vrf: "red", passive: true }
   const want = { ...settings, fallbackRouterId: "160.112.56.60" }
   const keys = { algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
@@ -31,7 +31,7 @@ test("a session has the text of its secrets, and a router id for where there is 
   )
 })
 
-test("a peer whose password was not read gets no session: never unsigned where it should be signed", (t) => {
+test("a peer whose password could not be read gets no session instead of an unsigned one", (t) => {
   t.deepEqual(sessionsOf({ ...peer, passwordUnread: true }), [])
 })
 
@@ -43,7 +43,7 @@ const desired = (name: string, more: Partial<SessionSettings> = {}): DesiredPeer
 const address = session.address
 const all = new Set(["a", "b"])
 
-test("which sessions begin and end, and why", (t) => {
+test("started and stopped sessions are listed with their reasons", (t) => {
   t.deepEqual(diffPeers([], [desired("a")], all), [{ kind: "added", name: "a", address }])
   t.deepEqual(diffPeers([desired("a")], [], new Set()), [
     { kind: "removed", name: "a", address, reason: "removedFromConfig" },
@@ -57,7 +57,7 @@ test("which sessions begin and end, and why", (t) => {
   ])
 })
 
-test("routes make no difference to it", (t) => {
+test("route changes start or stop no session", (t) => {
   const routes = [{ localPref: 0, communities: [], prefixes: ["192.0.2.0/24"] }]
   const withRoutes: DesiredPeer = { ...desired("a"), routes }
   t.deepEqual(diffPeers([desired("a")], [withRoutes], all), [])

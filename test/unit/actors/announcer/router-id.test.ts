@@ -6,7 +6,7 @@ for (const [node, id] of [
   ["kind-worker", "192.61.154.117"],
   ["alpha", "106.57.224.208"],
 ] as const) {
-  test(`${node}: the router id that MetalLB gives it`, (t) => {
+  test(`${node}: the router ID is the same as in MetalLB`, (t) => {
     t.is<string, string>(routerIdOf(node), id)
   })
 }

@@ -78,10 +78,10 @@ const rows: readonly (readonly [what: string, discriminator: number, more: Parti
   ["a discriminator of the default VRF, heard in another", 1, { vrf: "red" }, "no-session"],
 ]
 for (const [what, discriminator, more, owner] of rows) {
-  test(`whose packet: ${what}`, (t) => t.is(find(discriminator, more), owner))
+  test(`demultiplexing: ${what}`, (t) => t.is(find(discriminator, more), owner))
 }
 
-test("RFC 5881 §4: source ports from 49152 on, and no two sessions have one in common", (t) => {
+test("RFC 5881 §4: source ports start at 49152 and are unique per session", (t) => {
   const seen = new Set<number>()
   for (let slot = 0; slot < maxBfdSessions; slot++) {
     for (const port of sourcePortsOf(slot, slot * 7919)) {
@@ -119,14 +119,14 @@ const faults: readonly (readonly [desired: Partial<DesiredBfdSession>, error: Re
   [{ profile: { minimumTtl: 255 } }, /minimumTtl 255 .* within 1 to 254/],
 ]
 for (const [desired, error] of faults) {
-  test(`cannot be: ${JSON.stringify(desired)}`, (t) => {
+  test(`invalid settings are rejected: ${JSON.stringify(desired)}`, (t) => {
     const plan = resolveBfdSession({ ...one, ...desired })
     t.false(plan.ok)
     t.regex(plan.ok ? "" : plan.error, error)
   })
 }
 
-test("echo is left out, with the reason, where it cannot be", (t) => {
+test("Echo is disabled with a reason where it is not possible", (t) => {
   const profile = { echoMode: true, echoInterval: 20 }
   const without = (desired: Partial<DesiredBfdSession>): string | undefined => {
     const plan = resolveBfdSession({ ...one, ...desired, profile })
@@ -165,7 +165,7 @@ const hopRows: readonly (readonly [
   ["several asked for, on a link", { multihop: true }, links, true],
 ]
 for (const [what, desired, known, multihop] of hopRows)
-  test(`how many hops: ${what}`, (t) => t.is(selectHopMode({ ...one, ...desired }, known).multihop, multihop))
+  test(`single-hop or multihop: ${what}`, (t) => t.is(selectHopMode({ ...one, ...desired }, known).multihop, multihop))
 
 test("a recreated VRF gets a new socket", (t) => {
   const environment = simulate(1).environment("a")

@@ -2,7 +2,7 @@
 import test from "ava"
 import { fleet } from "../../../support/dead-nodes/fleet.ts"
 
-test("a controller that stands by fences as well; it writes the Event when it leads", async (t) => {
+test("a standby controller fences too, and writes the Event once it leads", async (t) => {
   let leads = false
   const environment = await fleet(1, 4, { leading: () => leads })
   await environment.pass(15_000)
@@ -19,7 +19,7 @@ test("a controller that stands by fences as well; it writes the Event when it le
   )
 })
 
-test("a node that answers again gets its requests back", async (t) => {
+test("a node that recovers gets its traffic back", async (t) => {
   const environment = await fleet(2, 4)
   await environment.pass(15_000)
   environment.pause("node-3", "machine")
@@ -34,7 +34,7 @@ test("a node that answers again gets its requests back", async (t) => {
   )
 })
 
-test("after a short cut of the network, late reports take no living node out of Services", async (t) => {
+test("after a short network outage, late reports fence no live node", async (t) => {
   for (let cutMs = 600; cutMs <= 1_400; cutMs += 50) {
     const environment = await fleet(3, 3)
     await environment.pass(15_000)
@@ -64,7 +64,7 @@ test("a speaker that stalls during a probe round repeats it at once", async (t) 
   t.is(environment.cluster.podReadiness.get("node-2"), "not-ready")
 })
 
-test("a leader whose machine stands still for 300 ms keeps its Pods in Services", async (t) => {
+test("a leader whose machine pauses for 300 ms is not fenced", async (t) => {
   for (let phaseMs = 0; phaseMs < 100; phaseMs += 10) {
     const environment = await fleet(5, 3, { missedUntilSilent: 2 })
     await environment.pass(15_000 + phaseMs)

@@ -48,7 +48,7 @@ function started() {
   return { addService, pass, writtenAtMs, written: () => JSON.stringify(object) }
 }
 
-test("a lone change is written at once; changes that go on are one write when they end, or after three seconds", async (t) => {
+test("a single change is written at once, and a burst is written when it ends or after three seconds", async (t) => {
   const { addService, pass, writtenAtMs, written } = started()
   addService()
   await pass(200)

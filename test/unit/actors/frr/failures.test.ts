@@ -50,7 +50,7 @@ test("a missing reloader or a stale PID is logged once and retried, without send
   }
 })
 
-test("a status that cannot be read is an error in the log, and no news", async (t) => {
+test("an unreadable status is logged as an error and changes nothing", async (t) => {
   const { files, log, pass, seen } = beside(t)
   await pass(200)
   const before = seen()?.problem
@@ -60,7 +60,7 @@ test("a status that cannot be read is an error in the log, and no news", async (
   t.is(seen()?.problem, before)
 })
 
-test("FRR is down, gives an answer that cannot be read, and is back", async (t) => {
+test("the speaker handles an FRR that is down, responds with garbage, and recovers", async (t) => {
   const { frr, log, pass, seen } = beside(t)
   const session = () => seen()?.sessions.get("192.0.2.254")
   await pass(10_000)

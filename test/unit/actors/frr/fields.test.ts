@@ -136,7 +136,7 @@ test("docs/bgp.md lists the fields that each backend supports", async (t) => {
   t.is(documented("fields"), table, "TROUPE_WRITE_DOCS=1 npm test -- test/unit/actors/frr/fields.test.ts writes it")
 })
 
-test("no field is forgotten", (t) => {
+test("every field is covered", (t) => {
   t.deepEqual(Object.keys(peerFields), Object.keys(bgpPeer.properties ?? {}))
   t.deepEqual(Object.keys(advertisementFields).sort(), Object.keys(bgpAdvertisement.properties ?? {}).sort())
   const shown = Object.keys(annotations).map((name) => name.replace("…", ""))

@@ -34,7 +34,7 @@ async function frrK8s(t: ExecutionContext, { installed = true } = {}) {
   return { ...cluster, install, begin, find, asns }
 }
 
-test("written once for a burst, not again while it is the same, mended when edited or deleted", async (t) => {
+test("the FRRConfiguration is written once per burst, not rewritten if unchanged, and restored if edited or deleted", async (t) => {
   const { begin, find, asns, server } = await frrK8s(t)
   const { host, cluster } = await begin()
   for (let asn = 64512; asn <= 64600; asn++) host.desire(configurationOf(withSession(exampleRouter, { myASN: asn })))
@@ -59,7 +59,7 @@ test("written once for a burst, not again while it is the same, mended when edit
   t.is(writes(), 3)
 })
 
-test("kept over a restart; one of an earlier life goes when this node has no peer", async (t) => {
+test("the FRRConfiguration survives a restart, and a stale one is deleted if the node has no peer", async (t) => {
   const { begin, find } = await frrK8s(t)
   const before = await begin()
   before.host.desire(configurationOf(exampleRouter))
@@ -77,7 +77,7 @@ test("kept over a restart; one of an earlier life goes when this node has no pee
   t.pass()
 })
 
-test("without frr-k8s in the cluster: nothing without a peer, one sentence with one, and written once it is there", async (t) => {
+test("without frr-k8s, an error is reported only if there is a peer, and the object is written once frr-k8s is installed", async (t) => {
   const { begin, install, find, log } = await frrK8s(t, { installed: false })
   const { host, seen, cluster } = await begin()
   host.desire(undefined)

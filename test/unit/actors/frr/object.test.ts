@@ -7,7 +7,7 @@ import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 const specOf = (...peers: DesiredPeer[]) => frrConfigurationSpec(buildFrrConfiguration(peers).configuration, "node-a")
 const nodeSelector = { matchLabels: { "kubernetes.io/hostname": "node-a" } }
 
-test("one neighbour, one Service: MetalLB's object", (t) => {
+test("one neighbour and one Service give the same object as MetalLB", (t) => {
   const { timers: _, ...frr } = exampleRouter.frr ?? { myASN: 64512, bfdProfiles: [] }
   t.deepEqual(specOf({ ...exampleRouter, frr }), {
     nodeSelector,
@@ -34,11 +34,11 @@ test("one neighbour, one Service: MetalLB's object", (t) => {
   })
 })
 
-test("without a peer: the node selector and an empty bgp", (t) => {
+test("without a peer, the object has only the node selector and an empty bgp", (t) => {
   t.deepEqual(specOf(), { nodeSelector, bgp: {} })
 })
 
-test("every field of a neighbour; sourceAddress and localASN are left out", (t) => {
+test("every neighbour field is set, except sourceAddress and localASN", (t) => {
   const spec = specOf({
     ...withSession(exampleRouter, {
       address: "eth1",
@@ -97,7 +97,7 @@ test("every field of a neighbour; sourceAddress and localASN are left out", (t) 
   })
 })
 
-test("lists are in Go's order of texts, preferences in that of numbers; each prefix once", (t) => {
+test("lists are sorted like Go strings, preferences numerically, and prefixes are unique", (t) => {
   const route = (localPref: number, communities: string[], ...prefixes: string[]) => ({
     localPref,
     communities,

@@ -34,7 +34,7 @@ test("peer and routes are configured together; the last neighbor is removed befo
   t.deepEqual(it.frrHost.desired.at(-1), { routers: [], bfdProfiles: [] })
 })
 
-test("sessions of FRR: status, objects, metrics, lost and up again", async (t) => {
+test("FRR's session loss and recovery appear in status, objects and metrics", async (t) => {
   const it = await started(t)
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
   await it.pass(200)
@@ -96,7 +96,7 @@ test("the ConfigurationState names settings that frr-k8s does not support", asyn
   })
 })
 
-test("passwords: as text, from a Secret, or by the name of the Secret", async (t) => {
+test("passwords are passed as text, from a Secret, or as a Secret reference", async (t) => {
   const passwordSecret = { name: "of-router", namespace: "elsewhere" }
   const secret = { name: "of-router", type: "kubernetes.io/basic-auth", password: new SecretText("hunter2") }
   const written = async (secrets: SecretAccess, spec: Partial<BGPPeerSpec>, known = true) => {

@@ -7,7 +7,7 @@ import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 const options = { hostname: "node-a", logLevel: "informational" }
 const textOf = (...peers: DesiredPeer[]): string => renderFrrConf(buildFrrConfiguration(peers).configuration, options)
 
-test("one neighbour, one Service: MetalLB's file, line by line", (t) => {
+test("one neighbour and one Service give the same file as MetalLB", (t) => {
   t.is(
     textOf(exampleRouter),
     `log stdout informational
@@ -76,7 +76,7 @@ route-map 192.0.2.254-out permit 2
   t.false(textOf(far).includes("ebgp-multihop"), "FRR refuses both together")
 })
 
-test("an unnumbered peer in a VRF: names from both, both families", (t) => {
+test("an unnumbered peer in a VRF is named after interface and VRF, and has both families", (t) => {
   const text = textOf(
     withSession(exampleRouter, { address: "eth1", interface: "eth1", vrf: "red", peerASN: "external" }),
   )
@@ -148,7 +148,7 @@ test("every setting of a neighbour has its line, in MetalLB's order", (t) => {
   )
 })
 
-test("an external IPv6 neighbour on the link: its address need not be connected", (t) => {
+test("an external IPv6 neighbour on the link has the connected check disabled", (t) => {
   const line = "neighbor fd00::1 disable-connected-check"
   const at = (session: Partial<DesiredPeer["session"]>) =>
     textOf(withSession(exampleRouter, { address: "fd00::1", ...session })).includes(line)
@@ -159,7 +159,7 @@ test("an external IPv6 neighbour on the link: its address need not be connected"
   t.false(at({ families: ["ipv4", "ipv6"] }))
 })
 
-test("routes of a family that the neighbour does not have are not in the file; large communities are", (t) => {
+test("routes of a family that the neighbour lacks are omitted, and large communities are included", (t) => {
   const text = textOf({
     ...exampleRouter,
     routes: [{ localPref: 0, communities: ["1:2:3"], prefixes: ["198.51.100.7/32", "fd01::7/128"] }],
@@ -170,7 +170,7 @@ test("routes of a family that the neighbour does not have are not in the file; l
   t.false(text.includes("local-preference"))
 })
 
-test("debugging adds its lines; lines of the user come last, as they are", (t) => {
+test("debugging adds its lines, and the user's lines come last, unchanged", (t) => {
   const { configuration } = buildFrrConfiguration([exampleRouter])
   const text = renderFrrConf(configuration, {
     ...options,

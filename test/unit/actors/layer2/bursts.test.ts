@@ -43,20 +43,20 @@ test("a removed address is no longer announced, and starts a new burst when it r
   t.deepEqual(play(back, 2000, 2300)[0], [`2000 ${a}`, `2200 ${b}`])
 })
 
-test("a thousand at once are announced in pieces, each of them five times", (t) => {
+test("a thousand new addresses are announced in batches, five times each", (t) => {
   const many = new Set(Array.from({ length: 1000 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
   const bursts = updateBursts(new Map(), set(), many, 0)
   t.is(takeDue(bursts, 0).due.length, 64)
   t.is(play(bursts, 0, 60_000)[0].length, 5000)
 })
 
-test("on request an address is announced again for ever, until it goes", (t) => {
+test("periodic announcements repeat until the address is removed", (t) => {
   const [said, running] = play(updateBursts(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
   t.deepEqual(said.slice(4), [`4400 ${a}`, `14400 ${a}`, `24400 ${a}`])
   t.is(updateBursts(running, set(a), set(), 30_000).size, 0)
 })
 
-test("a pause of the whole machine does not end in a volley", (t) => {
+test("a machine pause causes no flood of announcements afterwards", (t) => {
   const [, bursts] = play(updateBursts(new Map(), set(), set(a), 0), 0, 0)
   t.deepEqual(play(bursts, 30_000, 31_000)[0], [`30000 ${a}`])
 })
@@ -82,7 +82,7 @@ test("counts are taken once, and the next count triggers the callback", (t) => {
   })
 })
 
-test("addresses long gone are forgotten when there are too many; those announced never are", (t) => {
+test("above the limit, removed addresses are evicted and announced ones are kept", (t) => {
   const all = new FrameTotals(new Map([[ip("10.0.0.0"), "all"]]))
   const totals = all.counts
   let merged: Layer2Report | undefined

@@ -129,7 +129,7 @@ test("announcements come at 0, 1.1, 2.2, 3.3 and 4.4 seconds, a request and a re
   t.deepEqual([...new Set(s.seen.map(({ senderMac }) => senderMac))], [formatMac(mac("02:00:00:00:00:01"))])
 })
 
-test("a table that repeats an address begins no announcements, one that leaves it out ends them", async (t) => {
+test("repeating an address in a table starts no announcements, and omitting it ends them", async (t) => {
   const s = scene()
   s.table(everywhere(vip))
   await s.sim.runFor(2000)
@@ -163,7 +163,7 @@ test("reports come at most once a second and miss nothing", async (t) => {
   t.is(s.reports.length - from, since.length)
 })
 
-test("a link that goes away takes its responders along; when it is back, addresses are announced again", async (t) => {
+test("a removed link stops its responders, and addresses are announced again when it returns", async (t) => {
   const s = scene()
   s.table(everywhere(vip))
   await s.sim.runFor(500)
@@ -179,7 +179,7 @@ test("a link that goes away takes its responders along; when it is back, address
   t.true(await s.answered())
 })
 
-test("a socket that cannot be opened is an error in the log and is tried again", async (t) => {
+test("a failure to open a socket is logged and retried", async (t) => {
   let failures = 1
   const s = scene((packets) => ({
     open(at, on) {
@@ -198,7 +198,7 @@ test("a socket that cannot be opened is an error in the log and is tried again",
   t.true(await s.answered())
 })
 
-test("while interfaces cannot be listed, what was known goes on", async (t) => {
+test("known interfaces keep working while interfaces cannot be listed", async (t) => {
   let broken = false
   const s = scene((packets) => ({
     interfaces: () => (broken ? { ok: false, error: { code: "ENOBUFS", message: "no room" } } : packets.interfaces()),
@@ -213,7 +213,7 @@ test("while interfaces cannot be listed, what was known goes on", async (t) => {
   t.is(created(s), 2)
 })
 
-test("an exception while answering crashes the interface's actor alone, and it comes back with its table", async (t) => {
+test("an exception during a reply crashes only the interface actor, which restarts with its table", async (t) => {
   let throws = false
   const s = scene((packets) => ({
     open(at, on) {

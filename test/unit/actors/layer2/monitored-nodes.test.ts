@@ -2,7 +2,7 @@ import test from "ava"
 import { mergeMonitoredNodes, withMonitoredNodes } from "../../../../actors/layer2/report.ts"
 import type { Layer2State } from "../../../../actors/layer2/state.ts"
 
-test("an interface that is gone leaves nothing behind", (t) => {
+test("a removed interface leaves no entry behind", (t) => {
   let nodes: Layer2State["monitoredNodes"] = new Map()
   const told = (name: string, heard: readonly string[]) => {
     nodes = withMonitoredNodes(nodes, { kind: "interface-nodes", name, nodes: { heard, silent: [] } })

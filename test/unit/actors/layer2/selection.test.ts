@@ -72,16 +72,16 @@ const rules: readonly [name: string, change: Partial<NetworkInterface>, expected
   ],
 ]
 for (const [name, change, expected] of rules) {
-  test(`which interface answers: ${name}`, (t) => t.deepEqual(judge(change), expected))
+  test(`interface selection: ${name}`, (t) => t.deepEqual(judge(change), expected))
 }
 
-test("an excluded interface is as if it were not there, whatever else it is", (t) => {
+test("an excluded interface is always ignored", (t) => {
   const excluded = { present: false, arp: false, ndp: false, reasons: "excluded" }
   for (const name of ["docker0", "veth12ab", "lo", "cali9", "lxc1"]) t.deepEqual(judge({ name }, shipped), excluded)
   for (const name of ["eth0", "lo1", "ens5.100", "mydocker"]) t.true(judge({ name }, shipped).arp, name)
 })
 
-test("the pattern is searched for anywhere in the name; Go's flags at its start count", (t) => {
+test("the pattern matches anywhere in the name, and leading Go flags apply", (t) => {
   t.false(judge({ name: "myveth0" }, "veth").present)
   t.false(judge({ name: "ETH0" }, "(?i)^eth").present)
   t.true(judge({ name: "eth0" }, "").present)
@@ -109,7 +109,7 @@ test("Go's own syntax matches the same names as in MetalLB", (t) => {
   t.false(compilePattern("excludeInterfaces", "eth(?!0)").ok, "Go has no lookahead")
 })
 
-test("a pattern that is none names the field and itself", (t) => {
+test("the error for an invalid pattern names the field and the pattern", (t) => {
   const compiled = compilePattern("excludeInterfaces", "^(eth")
   if (compiled.ok) return t.fail()
   t.is(compiled.error.field, "excludeInterfaces")

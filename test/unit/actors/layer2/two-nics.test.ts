@@ -28,7 +28,7 @@ function scene() {
   return { sim, table, said }
 }
 
-test("two cards of one node cause no address conflict", async (t) => {
+test("two NICs of one node cause no address conflict", async (t) => {
   const { sim, table, said } = scene()
   table([vip])
   await sim.runFor(6000)
@@ -40,7 +40,7 @@ test("two cards of one node cause no address conflict", async (t) => {
   t.deepEqual(said("address conflict"), [])
 })
 
-test("no card takes the other for the next leader", async (t) => {
+test("a NIC does not mistake the node's other NIC for the next leader", async (t) => {
   const { sim, table, said } = scene()
   table([vip])
   await sim.runFor(6000)

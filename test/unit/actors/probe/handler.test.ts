@@ -47,7 +47,7 @@ test("a request names a Service and probes; an invalid one gets a helpful error"
   )
 })
 
-test("ten requests a second are answered; the others are refused and counted", async (t) => {
+test("ten requests a second are answered; the others are rejected and counted", async (t) => {
   const { post, later, counts, asked } = door()
   for (let i = 0; i < 12; i++) await post("service=default/web&ask=endpoints")
   t.is(asked.length, 10)

@@ -53,7 +53,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly Told[], rounds:
   return seen
 }
 
-test("the first at once, three in six seconds, then one every 7.5 to 10 seconds (RFC 4861 §6.2.4)", async (t) => {
+test("Router Advertisements are sent at once, three in six seconds, then every 7.5 to 10 seconds (RFC 4861 §6.2.4)", async (t) => {
   const { waits, sent } = await advertise(t, [], 40)
   t.is(sent.length, 40)
   t.deepEqual(waits.slice(0, 2), [3_000, 3_000])
@@ -80,7 +80,7 @@ test("without a link it retries every second and logs once, then restarts the in
   )
 })
 
-test.serial("one sender for each link with an unnumbered peer, until the last such peer goes", async (t) => {
+test.serial("each link with an unnumbered peer has one sender, until its last such peer is removed", async (t) => {
   const devices: string[] = []
   const speaker = startSpeaker({
     parts: {

@@ -36,34 +36,31 @@ function peer(
 const notifications = (messages: readonly ReceivedMessage[]): string[] =>
   messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : []))
 
-test.serial(
-  "a session comes up with its routes, End-of-RIB after the first full set, then changes as they come",
-  async (t) => {
-    const fake = await startFakePeer()
-    const speaker = startSpeaker()
-    speaker.want(peer("a", fake, [route("10.0.0.1/32"), route("10.0.0.2/32")]))
-    await until("routes", () => fake.routes().length === 2)
-    const kinds = (fake.connections[0]?.messages ?? []).map(({ kind }) => kind)
-    t.deepEqual(kinds.slice(0, 2), ["open", "keepalive"])
-    await until("End-of-RIB", () => {
-      const last = fake.connections[0]?.messages.at(-1)
-      return last?.kind === "update" && last.nlri.length === 0 && last.withdrawn.length === 0
-    })
-    const updates = (fake.connections[0]?.messages ?? []).filter(({ kind }) => kind === "update")
-    t.is(updates.length, 2, "both prefixes in one UPDATE, then the marker")
+test.serial("a new session sends its routes and End-of-RIB, then incremental updates", async (t) => {
+  const fake = await startFakePeer()
+  const speaker = startSpeaker()
+  speaker.want(peer("a", fake, [route("10.0.0.1/32"), route("10.0.0.2/32")]))
+  await until("routes", () => fake.routes().length === 2)
+  const kinds = (fake.connections[0]?.messages ?? []).map(({ kind }) => kind)
+  t.deepEqual(kinds.slice(0, 2), ["open", "keepalive"])
+  await until("End-of-RIB", () => {
+    const last = fake.connections[0]?.messages.at(-1)
+    return last?.kind === "update" && last.nlri.length === 0 && last.withdrawn.length === 0
+  })
+  const updates = (fake.connections[0]?.messages ?? []).filter(({ kind }) => kind === "update")
+  t.is(updates.length, 2, "both prefixes in one UPDATE, then the marker")
 
-    speaker.want(peer("a", fake, [route("10.0.0.2/32"), route("10.0.0.3/32")]))
-    await until("change", () => fake.routes().join() === "10.0.0.2/32,10.0.0.3/32")
-    await until("report", () => speaker.session("a")?.prefixesSent === 2 && speaker.session("a")?.updatesSent === 4)
-    const report = speaker.session("a")
-    t.deepEqual([report?.state, report?.prefixesWanted, report?.port], ["established", 2, fake.port])
-    const up = speaker.lines.find(({ message }) => message === "BGP session established")
-    t.is(up?.level, "info")
-    t.like(up?.fields, { event: "sessionUp", peer: "127.0.0.1", localASN: 64512, peerASN: 64513 })
-    await speaker.system.stop()
-    fake.close()
-  },
-)
+  speaker.want(peer("a", fake, [route("10.0.0.2/32"), route("10.0.0.3/32")]))
+  await until("change", () => fake.routes().join() === "10.0.0.2/32,10.0.0.3/32")
+  await until("report", () => speaker.session("a")?.prefixesSent === 2 && speaker.session("a")?.updatesSent === 4)
+  const report = speaker.session("a")
+  t.deepEqual([report?.state, report?.prefixesWanted, report?.port], ["established", 2, fake.port])
+  const up = speaker.lines.find(({ message }) => message === "BGP session established")
+  t.is(up?.level, "info")
+  t.like(up?.fields, { event: "sessionUp", peer: "127.0.0.1", localASN: 64512, peerASN: 64513 })
+  await speaker.system.stop()
+  fake.close()
+})
 
 test.serial(
   "reports include capabilities, negotiated parameters, transport and flap counts; routes are listed on request",
@@ -160,7 +157,7 @@ test.serial("shutdown sends Cease with a message to every peer, replies, and ign
 })
 
 test.serial(
-  "a removed peer gets Cease/Peer De-configured; its neighbour keeps its connection; wanted again it comes back",
+  "a removed peer gets Cease/Peer De-configured without affecting others, and reconnects when added again",
   async (t) => {
     const [first, second] = [await startFakePeer(), await startFakePeer()]
     const speaker = startSpeaker()
@@ -183,7 +180,7 @@ test.serial(
   },
 )
 
-test.serial("removed and wanted again in one breath: one session in the end", async (t) => {
+test.serial("removing and adding a peer at once leaves one session", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   const a = peer("a", fake, [route("10.0.0.1/32")])
@@ -215,7 +212,7 @@ test.serial("changed settings restart that session only, with Cease/Other Config
   second.close()
 })
 
-test.serial("a killed session actor comes back with its routes; the others do not notice", async (t) => {
+test.serial("a killed session actor restarts with its routes, and other sessions are not affected", async (t) => {
   const [first, second] = [await startFakePeer(), await startFakePeer()]
   const speaker = startSpeaker()
   speaker.want(peer("a", first, hosts(3)), peer("b", second, hosts(3)))
@@ -232,7 +229,7 @@ test.serial("a killed session actor comes back with its routes; the others do no
   second.close()
 })
 
-test.serial("the peer's NOTIFICATION is in the log and in lastError, decoded; the session tries again", async (t) => {
+test.serial("the peer's NOTIFICATION is decoded in the log and in lastError, and the session retries", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, []))
@@ -252,7 +249,7 @@ test.serial("the peer's NOTIFICATION is in the log and in lastError, decoded; th
   fake.close()
 })
 
-test.serial("bytes that are no BGP get the NOTIFICATION they deserve", async (t) => {
+test.serial("bytes that are not BGP get the matching NOTIFICATION", async (t) => {
   const fake = await startFakePeer({
     answer: (message, heard) =>
       void (message.kind === "open" && heard.socket.write("HTTP/1.1 400 Bad Request\r\n\r\n")),
@@ -309,27 +306,24 @@ test.serial("a source address that is not local is reported", async (t) => {
   fake.close()
 })
 
-test.serial(
-  "in its own thread: up, a killed session comes back, a killed thread comes back with everything",
-  async (t) => {
-    const [first, second] = [await startFakePeer(), await startFakePeer()]
-    const speaker = startSpeaker({ thread: true })
-    speaker.want(peer("a", first, hosts(3)), peer("b", second, hosts(3)))
-    await until("routes", () => first.routes().length === 3 && second.routes().length === 3)
-    t.true(await speaker.system.kill("/speaker/bgp/a"))
-    await until("routes again", () => first.connections.length === 2 && first.routes().length === 3)
-    t.is(second.connections.length, 1)
-    t.true(await speaker.system.kill("/speaker/bgp"))
-    await until("all again", () => second.connections.length === 2 && second.routes().length === 3)
-    await until("the other too", () => first.connections.length === 3 && first.routes().length === 3)
-    await speaker.reached("b", "established")
-    t.true(await speaker.shutDown())
-    await until("goodbye", () => notifications(second.connections[1]?.messages ?? []).length === 1)
-    await speaker.system.stop()
-    first.close()
-    second.close()
-  },
-)
+test.serial("in a worker thread, sessions and routes recover from a killed session and a killed thread", async (t) => {
+  const [first, second] = [await startFakePeer(), await startFakePeer()]
+  const speaker = startSpeaker({ thread: true })
+  speaker.want(peer("a", first, hosts(3)), peer("b", second, hosts(3)))
+  await until("routes", () => first.routes().length === 3 && second.routes().length === 3)
+  t.true(await speaker.system.kill("/speaker/bgp/a"))
+  await until("routes again", () => first.connections.length === 2 && first.routes().length === 3)
+  t.is(second.connections.length, 1)
+  t.true(await speaker.system.kill("/speaker/bgp"))
+  await until("all again", () => second.connections.length === 2 && second.routes().length === 3)
+  await until("the other too", () => first.connections.length === 3 && first.routes().length === 3)
+  await speaker.reached("b", "established")
+  t.true(await speaker.shutDown())
+  await until("goodbye", () => notifications(second.connections[1]?.messages ?? []).length === 1)
+  await speaker.system.stop()
+  first.close()
+  second.close()
+})
 
 test.serial(
   "without TCP MD5 support, a session with a password stays Idle, and the error omits the password",
@@ -349,7 +343,7 @@ test.serial(
   },
 )
 
-test.serial("a network that can sign gets the password with the target", async (t) => {
+test.serial("a network that supports signing gets the password with the target", async (t) => {
   const fake = await startFakePeer()
   const targets: string[] = []
   const speaker = startSpeaker({
@@ -371,7 +365,7 @@ test.serial("a network that can sign gets the password with the target", async (
   fake.close()
 })
 
-test.serial("a peer address that is none is refused with a reason", async (t) => {
+test.serial("an invalid peer address is rejected with a reason", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, [], { address: "router.example" }))
@@ -403,7 +397,7 @@ test.serial("routes that cannot be advertised are logged once, and the others ar
   fake.close()
 })
 
-test.serial("a peer that stops reading: writing stops until it reads on, and only the last set counts", async (t) => {
+test.serial("writing pauses while a peer does not read, and then only the latest routes are sent", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, [route("10.255.0.1/32")]))
@@ -457,7 +451,7 @@ test.serial("reports come at most every 100 ms, the first at once", async (t) =>
   fake.close()
 })
 
-test.serial("shutdown: routes become the last choice first (RFC 8326), then Cease after a moment", async (t) => {
+test.serial("shutdown sends GRACEFUL_SHUTDOWN (RFC 8326), then Cease after a delay", async (t) => {
   for (const internal of [false, true]) {
     const fake = await startFakePeer({ asn: internal ? 64512 : 64513 })
     const speaker = startSpeaker()
@@ -526,7 +520,7 @@ test.serial(
   },
 )
 
-test.serial("extended messages (RFC 8654): 10,000 routes in one UPDATE where both sides can", async (t) => {
+test.serial("extended messages (RFC 8654) carry 10,000 routes in one UPDATE if both sides support them", async (t) => {
   const fake = await startFakePeer({ offer: { families: ["ipv4"], extendedMessage: true } })
   const speaker = startSpeaker()
   speaker.want(
@@ -540,7 +534,7 @@ test.serial("extended messages (RFC 8654): 10,000 routes in one UPDATE where bot
   fake.close()
 })
 
-test.serial("IPv6 both ways: a session over IPv6 with routes of the family that it carries", async (t) => {
+test.serial("a session over IPv6 carries IPv6 routes", async (t) => {
   const fake = await startFakePeer({ address: "::1" })
   const speaker = startSpeaker()
   const routes = [route("2001:db8::1/128"), route("2001:db8:1::/64"), route("10.0.0.1/32")]
@@ -566,7 +560,7 @@ test.serial("IPv6 both ways: a session over IPv6 with routes of the family that 
 })
 
 test.serial(
-  "graceful restart (RFC 4724): restarting at first, not after a lost connection; Hard Reset at the end (RFC 8538)",
+  "graceful restart (RFC 4724) sets the restart flag only on the first connection, and ends with Hard Reset (RFC 8538)",
   async (t) => {
     const offer = { families: ["ipv4"], gracefulRestart: { seconds: 30, restarting: false } } as const
     const fake = await startFakePeer({ offer })
@@ -599,7 +593,7 @@ test.serial(
   },
 )
 
-requires(linux).serial("another address is another router: the old one keeps no routes (RFC 8538)", async (t) => {
+requires(linux).serial("after a peer address change, the old router keeps no routes (RFC 8538)", async (t) => {
   const offer = { families: ["ipv4"], gracefulRestart: { seconds: 30, restarting: false } } as const
   const [old, next] = [await startFakePeer({ offer }), await startFakePeer({ offer, address: "127.0.0.2" })]
   const speaker = startSpeaker()
@@ -615,29 +609,26 @@ requires(linux).serial("another address is another router: the old one keeps no 
   next.close()
 })
 
-test.serial(
-  "the last NOTIFICATION is in the report, decoded, and stays there when the session is up again",
-  async (t) => {
-    const fake = await startFakePeer()
-    const speaker = startSpeaker()
-    speaker.want(peer("a", fake, []))
-    await speaker.reached("a", "established")
-    t.is(speaker.session("a")?.lastNotification, undefined)
-    fake.connections[0]?.send({ kind: "notification", code: 6, subcode: 4, data: new Uint8Array(0) })
-    await until("again", () => fake.connections.length === 2)
-    await until("report", () => speaker.session("a")?.messages?.received.opens === 2)
-    await speaker.reached("a", "established")
-    t.like(speaker.session("a")?.lastNotification, {
-      direction: "received",
-      code: 6,
-      subcode: 4,
-      text: "Cease/Administrative Reset",
-    })
-    t.like(speaker.session("a")?.messages?.received, { notifications: 1, opens: 2 })
-    await speaker.system.stop()
-    fake.close()
-  },
-)
+test.serial("the report keeps the last NOTIFICATION, decoded, after the session recovers", async (t) => {
+  const fake = await startFakePeer()
+  const speaker = startSpeaker()
+  speaker.want(peer("a", fake, []))
+  await speaker.reached("a", "established")
+  t.is(speaker.session("a")?.lastNotification, undefined)
+  fake.connections[0]?.send({ kind: "notification", code: 6, subcode: 4, data: new Uint8Array(0) })
+  await until("again", () => fake.connections.length === 2)
+  await until("report", () => speaker.session("a")?.messages?.received.opens === 2)
+  await speaker.reached("a", "established")
+  t.like(speaker.session("a")?.lastNotification, {
+    direction: "received",
+    code: 6,
+    subcode: 4,
+    text: "Cease/Administrative Reset",
+  })
+  t.like(speaker.session("a")?.messages?.received, { notifications: 1, opens: 2 })
+  await speaker.system.stop()
+  fake.close()
+})
 
 for (const [title, isHelper, isDrained, expected] of [
   ["sends no NOTIFICATION", true, false, /^$/],

@@ -90,7 +90,7 @@ async function bothWays(t: ExecutionContext, settings: Partial<SessionSettings>)
 }
 
 test.serial(
-  "the peer has the higher identifier: the inbound connection stays, and the outbound one gets a Cease",
+  "if the peer has the higher identifier, the inbound connection stays and the outbound one gets a Cease",
   async (t) => {
     const { fake, speaker, port } = await bothWays(t, { routerId: "10.0.0.1" })
     const [ours] = fake.connections
@@ -110,7 +110,7 @@ test.serial(
   },
 )
 
-test.serial("we have the higher identifier: our connection stays", async (t) => {
+test.serial("if the local identifier is higher, the outbound connection stays", async (t) => {
   const { fake, speaker, port } = await bothWays(t, { routerId: "250.0.0.1" })
   const [ours] = fake.connections
   const theirs = call(t, port)
@@ -127,23 +127,26 @@ test.serial("we have the higher identifier: our connection stays", async (t) => 
   t.deepEqual(told(ours?.messages ?? []), [])
 })
 
-test.serial("whichever gets established first stays, whatever the identifiers; a later one is closed", async (t) => {
-  const { fake, speaker, port } = await bothWays(t, { routerId: "250.0.0.1" })
-  const [ours] = fake.connections
-  const theirs = call(t, port)
-  theirs.send(open())
-  theirs.send(keepalive)
-  await speaker.reached("a", "established")
-  await until("ours is given up", () => told(ours?.messages ?? []).length > 0)
-  t.deepEqual(told(ours?.messages ?? []), [collision])
-  const { sinceMs } = await speaker.reached("a", "established")
-  const later = call(t, port)
-  await until("refused", () => later.ended())
-  t.deepEqual(told(later.messages), [collision])
-  t.is(speaker.session("a")?.sinceMs, sinceMs)
-})
+test.serial(
+  "the first established connection stays regardless of identifiers, and a later one is closed",
+  async (t) => {
+    const { fake, speaker, port } = await bothWays(t, { routerId: "250.0.0.1" })
+    const [ours] = fake.connections
+    const theirs = call(t, port)
+    theirs.send(open())
+    theirs.send(keepalive)
+    await speaker.reached("a", "established")
+    await until("ours is given up", () => told(ours?.messages ?? []).length > 0)
+    t.deepEqual(told(ours?.messages ?? []), [collision])
+    const { sinceMs } = await speaker.reached("a", "established")
+    const later = call(t, port)
+    await until("refused", () => later.ended())
+    t.deepEqual(told(later.messages), [collision])
+    t.is(speaker.session("a")?.sinceMs, sinceMs)
+  },
+)
 
-test.serial("a second connection that comes to nothing leaves the first alone", async (t) => {
+test.serial("a second connection that fails does not affect the first", async (t) => {
   const { fake, speaker, port } = await bothWays(t, { routerId: "10.0.0.1" })
   const [ours] = fake.connections
   const wrong = call(t, port)
@@ -160,7 +163,7 @@ test.serial("a second connection that comes to nothing leaves the first alone", 
   t.deepEqual(told(ours?.messages ?? []), [])
 })
 
-test.serial("the first is lost before it is decided: the second goes on", async (t) => {
+test.serial("the second connection continues if the first is lost before the collision is resolved", async (t) => {
   const { fake, speaker, port } = await bothWays(t, { routerId: "250.0.0.1" })
   const theirs = call(t, port)
   theirs.send(open())
@@ -172,7 +175,7 @@ test.serial("the first is lost before it is decided: the second goes on", async 
   t.deepEqual(told(theirs.messages), [])
 })
 
-test.serial("a passive session: a connection that hangs makes room for the next one of the peer", async (t) => {
+test.serial("a passive session replaces a hung connection with the peer's next one", async (t) => {
   const { speaker, port, fake } = await bothWays(t, {})
   const { session } = { session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", holdSeconds: 90 } }
   speaker.want({ name: "a", session: { ...session, port: fake.port, listenPort: port, passive: true }, routes: [] })

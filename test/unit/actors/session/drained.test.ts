@@ -72,7 +72,7 @@ test.serial("an undrain during GRACEFUL_SHUTDOWN restores the routes without wit
   fake.close()
 })
 
-test.serial("a session that comes up while its node is drained never had those routes", async (t) => {
+test.serial("a session that comes up on a drained node never advertises the drained routes", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker({ config: { drainMs: 150 } })
   speaker.want(peer(fake, ["10.0.0.2/32"], true))

@@ -82,7 +82,7 @@ for (const [title, messages] of [
   ["far more routes than the maximum", announced],
   ["routes that come and go", announced.flatMap((message, i) => [message, withdrawn[i] ?? message])],
 ] as const) {
-  test.serial(`${title}, as fast as TCP takes them: the peer waits, nothing piles up here`, async (t) => {
+  test.serial(`${title}: a flood of UPDATEs is slowed by backpressure and is not queued`, async (t) => {
     const settings = { prefixes: ["0.0.0.0/0+"], maximum: 1000, beyondMaximum: "warn", table: 100 } as const
     const { speaker, bad, end } = await besideAGoodOne({ import: settings })
     let most = 0

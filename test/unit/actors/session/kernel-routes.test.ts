@@ -41,7 +41,7 @@ const onLink: NextHopResolver = (gateway) =>
     ? { ok: true, value: { gateway, interfaceIndex: 2 } }
     : { ok: false, error: `no way to ${gateway}` }
 
-test("the best that can be reached; equals together, each way once; tables apart", (t) => {
+test("the best reachable route wins, equal routes use ECMP without duplicates, and tables are separate", (t) => {
   const plan = planKernel(
     [
       from("a", route("10.0.0.0/8", "192.0.2.1"), route("10.1.0.0/16", "192.0.2.1")),
@@ -65,7 +65,7 @@ test("the best that can be reached; equals together, each way once; tables apart
   t.deepEqual([plan.unreachable, plan.reasons], [1, "no way to 203.0.113.9"])
 })
 
-test("as few rules as hold the addresses; no more than there may be", (t) => {
+test("the fewest rules cover the addresses, up to the limit", (t) => {
   const hosts = (count: number, step: number): string[] =>
     Array.from({ length: count }, (_, i) => `10.${(i * step) >> 16}.${((i * step) >> 8) & 255}.${(i * step) & 255}/32`)
   const rules = (...prefixes: string[]) => planKernel([], [{ table: 7, prefixes }], onLink)
@@ -227,7 +227,7 @@ test.serial("routes beyond the limit are dropped, and requested again when there
   fake.close()
 })
 
-test.serial("a malformed UPDATE takes its routes along, and the session stays (RFC 7606)", async (t) => {
+test.serial("a malformed UPDATE withdraws its routes, and the session stays up (RFC 7606)", async (t) => {
   const { kernel, fake, speaker, peer } = await stage(t, 10, "10.1.0.0/16", "10.2.0.0/16")
   speaker.want(peer)
   await until("both", () => kernel.routes.size === 2)

@@ -62,7 +62,7 @@ const troubles: readonly Trouble[] = [
     says: /^peer's BGP identifier is 0\.0\.0\.0; sent NOTIFICATION OPEN Message Error\/Bad BGP Identifier$/,
   },
   {
-    title: "our own router id, internally",
+    title: "the local router ID from an internal peer",
     answer: onOpen(open({ asn: 64512, identifier: "192.0.2.1" })),
     settings: { peerASN: "internal", routerId: "192.0.2.1" },
     says: /^peer has our BGP identifier 192\.0\.2\.1; sent NOTIFICATION OPEN Message Error\/Bad BGP Identifier$/,
@@ -73,7 +73,7 @@ const troubles: readonly Trouble[] = [
     says: /^hold time of 2 s, must be 0 or at least 3; sent NOTIFICATION OPEN Message Error\/Unacceptable Hold Time$/,
   },
   {
-    title: "no family of ours",
+    title: "no common address family",
     answer: onOpen(open({ offer: { families: ["ipv6"] } }), keepalive),
     says: /^$/,
     established: true,
@@ -84,7 +84,7 @@ const troubles: readonly Trouble[] = [
     says: /^OPEN from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenConfirm State$/,
   },
   {
-    title: "two OPENs, the second when all is up",
+    title: "a second OPEN in Established",
     answer: onOpen(open({}), keepalive, open({})),
     says: /^OPEN from the peer in state established; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in Established State$/,
   },
@@ -94,12 +94,12 @@ const troubles: readonly Trouble[] = [
     says: /^UPDATE from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenSent State$/,
   },
   {
-    title: "another protocol",
+    title: "a protocol other than BGP",
     answer: raw("HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n"),
     says: /^marker is not all ones; sent NOTIFICATION Message Header Error\/Connection Not Synchronized$/,
   },
   {
-    title: "an UPDATE whose lengths lie",
+    title: "an UPDATE with wrong lengths",
     answer(message, heard) {
       onOpen(open({}), keepalive)(message, heard)
       if (message.kind === "keepalive") heard.socket.write(framed(2, [0xff, 0xff, 0, 0]))
@@ -107,27 +107,27 @@ const troubles: readonly Trouble[] = [
     says: /^field lengths run past the message; sent NOTIFICATION UPDATE Message Error\/Malformed Attribute List$/,
   },
   {
-    title: "a NOTIFICATION with words that are none",
+    title: "a NOTIFICATION with an invalid shutdown message",
     answer: raw(framed(3, [6, 2, 200, 0x1b, 0x5b, 0x33])),
     says: /^peer sent NOTIFICATION Cease\/Administrative Shutdown$/,
   },
   {
-    title: "a NOTIFICATION that nobody knows",
+    title: "a NOTIFICATION with an unknown code",
     answer: raw(framed(3, [99, 7])),
     says: /^peer sent NOTIFICATION unknown error code 99, subcode 7$/,
   },
   {
-    title: "the end of the connection as the answer to our OPEN",
+    title: "a closed connection in response to OPEN",
     answer: (_, { socket }) => socket.destroy(),
     says: /^peer closed the connection$|^connection lost: .*ECONNRESET/,
   },
   {
-    title: "silence once it is up",
+    title: "silence in Established",
     answer: onOpen(open({ holdSeconds: 3 }), keepalive),
     says: /^peer was silent for the hold time; sent NOTIFICATION Hold Timer Expired$/,
   },
   {
-    title: "a message that never ends, an octet at a time",
+    title: "an unfinished message, sent one octet at a time",
     answer(message, heard) {
       onOpen(open({ holdSeconds: 3 }), keepalive)(message, heard)
       if (message.kind !== "open") return
@@ -150,7 +150,7 @@ const speakerAsInLife = (): Speaker => startSpeaker({ config: {} })
 const triesWithin = (ms: number): number => 2 + Math.log2(1 + ms / 750)
 
 for (const { title, answer, settings, says, established } of troubles)
-  test(`${title}: a clear reason, tried again ever later, and the other peer knows nothing of it`, async (t) => {
+  test(`${title} is reported and retried with backoff, and the other peer is not affected`, async (t) => {
     const bad = await startFakePeer({ answer })
     const good = await startFakePeer()
     const speaker = speakerAsInLife()
@@ -184,7 +184,7 @@ for (const { title, answer, settings, says, established } of troubles)
     good.close()
   })
 
-test("a peer that sends one octet at a time is understood all the same", async (t) => {
+test("a peer that sends one octet at a time is decoded correctly", async (t) => {
   const bytes = [open({}), keepalive, keepalive].flatMap((one) => [...encode(one, { fourOctet: true })])
   const slow = await startFakePeer({
     answer(message, { socket }) {
@@ -207,7 +207,7 @@ test("a peer that sends one octet at a time is understood all the same", async (
   slow.close()
 })
 
-test("a peer that comes up and falls at once, again and again: ever longer waits, and a count of it", async (t) => {
+test("a flapping peer is retried with growing delays, and the flaps are counted", async (t) => {
   const flapping = await startFakePeer({
     answer(message, heard) {
       onOpen(open({}), keepalive)(message, heard)
@@ -233,7 +233,7 @@ test("a peer that comes up and falls at once, again and again: ever longer waits
 setFlagsFromString("--expose-gc")
 const collect = runInNewContext("gc") as () => void
 
-test.serial("a peer that announces a million routes: nothing of them stays, and its session stays up", async (t) => {
+test.serial("a million routes from a peer are not retained, and its session stays up", async (t) => {
   t.timeout(120_000)
   const flooding = await startFakePeer()
   const good = await startFakePeer()

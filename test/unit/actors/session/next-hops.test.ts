@@ -30,7 +30,7 @@ const reachable = (nextHop: string, linkLocal?: string) =>
 
 const all = ["192.0.2.1", "2001:db8::1", "fe80::1"]
 
-test("each family by our own address on the interface, whatever carries the session", (t) => {
+test("each family uses the interface's own address as next hop, regardless of the session's family", (t) => {
   t.deepEqual(hops({ local: "192.0.2.1", peer: "192.0.2.2", addresses: all }), {
     ipv4: reachable("192.0.2.1"),
     ipv6: reachable("2001:db8::1"),
@@ -41,7 +41,7 @@ test("each family by our own address on the interface, whatever carries the sess
   })
 })
 
-test("RFC 2545 §3: the link-local address only for a peer on the link", (t) => {
+test("RFC 2545 §3: the link-local next hop is sent only to a peer on the link", (t) => {
   t.deepEqual(hops({ local: "2001:db8::1", peer: "2001:db8:1::2", addresses: all }).ipv6, reachable("2001:db8::1"))
   t.deepEqual(
     hops({ local: "fe80::1", peer: "fe80::2%eth0", addresses: all }).ipv6,
@@ -50,7 +50,7 @@ test("RFC 2545 §3: the link-local address only for a peer on the link", (t) => 
   t.deepEqual(hops({ local: "fe80::1", peer: "eth0", addresses: ["fe80::1"] }).ipv6, reachable("fe80::1", "fe80::1"))
 })
 
-test("RFC 8950: IPv4 routes by IPv6 where we have no IPv4 address, or the session is link-local, and the peer takes it", (t) => {
+test("RFC 8950: IPv4 routes get an IPv6 next hop without an IPv4 address or on a link-local session, if the peer supports it", (t) => {
   const alone = ["2001:db8::1", "fe80::1"]
   const extended = { peer: "2001:db8::2", local: "2001:db8::1", extendedNextHop: true }
   t.deepEqual(hops({ ...extended, addresses: alone }).ipv4, reachable("2001:db8::1", "fe80::1"))
@@ -79,7 +79,7 @@ test("an unconfigured family is skipped silently, and one that the peer lacks gi
   })
 })
 
-test("an IPv6 address that the interface gets later, or in place of another: the routes go out with it", async (t) => {
+test("routes are sent with an IPv6 address that is added or replaced later", async (t) => {
   const sim = simulate(1)
   const identity = { asn: 64513, peerAsn: 64512, identifier: "10.1.0.1" as Ip, holdSeconds: 90 }
   const router = await startRouter(sim.environment("router", { addresses: ["10.1.0.1"] }), "10.1.0.1", identity)

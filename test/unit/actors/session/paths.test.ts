@@ -23,7 +23,7 @@ const handled = async (speaker: Speaker): Promise<void> => {
   await speaker.system.snapshot()
 }
 
-test.serial("a path that was lost once more takes its session down at once, and no other; it comes back", async (t) => {
+test.serial("a new BFD failure takes only its session down at once, and the session recovers", async (t) => {
   const [watched, other] = [await startFakePeer(), await startFakePeer()]
   const speaker = startSpeaker()
   speaker.want(peer("a", watched), peer("b", other))
@@ -51,7 +51,7 @@ test.serial("a path that was lost once more takes its session down at once, and 
   other.close()
 })
 
-test.serial("lost and found between two reports is still lost", async (t) => {
+test.serial("a BFD failure between two reports still takes the session down", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   speaker.want(peer("a", fake))
@@ -64,7 +64,7 @@ test.serial("lost and found between two reports is still lost", async (t) => {
   fake.close()
 })
 
-test.serial("when BFD is up, a session that waits to connect does not wait longer", async (t) => {
+test.serial("BFD Up ends the wait for the next connection attempt", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker({ config: { retry: { firstMs: 3_600_000, maxMs: 3_600_000 } } })
   speaker.want(peer("a", fake))

@@ -35,7 +35,7 @@ for (const [more, want] of [
     { address: "eth0", device: "eth0", unnumbered: true },
   ],
 ] as const satisfies readonly (readonly [Partial<SessionSettings>, object])[])
-  test(`where to connect: ${JSON.stringify(more)}`, (t) => {
+  test(`connection target: ${JSON.stringify(more)}`, (t) => {
     const made = plan(more)
     t.deepEqual(made.ok ? made.value.target : made.error, { ...target, ...want })
   })
@@ -46,7 +46,7 @@ for (const [more, want] of [
   [{ peerASN: "internal" }, { peerASN: "internal" }],
   [{ routerId: "10.0.0.1" }, { routerId: "10.0.0.1" }],
 ] as const satisfies readonly (readonly [Partial<SessionSettings>, object])[])
-  test(`how to talk: ${JSON.stringify(more)}`, (t) => {
+  test(`transport options: ${JSON.stringify(more)}`, (t) => {
     const made = plan(more)
     t.deepEqual(made.ok ? made.value.session : made.error, { ...session, ...want } as unknown)
   })
@@ -101,7 +101,7 @@ for (const [more, network, text] of [
     "an unnumbered peer cannot use a listen port, because inbound connections are matched by address",
   ],
 ] as const satisfies readonly (readonly [Partial<SessionSettings>, Network, string])[])
-  test(`refused: ${JSON.stringify(more).replaceAll("hunter2", "*")}`, (t) => {
+  test(`invalid settings are rejected: ${JSON.stringify(more).replaceAll("hunter2", "*")}`, (t) => {
     const made = plan(more, network)
     t.is(made.ok ? undefined : made.error, text)
   })

@@ -92,7 +92,7 @@ test("the BFD thread gets the peers with a profile, also after a restart", async
   t.is(it.bfd.at(-1)?.length, 2, "what is announced is no matter of BFD's")
 })
 
-test("an internal peer is one hop away or several, a VRF's is watched in it, an unnumbered one once BGP has found it", async (t) => {
+test("BFD monitors internal peers single-hop or multihop, VRF peers in their VRF, and unnumbered peers once discovered", async (t) => {
   const it = await speaker()
   const inside = peerNamed("inside", { myASN: 64500, peerASN: 64500, peerAddress: "10.9.0.2", bfdProfile: "fast" })
   const dynamic = peerNamed("dynamic", { myASN: 64500, dynamicASN: "internal", peerAddress: "10.9.0.3" })
@@ -121,7 +121,7 @@ test("an internal peer is one hop away or several, a VRF's is watched in it, an 
   t.deepEqual(it.watched(), found("fe80::3"))
 })
 
-test("another profile changes the BFD session and leaves the BGP session alone; without one it goes", async (t) => {
+test("changing the profile updates the BFD session without affecting BGP, and removing it ends the BFD session", async (t) => {
   const it = await watching()
   const told = it.bgp.flat().length
   const slow = { ...fast, spec: { receiveInterval: 500 } }

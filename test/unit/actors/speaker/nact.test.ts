@@ -6,7 +6,7 @@ import { put, speaker } from "../../../support/speaker/harness.ts"
 
 type StatusMessage = { readonly kind: "status"; readonly replyTo: Ref<SpeakerStatus> }
 
-test("nact's own functions ask, disturb and extend the tree of a speaker", async (t) => {
+test("nact's own functions can query, stop and extend a speaker's actor tree", async (t) => {
   const it = await speaker()
   await it.change((cluster) => put(cluster, "web", "192.0.2.10"))
   await it.members("alpha", "bravo", "charlie")

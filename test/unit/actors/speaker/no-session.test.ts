@@ -68,7 +68,7 @@ test("the condition is set when all nodes report no session, and cleared afterwa
   t.deepEqual(it.events(), [line], "said once")
 })
 
-test("no report while a router restarts, and none about a Service for which a node answers ARP", async (t) => {
+test("nothing is reported during a router restart, or for a Service that a node announces by ARP", async (t) => {
   const it = await cluster()
   t.teardown(() => it.system.stop())
   for (let i = 0; i < 5; i++) {
@@ -93,7 +93,7 @@ test("with graceful restart the router keeps the routes for a while", async (t) 
   t.is(it.findings().length, 1)
 })
 
-test("only nodes that announce the Service are asked: those with an endpoint under policy Local, and none that is excluded", async (t) => {
+test("only announcing nodes count: those that are not excluded and, under policy Local, have an endpoint", async (t) => {
   const it = await cluster()
   t.teardown(() => it.system.stop())
   await it.change((api) => {

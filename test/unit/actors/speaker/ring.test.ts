@@ -107,7 +107,7 @@ function ring(seed: number): Ring {
 
 const seeds = [1, 2, 3, 4, 5, 6, 7, 8]
 
-test("each address has one speaker; the next takes over from the dead and gives back to the living", async (t) => {
+test("each address has one speaker, fails over when it dies, and fails back when it returns", async (t) => {
   for (const seed of seeds) {
     const it = ring(seed)
     for (const host of hosts) it.start(host)
@@ -131,7 +131,7 @@ test("each address has one speaker; the next takes over from the dead and gives 
   }
 })
 
-test("a gossip thread that dies on one node moves no address", async (t) => {
+test("a gossip thread crash on one node moves no address", async (t) => {
   for (const seed of seeds) {
     const it = ring(seed)
     for (const host of hosts) it.start(host)

@@ -3,7 +3,7 @@ import type { SessionReport } from "../../../../actors/session/messages.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { plain, put, sessionReport as report, speaker } from "../../../support/speaker/harness.ts"
 
-test("sessions as objects: up and down within a second, tries to connect every ten, a thread that starts again takes none away", async (t) => {
+test("session objects show up and down within a second and connection attempts every ten, and survive a thread restart", async (t) => {
   const it = await speaker({ gossip: "off" })
   t.teardown(() => it.system.stop())
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))

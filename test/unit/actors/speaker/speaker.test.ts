@@ -28,7 +28,7 @@ const sentences = (it: Speaker, name: string) =>
   it.cluster.events.filter(({ key }) => key === `default/${name}`).map(({ reason, message }) => `${reason}: ${message}`)
 const assigned = (protocol: string) => `nodeAssigned: announcing from node "charlie" with protocol "${protocol}"`
 
-test("a speaker answers for what it leads, and advertises everything", async (t) => {
+test("a speaker answers for the addresses that it leads, and advertises all by BGP", async (t) => {
   const it = await announcing()
   t.deepEqual(it.table(), [
     { ip: "192.0.2.10", interfaces: "all" },
@@ -112,7 +112,7 @@ test("the successor's table has the address when the members message has been ha
   t.is(sentences(it, "dns").at(-1), assigned("layer2"))
 })
 
-test("a suspect stays the leader", async (t) => {
+test("a suspect member stays the leader", async (t) => {
   const it = await announcing()
   const before = it.layer2.flat().length
   await it.members(member("alpha", "suspect"), "bravo", "charlie")
@@ -134,7 +134,7 @@ test("an update without a change sends nothing", async (t) => {
   t.deepEqual([it.layer2.flat().length, it.bgp.flat().length, it.cluster.events.length], [layer2, bgp, events])
 })
 
-test("endpoints that go unready take the announcement with them, and bring it back", async (t) => {
+test("an announcement is withdrawn while its endpoints are not ready", async (t) => {
   const it = await announcing()
   await it.change((cluster) =>
     cluster.putEndpoints({
@@ -155,7 +155,7 @@ test("endpoints that go unready take the announcement with them, and bring it ba
   t.deepEqual(prefixes(it), [all])
 })
 
-test("no endpoints at all are the same as unready ones", async (t) => {
+test("missing endpoints count as not ready", async (t) => {
   const it = await announcing()
   await it.change((cluster) => cluster.putEndpoints({ key: "default/web", endpoints: [] }))
   t.deepEqual(it.addresses(), ["192.0.2.11"])
@@ -190,7 +190,7 @@ test("no withdrawal is logged while one protocol still announces", async (t) => 
   )
 })
 
-test("another address: withdrawn and announced in one table", async (t) => {
+test("an address change is withdrawn and announced in one table", async (t) => {
   const it = await announcing()
   const before = it.layer2.flat().length
   await it.change((cluster) => put(cluster, "web", "192.0.2.20"))
@@ -245,7 +245,7 @@ test("a deleted Service leaves no actor behind, and may come back", async (t) =>
   t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"])
 })
 
-test("Services of another class are not ours", async (t) => {
+test("Services of another class are ignored", async (t) => {
   const it = await speaker({ loadBalancerClass: "ours" })
   await it.change((cluster) => {
     put(cluster, "web", "192.0.2.10")
@@ -255,7 +255,7 @@ test("Services of another class are not ours", async (t) => {
   t.deepEqual(it.addresses(), ["192.0.2.11"])
 })
 
-test("an address that two Services share stays until the last of them goes, on the interfaces of both", async (t) => {
+test("a shared address is answered on the interfaces of both Services until the last one is deleted", async (t) => {
   const it = await announcing()
   const share = { annotations: { "metallb.io/allow-shared-ip": "key" } }
   await it.change((cluster) => {
@@ -270,7 +270,7 @@ test("an address that two Services share stays until the last of them goes, on t
   t.false(it.addresses()?.includes("192.0.2.10"))
 })
 
-test("selected interfaces that are not here: an Event, the announcement in name, and no entry", async (t) => {
+test("missing selected interfaces give an Event and a nominal announcement without a table entry", async (t) => {
   const it = await announcing()
   await it.layer2Report({ interfaces: ["eth0"] })
   await it.change((cluster) =>
@@ -287,7 +287,7 @@ test("selected interfaces that are not here: an Event, the announcement in name,
   t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"], "it came")
 })
 
-test("a peer for other nodes is not ours until our labels say so", async (t) => {
+test("a peer gets a session only once the node's labels match its selector", async (t) => {
   const it = await announcing()
   const rack = peerNamed("rack", {
     myASN: 64500,
@@ -367,7 +367,7 @@ test("a problem is logged once, with MetalLB's message", async (t) => {
   )
 })
 
-test("the API server is gone: nothing moves, and elections go on", async (t) => {
+test("during an API server outage nothing moves, and elections continue", async (t) => {
   const it = await announcing()
   const layer2 = it.layer2.flat().length
   await it.change((cluster) => cluster.disconnect("connection refused"))
@@ -398,7 +398,7 @@ const paths = [
 ]
 
 for (const path of paths) {
-  test(`${path} dies: nothing that is announced is ever missing from what the threads are told`, async (t) => {
+  test(`after a crash of ${path}, no update to the threads omits an announced address`, async (t) => {
     const it = await announcing()
     const [before, routesBefore] = [tables(it).length, routes(it).length]
     await it.kill(path)
@@ -431,7 +431,7 @@ for (const [what, fault] of [
   ["BGP peers", "desiredSessionStates"],
   ["status objects", "desiredServiceStatuses"],
 ] as const) {
-  test(`the actor for ${what} crashes again and again: the next node takes over at once all the same`, async (t) => {
+  test(`repeated crashes of the actor for ${what} do not delay a take-over`, async (t) => {
     const late: number[] = []
     for (let offsetMs = 0; offsetMs < 6_000; offsetMs += 1_200) {
       const it = await speaker()
@@ -458,7 +458,7 @@ for (const [what, fault] of [
   })
 }
 
-test("the BGP thread is killed again and again: the next node takes over at once all the same", async (t) => {
+test("repeated kills of the BGP thread do not delay a take-over", async (t) => {
   const it = await speaker()
   await it.change((cluster) => put(cluster, "dns", "192.0.2.13"))
   await it.members("alpha", "bravo", "charlie")
@@ -474,7 +474,7 @@ test("the BGP thread is killed again and again: the next node takes over at once
   t.true(it.addresses()?.includes("192.0.2.13"))
 })
 
-test("a speaker joins the ring last: when it can announce at once", async (t) => {
+test("a speaker joins the ring only when it is ready to announce", async (t) => {
   const broken = { ...plain, pools: [poolNamed("first", { addresses: ["192.0.2.0/33"] })] }
   const it = await speaker({
     before(cluster) {
@@ -498,7 +498,7 @@ test("a speaker joins the ring last: when it can announce at once", async (t) =>
   t.deepEqual(it.addresses(), ["192.0.2.10"])
 })
 
-test("a speaker that does not reach all others says which, once, until it does", async (t) => {
+test("a speaker logs unreachable speakers once, until it reaches them", async (t) => {
   const it = await speaker({
     before(cluster) {
       cluster.configure(plain)
@@ -539,7 +539,7 @@ test("a restarted Service actor repeats no Event", async (t) => {
   t.is(it.cluster.events.length, events)
 })
 
-test("a Service changed while its actor was dead", async (t) => {
+test("a Service change during its actor's restart is applied", async (t) => {
   const it = await announcing()
   await it.system.kill("/speaker/announcer/default~web")
   await it.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [] }))
@@ -561,7 +561,7 @@ test("the member list of restarted gossip is accepted once it has the previous s
   t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.12", "192.0.2.13"])
 })
 
-test("the announcer dies while the configuration is invalid: the last valid one stays in force", async (t) => {
+test("the last valid configuration survives an announcer crash while the current one is invalid", async (t) => {
   const it = await announcing()
   await it.change((cluster) =>
     cluster.configure({ ...plain, pools: [poolNamed("first", { addresses: ["nonsense"] })] }),
@@ -574,7 +574,7 @@ test("the announcer dies while the configuration is invalid: the last valid one 
   t.deepEqual(it.addresses(), ["192.0.2.11"])
 })
 
-test("the announcer dies while the API server is gone: the threads keep what they have", async (t) => {
+test("the threads keep their state if the announcer crashes during an API server outage", async (t) => {
   const it = await announcing()
   const [layer2, bgp] = [tables(it).length, routes(it).length]
   it.cluster.disconnect("connection refused")
@@ -584,7 +584,7 @@ test("the announcer dies while the API server is gone: the threads keep what the
   t.deepEqual([tables(it).length, routes(it).length], [layer2, bgp])
 })
 
-test("the announcer and then the threads die while the API server is gone: they do what they did", async (t) => {
+test("the threads recover their state if they crash after the announcer during an API server outage", async (t) => {
   const it = await announcing()
   const [before, peers] = [it.addresses(), prefixes(it)]
   it.cluster.disconnect("connection refused")
@@ -613,7 +613,7 @@ test("objects deleted during a watch outage are removed at the next sync", async
   t.deepEqual(prefixes(it), [["router", "192.0.2.12/32", "192.0.2.13/32"]])
 })
 
-test("status gives the reasons, metrics the numbers", async (t) => {
+test("the status has the reasons, and the metrics have the counts", async (t) => {
   const it = await announcing()
   await it.layer2Report({ requestsReceived: { "192.0.2.10": 3 }, responsesSent: { "192.0.2.10": 2 } })
   const status = await it.status()
@@ -654,7 +654,7 @@ test("at shutdown, gossip leaves, BGP closes, and the table stays unchanged", as
   await it.system.stop()
 })
 
-test("an orderly end does not wait for the dead", async (t) => {
+test("a graceful shutdown does not wait for dead actors", async (t) => {
   const it = await announcing()
   await it.system.kill("/speaker/cluster")
   await it.system.kill("/speaker/bgp")

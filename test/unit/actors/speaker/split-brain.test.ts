@@ -33,7 +33,7 @@ async function started(ips: readonly string[]): Promise<Speaker> {
 const reports = ({ cluster }: Speaker) => cluster.serviceReports
 const reported = (it: Speaker) => (reports(it).at(-1)?.findings ?? []).map(({ service }) => service)
 
-test("reported at once and again and again while there are signs of it, then once that it is over", async (t) => {
+test("a split brain is reported at once, repeatedly while it lasts, and once when it ends", async (t) => {
   const it = await started(["192.0.2.10", "192.0.2.11"])
   await it.pass(60_000)
   t.deepEqual(reports(it), [], "nothing is written without a split")
@@ -51,7 +51,7 @@ test("reported at once and again and again while there are signs of it, then onc
   t.is(reports(it).length, sets)
 })
 
-test("as many Services as a report holds, and how many are left out is in the log once", async (t) => {
+test("a report is limited in Services, and the omitted count is logged once", async (t) => {
   const addresses = Array.from({ length: maxServiceFindings + 50 }, (_, i) => `192.0.${2 + (i >> 8)}.${i & 255}`)
   const it = await speaker({ wire })
   await it.change((cluster) => {
@@ -72,7 +72,7 @@ test("as many Services as a report holds, and how many are left out is in the lo
   )
 })
 
-test("while this node has left the address to the other one it lasts, also across a restart of the announcer", async (t) => {
+test("a split brain lasts while this node yields the address, also across an announcer restart", async (t) => {
   const it = await started(["192.0.2.10", "192.0.2.11"])
   const yielded = { ...noCounts, taken: [], yielded: ["192.0.2.10"] }
   await it.layer2Report({ wire: yielded })
@@ -108,7 +108,7 @@ const noCounts = {
   },
 }
 
-test("reported in time while there is a new sign every few milliseconds", async (t) => {
+test("a split brain is reported in time despite new evidence every few milliseconds", async (t) => {
   const it = await started(["192.0.2.10", "192.0.2.11"])
   await it.pass(60_000)
   for (let i = 0; i < 150; i++) {

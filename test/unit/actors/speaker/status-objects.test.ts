@@ -45,7 +45,7 @@ function populate({ objects }: EmbeddedApi, address: string): void {
   })
 }
 
-test("two speakers' status objects in an API server: who leads, the peers, mended when somebody deletes them", async (t) => {
+test("two speakers write status objects with leader and peers, and restore deleted ones", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   // Led by charlie while it is alive.
   populate(server, "192.0.2.10")

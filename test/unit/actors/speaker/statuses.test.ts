@@ -101,7 +101,7 @@ test("a restarted reports actor first writes the full set", async (t) => {
   )
 })
 
-test("the ConfigurationState says what is wrong with the configuration, all of it", async (t) => {
+test("the ConfigurationState lists all configuration errors", async (t) => {
   const it = await announcing()
   const report = () => it.cluster.configurationReports.get("speaker-charlie")
   const fine = { status: "True", reason: "Reconciled", message: "" } as const
@@ -135,7 +135,7 @@ test("the ConfigurationState says what is wrong with the configuration, all of i
   t.deepEqual(report()?.condition, fine)
 })
 
-test("a password comes from its Secret to the one session that it is for, and nowhere else", async (t) => {
+test("a password from a Secret reaches only its own session", async (t) => {
   const it = await announcing()
   const secret = (text: string) => [{ name: "tor", type: "kubernetes.io/basic-auth", password: new SecretText(text) }]
   const tor = peerNamed("tor", {

@@ -15,7 +15,7 @@ const waiting = (key: string, length: number, transmits: number, order: number):
 })
 const orders = (messages: readonly Uint8Array[]) => messages.map((bytes) => bytes[0])
 
-test("taken first: the least sent, among those the longest, among those the newest", (t) => {
+test("broadcasts are ordered by fewest transmissions, then by length, then newest first", (t) => {
   const queue = [waiting("a", 10, 1, 1), waiting("b", 10, 0, 2), waiting("c", 20, 0, 3), waiting("d", 10, 0, 4)]
   t.deepEqual(orders(takeBroadcasts(queue, 1000, 4).messages), [3, 4, 2, 1])
 })
@@ -38,7 +38,7 @@ test("a broadcast is dropped at the retransmit limit", (t) => {
   t.deepEqual(queue, [])
 })
 
-test("news about a node replaces older news about it", (t) => {
+test("a broadcast about a node replaces an older one about it", (t) => {
   const harness = new Harness().with("b", "c")
   harness.receive({ kind: "suspect", node: "b", incarnation: 1, from: "c" }).receive(aliveAt("b", 2))
   t.deepEqual(
@@ -101,7 +101,7 @@ test("checksums are sent only to members with protocol 5", (t) => {
   )
 })
 
-test("leaving: done when the good-bye has been sent as often as it is to be", (t) => {
+test("leaving: it completes when the leave message reaches its retransmit limit", (t) => {
   const harness = new Harness().with("b", "c").put({ kind: "leave" })
   t.is(harness.node("self").state, "left")
   t.is(harness.timers()["leave"], 1000)
@@ -116,7 +116,7 @@ test("leaving: done when the good-bye has been sent as often as it is to be", (t
   )
 })
 
-test("leaving: after a second in any case, and alone at once", (t) => {
+test("leaving: it completes within a second, and at once without other members", (t) => {
   const harness = new Harness().with("b").put({ kind: "leave" }).after(1000).timer("leave")
   t.deepEqual(harness.of("left"), [{ kind: "left", complete: false }])
   t.deepEqual(new Harness().put({ kind: "leave" }).of("left"), [{ kind: "left", complete: true }])
@@ -130,7 +130,7 @@ test("leaving: the node does not refute its own leave", (t) => {
   t.is(harness.node("self").state, "left")
 })
 
-test("a sync: our own table as it was goes back, with the join flag of the request", (t) => {
+test("a push/pull reply has the table from before the merge, and the request's join flag", (t) => {
   for (const join of [true, false]) {
     const table = { kind: "push-pull", join, nodes: [tableEntry("z")], userState: new Uint8Array() } as const
     const harness = new Harness().with("b").request(table)
@@ -143,7 +143,7 @@ test("a sync: our own table as it was goes back, with the join flag of the reque
   }
 })
 
-test("a sync every interval, the first after one to two, rarer in a large ring", (t) => {
+test("push/pull runs every interval, first after one to two, and less often in a large ring", (t) => {
   const first = new Harness().timers()["push-pull"] ?? 0
   t.true(first >= 30_000 && first < 60_000)
   const harness = new Harness().with("b").timer("push-pull")
@@ -154,7 +154,7 @@ test("a sync every interval, the first after one to two, rarer in a large ring",
   t.is(new Harness({ pushPullIntervalMs: 0 }).timers()["push-pull"], undefined)
 })
 
-test("a stream ping is answered if it is for us, else the stream is closed", (t) => {
+test("a stream ping for this node is answered, and any other closes the stream", (t) => {
   const ping = { kind: "ping", seqNo: 8, sourceAddr: undefined, sourcePort: 0, sourceNode: "" } as const
   const harness = new Harness()
   t.deepEqual(harness.request({ ...ping, node: "self" }).of("answer")[0]?.message, {
@@ -249,7 +249,7 @@ test("joining: an error reply and an incompatible member list are failures", (t)
   }
 })
 
-test("the table has a limit, by how many peers there should be", (t) => {
+test("the member table is limited according to the expected number of peers", (t) => {
   const few = new Harness()
   const made = Array.from({ length: 2000 }, (_, i) => ({ ...tableEntry("b"), name: `n${i}` }))
   few.request({ kind: "push-pull", join: false, nodes: made, userState: new Uint8Array() })
@@ -262,7 +262,7 @@ test("the table has a limit, by how many peers there should be", (t) => {
   t.is(harness.of("refused").filter(({ what }) => what === "table-full").length, 9)
 })
 
-test("a name that is longer than any node's is not kept, though a packet has room for it", (t) => {
+test("a name that is too long for a node is dropped, even if it fits a packet", (t) => {
   const long = "x".repeat(1_000_000)
   const harness = new Harness().with("b")
   for (const message of [

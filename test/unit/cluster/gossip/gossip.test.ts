@@ -91,7 +91,7 @@ const together = (nodes: readonly Node[]) =>
   )
 
 for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
-  test(`three actors find each other, one leaves, one dies: ${secretKey ? "encrypted" : "plain"}`, async (t) => {
+  test(`three actors form a ring and detect a leave and a failure: ${secretKey ? "encrypted" : "plain"}`, async (t) => {
     const { system, lines, node } = ring(t)
     const security = secretKey === undefined ? {} : { secretKey }
     const [a, b, c] = [
@@ -207,7 +207,7 @@ test("an idle, invalid or truncated stream is closed and leaves no state", async
   t.like(faults, { "stream-wrong-label": 1, "stream-encrypted-unexpectedly": 1, "stream-inflates-to-nothing": 1 })
 })
 
-test("a configuration that cannot be is refused by field and rule, and no secret is in the text", (t) => {
+test("an invalid configuration is rejected by field and rule, without exposing a secret", (t) => {
   const refused = (change: Partial<GossipConfig>) => {
     const result = resolveGossipConfig({ ...base, secretKey: "very secret", ...change })
     return result.ok ? "accepted" : result.error
@@ -240,7 +240,7 @@ test("an invalid configuration or a port in use crashes the actor with the reaso
   t.true(errors().some((text) => text.includes(`gossip: cannot bind UDP 127.0.0.1 port ${a.port()}`)))
 })
 
-test("an address with or without a port", (t) => {
+test("an address is parsed with or without a port", (t) => {
   t.deepEqual(
     ["192.0.2.1", "192.0.2.1:1", "2001:DB8::1", "[2001:db8::1]:65535", "::ffff:192.0.2.1"].map((text) =>
       parsePeer(text, 7946),

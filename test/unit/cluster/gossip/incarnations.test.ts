@@ -64,14 +64,14 @@ test("a high incarnation is accepted from the node itself", (t) => {
   t.is(harness.node("b").incarnation, far + 1)
 })
 
-test("restarted, a node learns from whom it joins how far it was", (t) => {
+test("a restarted node learns its previous incarnation when it joins", (t) => {
   const harness = new Harness().put({ kind: "peers", peers: [endpoint("b")] })
   reply(harness, tableEntry("b"), { ...tableEntry("self", 2, 5_000_000), addr: harness.node("self").addr })
   t.is(harness.node("self").incarnation, 5_000_001)
   t.is(harness.node("self").state, "alive")
 })
 
-test("at the end of its numbers a node leaves, and comes back at 1 when it is forgotten", (t) => {
+test("at the highest incarnation a node leaves, and rejoins at 1 once it is forgotten", (t) => {
   const harness = new Harness().with("b").change("self", { incarnation: maxIncarnation })
   harness.state = { ...harness.state, incarnation: maxIncarnation }
   harness.put({ kind: "meta", meta: Uint8Array.of(1) })
@@ -87,7 +87,7 @@ test("at the end of its numbers a node leaves, and comes back at 1 when it is fo
   )
 })
 
-test("a node that comes back at 1 goes on asking peers that are missing", (t) => {
+test("a node that rejoins at 1 keeps contacting missing peers", (t) => {
   const harness = new Harness().with("b").put({ kind: "peers", peers: [endpoint("b")] })
   harness.state = { ...harness.state, incarnation: maxIncarnation }
   harness.put({ kind: "meta", meta: Uint8Array.of(1) })

@@ -18,7 +18,7 @@ import { fixedRandom } from "../../../support/gossip/random.ts"
 
 const { formulas } = vectors.golden
 
-test("how long a suspicion lasts", (t) => {
+test("the suspicion timeout matches memberlist", (t) => {
   for (const { profile, n, minMs, maxMs } of formulas.suspicionTimeout) {
     const settings = profiles[profile.toLowerCase() as keyof typeof profiles]
     t.deepEqual(suspicionSpan(settings, n), { minMs, maxMs }, `${profile}, ${n} nodes`)
@@ -27,20 +27,20 @@ test("how long a suspicion lasts", (t) => {
     t.is(remainingSuspicionMs(confirmations, k, { minMs, maxMs }, elapsedMs), remainingMs)
 })
 
-test("how many confirmations it takes: none with three nodes or fewer", (t) => {
+test("the number of confirmations matches memberlist, and is zero with up to three nodes", (t) => {
   t.deepEqual(
     [1, 2, 3, 4, 5, 100].map((nodes) => expectedConfirmations(profiles.lan, nodes)),
     [0, 0, 0, 2, 2, 2],
   )
 })
 
-test("a suspicion of one interval lasts that long, and not the longest time", (t) => {
+test("a suspicion of one interval uses that timeout and not the maximum", (t) => {
   const harness = new Harness({ suspicionMult: 1 }).with("b", "c", "d", "e")
   harness.receive({ kind: "suspect", node: "b", incarnation: 1, from: "c" })
   t.is(harness.timers()["suspicion/b"], 1000)
 })
 
-test("how often a message is sent, and how rare syncs become", (t) => {
+test("the retransmit limit and the push/pull scale match memberlist", (t) => {
   for (const { mult, n, limit } of formulas.retransmitLimit) t.is(retransmitLimit(mult, n), limit, `${mult}, ${n}`)
   for (const { intervalMs, n, scaledMs } of formulas.pushPullScale)
     t.is(pushPullDelayMs(intervalMs, n), scaledMs, `${n}`)
@@ -188,7 +188,7 @@ for (const { id, ok, remote } of vectors.stateMachine.protocolCheck) {
   })
 }
 
-test("the state before a step stays as it was", (t) => {
+test("a step does not mutate the previous state", (t) => {
   const before = begin()
   const nodes = new Map(before.nodes)
   const ring = [...before.ring]

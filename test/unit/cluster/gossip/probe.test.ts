@@ -17,7 +17,7 @@ test("a probe pings one member with a reply address and sets two deadlines", (t)
   t.like(harness.timers(), { probe: 1000, "probe-timeout": 500, "probe-deadline": 1000 })
 })
 
-test("gossip rides along with a ping", (t) => {
+test("gossip is piggybacked on a ping", (t) => {
   const harness = new Harness()
   harness.receive(aliveAt("b", 1))
   t.deepEqual(
@@ -45,7 +45,7 @@ test("a ping to a suspect carries only the suspect message and a checksum", (t) 
   t.true(harness.of("send")[0]?.checksum)
 })
 
-test("an ack by its number alone ends the probe and improves the score", (t) => {
+test("an ack is matched by sequence number, ends the probe and improves the health score", (t) => {
   const harness = new Harness().with("b")
   harness.state = { ...harness.state, score: 2 }
   probing(harness).after(10).receive({ kind: "ack", seqNo: 1, payload: undefined })
@@ -98,7 +98,7 @@ test("suspect and dead members do not relay indirect pings", (t) => {
   t.deepEqual(harness.sent(), [])
 })
 
-test("without an answer the target is suspected, at the incarnation it had, at the deadline and no sooner", (t) => {
+test("without an ack, the target is suspected at its probed incarnation exactly at the deadline", (t) => {
   const harness = probing(new Harness().with("b", "c"))
   const target = harness.state.probe?.target ?? ""
   harness.after(500).timer("probe-timeout").after(500)
@@ -108,7 +108,7 @@ test("without an answer the target is suspected, at the incarnation it had, at t
   t.deepEqual(harness.state.suspicions.get(target)?.accusers, ["self"])
 })
 
-test("an accusation at an old incarnation is no accusation", (t) => {
+test("a suspicion at an old incarnation is ignored", (t) => {
   const harness = probing(new Harness().with("b"))
   harness.receive(aliveAt("b", 2)).after(1000).timer("probe-deadline")
   t.is(harness.node("b").state, "alive")
@@ -121,7 +121,7 @@ for (const { others, nacks, worse } of [
   { others: ["c", "d", "e"], nacks: 3, worse: 0 },
   { others: ["c", "d", "e"], nacks: 9, worse: 0 },
 ]) {
-  test(`failed, ${others.length} asked, ${nacks} nacks: the score rises by ${worse}`, (t) => {
+  test(`a failed probe with ${others.length} relays and ${nacks} nacks raises the score by ${worse}`, (t) => {
     const harness = new Harness().with("b", ...others)
     harness.state = { ...harness.state, ring: ["b", ...others, "self"], ringIndex: 0 }
     harness.after(1000).timer("probe").after(500).timer("probe-timeout")
@@ -131,7 +131,7 @@ for (const { others, nacks, worse } of [
   })
 }
 
-test("the score has bounds", (t) => {
+test("the health score is bounded", (t) => {
   const harness = new Harness().with("b")
   for (const [score, accusations, after] of [
     [0, 0, 0],
@@ -144,7 +144,7 @@ test("the score has bounds", (t) => {
   }
 })
 
-test("a node in doubt of itself gives more time: (score + 1) intervals", (t) => {
+test("a node with a poor health score waits (score + 1) intervals", (t) => {
   const harness = new Harness().with("b")
   harness.state = { ...harness.state, score: 2 }
   t.like(probing(harness).timers(), { "probe-timeout": 500, "probe-deadline": 3000 })
@@ -179,7 +179,7 @@ test("TCP pings can be turned off", (t) => {
   t.deepEqual(harness.after(500).timer("probe-timeout").of("open"), [])
 })
 
-test("a tick during a slow probe is not lost: the next probe follows at once, ticks stay on whole intervals", (t) => {
+test("a tick during a slow probe starts the next probe at once, and ticks stay on whole intervals", (t) => {
   const harness = new Harness().with("b", "c")
   harness.state = { ...harness.state, score: 1, ring: ["b", "c", "self"], ringIndex: 0 }
   harness.after(1000).timer("probe")
@@ -197,7 +197,7 @@ test("a node that resumes long after the deadline suspects no member", (t) => {
   t.is(harness.state.score, 1)
 })
 
-test("a suspicion that ran out while we slept waits one interval more", (t) => {
+test("a suspicion that expired during a local pause is extended by one interval", (t) => {
   const harness = new Harness().with("b")
   harness.receive({ kind: "suspect", node: "b", incarnation: 1, from: "c" })
   t.is(harness.timers()["suspicion/b"], 4000)
@@ -261,7 +261,7 @@ test("with two nodes, the tick at the end of a round may send no probe", (t) => 
   t.is(harness.state.probe, undefined)
 })
 
-test("the long dead are forgotten at the end of a round, the recently dead are not", (t) => {
+test("the end of a round reaps long-dead members and keeps recently dead ones", (t) => {
   const harness = new Harness().with("b", "c", "d")
   harness.receive({ kind: "dead", node: "c", incarnation: 1, from: "b" })
   harness.after(20_000).receive({ kind: "dead", node: "d", incarnation: 1, from: "d" })

@@ -67,7 +67,7 @@ for (const size of [2, 3, 5, 10, 40]) {
   })
 }
 
-test("a restarted node is a member again, whatever it was thought to be", (t) => {
+test("a restarted node rejoins regardless of its previous state", (t) => {
   for (const seed of seeds) {
     for (const awayMs of [500, 2000, 10_000, 50_000]) {
       const ring = formed(seed, 4)
@@ -125,7 +125,7 @@ test("indirect pings keep two nodes alive when UDP between them is blocked", (t)
   }
 })
 
-test("no datagrams to a node at all: TCP alone keeps it", (t) => {
+test("TCP pings keep a node alive that receives no datagrams", (t) => {
   const ring = formed(3, 3)
   ring.run(5000)
   ring.deaf = (_, to) => to === nameOf(1)
@@ -134,7 +134,7 @@ test("no datagrams to a node at all: TCP alone keeps it", (t) => {
 })
 
 for (const partedMs of [2000, 15_000, 120_000]) {
-  test(`parted for ${partedMs / 1000} s: each side keeps its own, and healing brings all together`, (t) => {
+  test(`after a partition of ${partedMs / 1000} s, each side keeps its members and the ring merges again`, (t) => {
     for (const seed of seeds) {
       const ring = new Ring(seed)
       const size = 6
@@ -157,7 +157,7 @@ for (const partedMs of [2000, 15_000, 120_000]) {
   })
 }
 
-test("same seed, same run", (t) => {
+test("the same seed gives the same run", (t) => {
   const run = () => {
     const ring = formed(5, 7)
     ring.loss = 0.1

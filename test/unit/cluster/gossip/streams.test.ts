@@ -109,7 +109,7 @@ test("incomplete encrypted frames share one budget and do not block members", (t
   t.is(requests.length, 1)
 })
 
-test("a frame is as large as the ring may need it, no larger", (t) => {
+test("the frame limit follows the size of the ring", (t) => {
   const three = server({ nodes: 3, encrypted: true })
   three.connect("10.1.0.1").say(frameHead(1 << 20))
   t.deepEqual(three.faults, { "stream-too-long": 1 })
@@ -127,7 +127,7 @@ test("idle connections do not block new ones", (t) => {
   t.is(faults["too-many-streams"], 1000 + 1 - inboundStreamLimits.streams)
 })
 
-test("one address has few streams, and loses its own oldest", (t) => {
+test("streams are limited per address, and its oldest is closed first", (t) => {
   const { connect, faults } = server({ nodes: 3, encrypted: false })
   const other = connect("10.1.0.2")
   const greedy = Array.from({ length: 100 }, () => connect("10.1.0.1"))

@@ -14,7 +14,7 @@ import { Harness } from "./harness.ts"
 const quiet: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const mac = "02:00:00:00:00:0a"
 
-test("marks: there and back, and whatever else stands in Meta", (t) => {
+test("node meta round-trips, and foreign data in Meta is tolerated", (t) => {
   for (const macs of [[], [mac], [mac, "ff:ff:ff:ff:ff:fe"]])
     t.deepEqual(decodeNodeMeta(encodeNodeMeta({ version: 1, macs })), { version: 1, macs })
   t.true(encodeNodeMeta({ version: 1, macs: Array<string>(200).fill(mac) }).length <= 512)
@@ -126,7 +126,7 @@ test("updates missed during a partition arrive as soon as it ends", async (t) =>
   t.pass()
 })
 
-test("a member that answers directly, through others only, or not at all", async (t) => {
+test("verification distinguishes a direct ack, an indirect ack and none", async (t) => {
   const { sim, at } = ring(2, ["a", "b", "c"])
   await sim.runUntil(() => ["a", "b", "c"].every((name) => at(name).members.length === 3), { withinMs: 10_000 })
   const outcome = async (name: string) => {
@@ -148,7 +148,7 @@ test("a member that answers directly, through others only, or not at all", async
   )
 })
 
-test("a node that was busy while the answer came reads it before it calls the other silent", (t) => {
+test("a busy node reads a pending ack before it reports the member as silent", (t) => {
   const outcomes = (harness: Harness) => harness.of("verified").map(({ outcome }) => outcome)
   for (const answers of [true, false]) {
     const harness = new Harness().with("b").put({ kind: "verify", id: "1", node: "b", timeoutMs: 60 })

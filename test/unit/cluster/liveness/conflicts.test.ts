@@ -50,7 +50,7 @@ for (const state of ["alive", "left"] as const)
     t.deepEqual([host.events, host.announced], [[], []])
   })
 
-test("a MAC that no member turns out to have is a conflict", (t) => {
+test("a MAC that belongs to no member is a conflict", (t) => {
   const { host, claim } = start({ members: [{ ...member, macs: [] }] })
   claim(200)
   t.like(host.events, [{ what: "conflict", mac }])

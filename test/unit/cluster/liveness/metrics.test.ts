@@ -33,7 +33,7 @@ const lines = async (of: SpeakerMetrics): Promise<string[]> => {
   return text.split("\n").filter((line) => line.startsWith("troupe_layer2_"))
 }
 
-test("what was heard and done on the wire is counted, take-overs by their reason", async (t) => {
+test("liveness events are counted, and take-overs by reason", async (t) => {
   const takeovers = { "process-dead": 2, "node-gone": 1 }
   const wire = { counts: { ...counts, takeovers }, taken: ["192.0.2.10"], yielded: [] }
   t.deepEqual(await lines({ ...metrics, layer2: { ...metrics.layer2, wire } }), [
@@ -52,11 +52,11 @@ test("what was heard and done on the wire is counted, take-overs by their reason
   ])
 })
 
-test("where nobody listens to the wire there are hand-overs alone", async (t) => {
+test("without liveness, only hand-overs are counted", async (t) => {
   t.deepEqual(await lines(metrics), handOvers)
 })
 
-test("whether this node is drained, and why", async (t) => {
+test("the metrics show whether and why this node is drained", async (t) => {
   const draining = async (fault?: SpeakerMetrics["fault"]) => {
     const text = await scrape((to) => speakerMetrics(to, fault === undefined ? metrics : { ...metrics, fault }))
     return text.split("\n").filter((line) => line.startsWith("troupe_draining{") && line.endsWith(" 1"))

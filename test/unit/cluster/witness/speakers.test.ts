@@ -34,7 +34,7 @@ const part = (it: Cluster) => {
 const answering = async (it: Cluster) => (await it.client.resolve(web, it.sim)).toSorted()
 const splits = (it: Cluster) => it.api.events.filter(({ reason }) => reason === "splitBrain")
 
-test("parted: each side serves its clients, and both nodes are named; healed, one is left and the witness agrees", async (t) => {
+test("in a partition each side serves its clients and both nodes are reported, and after healing one is left and the witness agrees", async (t) => {
   await bySeed("settle", async (it, memory, seed) => {
     t.deepEqual(memory.holders(web), ["charlie"])
     part(it)
@@ -63,7 +63,7 @@ test("parted: each side serves its clients, and both nodes are named; healed, on
   })
 })
 
-test("fence: the older claim gives way, and comes back when the newer one has gone", async (t) => {
+test("fence: the older claim yields, and returns when the newer one has expired", async (t) => {
   await bySeed("fence", async (it, memory, seed) => {
     part(it)
     await it.sim.runFor(20_000)
@@ -114,7 +114,7 @@ for (const mode of ["refuses", "hangs"] as const) {
   })
 }
 
-test("kills and returns without a partition are no split", async (t) => {
+test("kills and restarts without a partition are not a split brain", async (t) => {
   await bySeed("fence", async (it, _, seed) => {
     for (const _round of [1, 2]) {
       it.sim.network.killProcess("charlie")
@@ -129,7 +129,7 @@ test("kills and returns without a partition are no split", async (t) => {
   })
 })
 
-test("settle: while gossip reaches the other one the older claim gives way; called dead, each serves", async (t) => {
+test("settle: the older claim yields while gossip reaches the other node, and both serve once it is declared dead", async (t) => {
   let nowMs = 0
   const memory = new MemoryWitness(() => nowMs)
   const wire = { liveness: false, conflictPolicy: "defend" } as const

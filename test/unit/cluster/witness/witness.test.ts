@@ -180,7 +180,7 @@ test("claims are restored after the witness loses its data", async (t) => {
   t.deepEqual(epochs(), before)
 })
 
-test("more addresses than there are claims for", async (t) => {
+test("addresses beyond the claim limit are not claimed", async (t) => {
   const { sim, node } = await witnesses("alpha")
   node("alpha").announce(Array.from({ length: 5000 }, (_, i) => `198.18.${i >> 8}.${i & 255}`))
   await sim.runFor(2000)
@@ -195,7 +195,7 @@ const claim = (over: Partial<WitnessClaim>): WitnessClaim => ({
   renewedMs: 10_000,
   ...over,
 })
-test("the rule: both renewed for three seconds after both had begun; the highest epoch is named", (t) => {
+test("a conflict needs both claims renewed for three seconds of overlap, and names the highest epoch", (t) => {
   const own = claim({})
   const rows: readonly (readonly [Partial<WitnessClaim>, boolean])[] = [
     [{ sinceMs: 7000 }, true],

@@ -60,7 +60,7 @@ for (const [schema, good, bad, rule] of [
   [list(text(), { minItems: 1 }), ["a"], [], "must have at least 1 items"],
   [list(text(), { maxItems: 1 }), ["a"], ["a", "b"], "must have at most 1 items"],
 ] as const satisfies readonly (readonly [Schema, unknown, unknown, string])[])
-  test(`a limit: ${rule}`, (t) => {
+  test(`an exceeded limit: ${rule}`, (t) => {
     t.deepEqual(against(schema, good), [])
     t.deepEqual(against(schema, bad), [`spec ${rule}`])
     t.true(validateTypes<unknown>(schema, bad, "spec").ok)

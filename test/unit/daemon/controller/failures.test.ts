@@ -121,7 +121,7 @@ test("rejected requests are retried with back-off", async (t) => {
   ])
 })
 
-test("Retry-After is kept to", async (t) => {
+test("Retry-After is respected", async (t) => {
   const { server, writes } = await start(t)
   Object.assign(server.chaos, { errorRate: 1, errors: ["too-many-requests"], applies: isStatusWrite })
   const startMs = performance.now()
@@ -133,7 +133,7 @@ test("Retry-After is kept to", async (t) => {
   await until(() => served(server, 1))
 })
 
-test("an answer that never comes: the write is tried again and lands once", async (t) => {
+test("a write without a response is retried and applied once", async (t) => {
   const requestTimeoutMs = 30_000
   const time: Time = {
     ...realTime,
@@ -157,7 +157,7 @@ test("an answer that never comes: the write is tried again and lands once", asyn
   )
 })
 
-test("deleted and made again between reading and writing: the new one gets its own address", async (t) => {
+test("a Service that is recreated between read and write gets its own address", async (t) => {
   const { server, had, writes } = await start(t)
   let uid: string | undefined
   Object.assign(server.chaos, {
@@ -177,7 +177,7 @@ test("deleted and made again between reading and writing: the new one gets its o
   t.false(had.has(uid ?? ""))
 })
 
-test("a pool dies in the middle of assigning, again and again", async (t) => {
+test("allocation survives repeated pool crashes during assignments", async (t) => {
   const { server, system, had, metrics, writes } = await start(t)
   const count = 100
   for (let i = 0; i < count; i++) {

@@ -32,7 +32,7 @@ const holder = (api: Awaited<ReturnType<typeof stage>>["api"]) => {
   return (lease as { spec?: { holderIdentity?: string } } | undefined)?.spec?.holderIdentity ?? ""
 }
 
-serial("the leader freezes and wakes: it writes nothing any more, and stands by", async (t) => {
+serial("a leader that resumes after a freeze stops writing and becomes a standby", async (t) => {
   const { api, a, b, kept, names, close } = await two()
   t.teardown(close)
   a.child.kill("SIGSTOP")

@@ -162,7 +162,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   t.deepEqual(histogramFaults(late), [])
 })
 
-test.serial("a pool that goes takes its series along", async (t) => {
+test.serial("a deleted pool's series are removed", async (t) => {
   const { api, controller, close } = await stage()
   t.teardown(close)
   api.objects.put(pool("p", "10.0.0.0/31", "fc00::/64"))

@@ -33,7 +33,7 @@ test.serial(
 )
 
 requires(linux).serial(
-  "a speaker is ready when it has a valid configuration: a rolling update waits for it",
+  "a speaker is ready only with a valid configuration, so a rolling update waits for it",
   async (t) => {
     at.api.objects.put(invalid)
     const args = [`--kubeconfig=${at.kubeconfig()}`, `--namespace=${namespace}`, "--node-name=a"]

@@ -26,7 +26,7 @@ const assign = (table: PoolAllocator, c: SharingTerms, ...addresses: string[]): 
   return answer.ok ? answer.value.join(" ") : describeRefusal(answer.error)
 }
 
-test("the lowest free address of the first block, then the next block", (t) => {
+test("the lowest free address of the first block is used, then the next block", (t) => {
   const table = allocatorFor({ addresses: ["10.0.1.0/31", "10.0.0.7/32"] })
   t.is(take(table, terms("a")), "10.0.1.0")
   t.is(take(table, terms("b")), "10.0.1.1")

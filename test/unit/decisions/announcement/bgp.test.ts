@@ -226,7 +226,7 @@ test("a session has the routes that name it and those for every peer", (t) => {
   )
 })
 
-test("one prefix is one route: communities together in numeric order, local preference of the first", (t) => {
+test("one prefix gives one route, with merged communities in numeric order and the first local preference", (t) => {
   const all = [
     route("192.0.2.0/24", { localPref: 50, communities: ["65000:100", "65000:20"] }),
     route("192.0.2.0/24", { localPref: 70, communities: ["65000:3", "65000:20", "65000:1:2"] }),
@@ -236,7 +236,7 @@ test("one prefix is one route: communities together in numeric order, local pref
   ])
 })
 
-test("routes that differ in their prefix only are one group; groups and prefixes are in order, whatever came first", (t) => {
+test("routes that differ only in prefix form one group, and groups and prefixes are sorted regardless of input order", (t) => {
   const all = [
     route("192.0.2.9/32", { communities: ["65000:1"] }),
     route("192.0.2.3/32"),
@@ -251,7 +251,7 @@ test("routes that differ in their prefix only are one group; groups and prefixes
   t.deepEqual(routesOfSession("a", all.toReversed()), groups)
 })
 
-test("MED and prepend go with the route; of two advertisements that meet, one may leave them to the other", (t) => {
+test("a route carries MED and prepend, which one of two overlapping advertisements may leave unset", (t) => {
   const { decision } = decide({
     advertisements: [bgp({ name: "a", med: 50 }), bgp({ name: "b", prepend: 2 }), bgp({ name: "c" })],
   })
@@ -266,12 +266,12 @@ for (const [attribute, a, b, text] of [
   ["prepend", { prepend: 1 }, { prepend: 2 }, "advertisements 'a' and 'b' have conflicting AS path prepend (1 vs 2)"],
 ] as const) {
   const both = [bgp({ name: "a", ...a }), bgp({ name: "b", ...b })]
-  test(`two values of ${attribute} for one prefix: nothing goes out, and both are named`, (t) => {
+  test(`two values of ${attribute} for one prefix block the route, and both are reported`, (t) => {
     const { decision, reasons } = decide({ advertisements: both })
     t.deepEqual(decision as unknown, withheld("conflictingAdvertisements"))
     t.deepEqual(reasons.map(describeBgpReason), [text])
   })
-  test(`two values of ${attribute} for other peers, or other prefixes, do not meet`, (t) => {
+  test(`two values of ${attribute} for different peers or prefixes do not conflict`, (t) => {
     const [first, second] = both
     if (first === undefined || second === undefined) return t.fail()
     const apart = [
@@ -284,7 +284,7 @@ for (const [attribute, a, b, text] of [
   })
 }
 
-test("Services that share an address: the lowest MED and the shortest prepend, whoever comes first", (t) => {
+test("Services that share an address get the lowest MED and the shortest prepend, in any order", (t) => {
   const all = [
     { ...route("192.0.2.1/32"), med: 70, prepend: 1 },
     { ...route("192.0.2.1/32"), med: 30, prepend: 3 },

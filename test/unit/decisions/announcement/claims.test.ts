@@ -58,6 +58,6 @@ test("later claims do not displace an existing one", (t) => {
   t.deepEqual(then.claims.slice(0, 10), first.claims)
 })
 
-test("the epoch ends at what two bytes hold", (t) => {
+test("the epoch is capped at 16 bits", (t) => {
   t.deepEqual(nextClaims(nothing, held([web, { taken: true }]), () => 65_535, 0).claims, [claim(web, 65_535)])
 })

@@ -57,7 +57,7 @@ for (const [address, order] of vectors) {
   })
 }
 
-test("a score goes before the digest", (t) => {
+test("a score takes precedence over the digest", (t) => {
   const score = (node: string) => (node === "bravo" ? 0 : 50)
   const ranked = rankCandidates(["alpha", "bravo", "charlie"], ip("192.0.2.10"), score)
   t.deepEqual(
@@ -80,7 +80,7 @@ test("an address is hashed in its canonical text", (t) => {
 const names = fc.uniqueArray(fc.stringMatching(/^[a-z][a-z0-9-]{0,12}$/), { minLength: 1, maxLength: 12 })
 const address = fc.nat({ max: 255 }).map((last) => ip(`192.0.2.${last}`))
 
-test("the order does not depend on the order of the candidates, and taking away a loser moves nothing", (t) => {
+test("the ranking is independent of the input order, and removing a loser moves nothing", (t) => {
   fc.assert(
     fc.property(names, address, fc.nat(), (nodes, vip, pick) => {
       const order = rankCandidates(nodes, vip, () => 0).map(({ node }) => node)

@@ -340,7 +340,7 @@ for (const [name, given, decision, rule] of table) {
   })
 }
 
-test("the reasons name every node that was looked at", (t) => {
+test("the reasons name every node that was considered", (t) => {
   const verdict = decide({
     service: { externalTrafficPolicy: "Local" },
     endpoints: endpoints("bravo", "charlie"),
@@ -364,7 +364,7 @@ const advertisement = fc.record({
   serviceSelectors: fc.constantFrom([], web, db),
 })
 
-test("speakers with the same facts elect exactly one leader, or none when nobody is a candidate", (t) => {
+test("speakers with the same facts elect exactly one leader, or none without candidates", (t) => {
   let led = 0
   fc.assert(
     fc.property(

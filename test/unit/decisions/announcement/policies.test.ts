@@ -214,7 +214,7 @@ for (const [name, given, order, text] of table) {
   })
 }
 
-test("what each policy has done is data: the reasons of one decision", (t) => {
+test("the reasons of a decision record the effect of each policy", (t) => {
   const { reasons } = leader({ advertisements: [asking("sticky")], facts: on({ bravo: claims(4) }) })
   const rules = reasons.map(({ rule }): Layer2Reason["rule"] => rule)
   t.deepEqual(rules, ["kept", "election"])

@@ -56,7 +56,7 @@ for (const [name, facts, around, decision, rule] of table) {
   })
 }
 
-test("both protocols are asked, in the order of the addresses in the status", (t) => {
+test("both protocols are evaluated, in the order of the addresses in the status", (t) => {
   const verdict = decideService(
     service(ingress("2001:DB8::5", "192.0.2.10")),
     endpoints("alpha"),
@@ -70,7 +70,7 @@ test("both protocols are asked, in the order of the addresses in the status", (t
   t.is(verdict.decision.bgp.decision.kind, "announce")
 })
 
-test("the same class on both sides is ours", (t) => {
+test("a Service with the speaker's class is managed", (t) => {
   const verdict = decideService(
     service({ loadBalancerClass: "ours" }),
     endpoints("alpha"),

@@ -34,7 +34,7 @@ test("no two nodes differ by more than one, with any of them dead", (t) => {
   )
 })
 
-test("the order of the facts plays no part", (t) => {
+test("the order of the facts has no effect", (t) => {
   fc.assert(
     fc.property(size.nodes, size.count, (n, count) => {
       const entries = addresses(count).map((address) => entry(address, nodesUpTo(n)))
@@ -43,7 +43,7 @@ test("the order of the facts plays no part", (t) => {
   )
 })
 
-test("a node that goes moves its own addresses and no others, each to the one named second", (t) => {
+test("a removed node moves only its own addresses, each to its second candidate", (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 2, max: 9 }), size.count, fc.nat(), (n, count, pick) => {
       const nodes = nodesUpTo(n)
@@ -59,7 +59,7 @@ test("a node that goes moves its own addresses and no others, each to the one na
   )
 })
 
-test("a node more, an address more: hardly anything else moves", (t) => {
+test("adding a node or an address moves few other addresses", (t) => {
   const [nodes, all] = [nodesUpTo(10), addresses(500)]
   const before = holders(all.map((address) => entry(address, nodes)))
   const moved = (after: ReadonlyMap<Ip, string | undefined>): number =>
@@ -75,7 +75,7 @@ test("a node more, an address more: hardly anything else moves", (t) => {
   }
 })
 
-test("addresses that few nodes can have go where there is least, and do not disturb the others", (t) => {
+test("addresses with few candidates go to the least loaded one, and do not move the others", (t) => {
   const nodes = nodesUpTo(4)
   const [a = "", b = "", c = ""] = nodes
   const common = addresses(8).map((address) => entry(address, nodes))
@@ -86,7 +86,7 @@ test("addresses that few nodes can have go where there is least, and do not dist
   t.deepEqual(loads(held, nodes), [4, 4, 5, 2])
 })
 
-test("nobody fit, nobody able, no other to follow", (t) => {
+test("the layout handles addresses without an eligible node, an available node or a successor", (t) => {
   const [a = "", b = ""] = nodesUpTo(2)
   const [one = ip("198.18.0.1"), two = ip("198.18.0.2"), three = ip("198.18.0.3")] = addresses(3)
   const { orders, shares } = distributeAddresses([entry(one, []), entry(two, [a, b], []), entry(three, [a])])

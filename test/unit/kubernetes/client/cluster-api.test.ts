@@ -119,7 +119,7 @@ test("a later watcher is served from the cache, and a stopped one gets nothing",
   t.true(fake.requests.length <= lists + 1)
 })
 
-test("slices of one Service come together; when the last goes there are no endpoints", async (t) => {
+test("the slices of a Service are merged, and deleting the last one leaves no endpoints", async (t) => {
   const { fake, listen } = await start(t, (fake) => {
     fake.put(slices, slice("a-2", "a", "10.0.0.2"))
     fake.put(slices, slice("a-1", "a", "10.0.0.1"))
@@ -145,7 +145,7 @@ test("slices of one Service come together; when the last goes there are no endpo
   )
 })
 
-test("the configuration comes whole, after all its kinds have been listed, and once for a burst", async (t) => {
+test("the configuration is delivered whole after all its kinds are listed, and once per burst", async (t) => {
   const { fake, listen } = await start(t, (fake) => {
     fake.put(pools, pool("blue", "10.1.0.0/24"))
     fake.put(nodes, node("n1"))
@@ -211,7 +211,7 @@ test("a missing CRD is logged, counts as empty, and does not block the sync", as
   await until(() => configurations.at(-1)?.peers.length === 1, "the peer once the kind is there")
 })
 
-test("an object that its schema refuses is named in the log; the last good one stays", async (t) => {
+test("an object that fails its schema is logged, and the last valid one stays", async (t) => {
   const { fake, log, listen } = await start(t, (fake) => {
     fake.put(pools, pool("blue", "10.1.0.0/24"))
     fake.put(pools, { ...pool("bad"), spec: { addresses: "10.3.0.0/24" } })
@@ -231,7 +231,7 @@ test("an object that its schema refuses is named in the log; the last good one s
   )
 })
 
-test("speakers come as a whole set, found by their labels, once they have an address", async (t) => {
+test("speaker Pods are selected by label and delivered as one set once they have an address", async (t) => {
   const pod = (name: string, podIP?: string) => ({
     metadata: { name, namespace: "metallb-system" },
     status: podIP === undefined ? {} : { podIP },

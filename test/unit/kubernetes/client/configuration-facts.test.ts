@@ -72,7 +72,7 @@ test("the configuration includes BFD profiles, and passwords on request", async 
   t.false(log.lines.some((line) => /hunter2|horse/.test(line)))
 })
 
-test("a text that may reach no log", (t) => {
+test("a secret text never reaches the log", (t) => {
   const text = new SecretText("hunter2")
   for (const shown of [String(text), JSON.stringify({ text }), inspect({ text }), inspect([text], { depth: 0 })])
     t.notRegex(shown, /hunter2/)

@@ -18,7 +18,7 @@ const verdict = (server: EmbeddedApi, name: string) => textOf(objectAt(state(ser
 const conditionIn = (server: EmbeddedApi, name: string) =>
   objectAt(listOf(objectAt(state(server, name), "status")["conditions"])[0])
 
-test("a speaker's verdict: its labels, its Pod as owner, its condition by its own field manager, the summary", async (t) => {
+test("a speaker's ConfigurationState has its labels, its Pod as owner, its own field manager and the summary", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("speaker-x")
   const { api } = await client("speaker-x")
@@ -68,7 +68,7 @@ test("a deleted or edited object is restored", async (t) => {
   t.is(state(server, "controller")?.metadata.labels?.["theirs"], "kept")
 })
 
-test("conditions of others stay and count", async (t) => {
+test("foreign conditions are kept and count in the summary", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
   api.reportConfiguration({ component: "controller", condition: fine })
@@ -156,7 +156,7 @@ test("a webhook-only controller maintains the object and summarizes other condit
   await until(() => verdict(server, "controller") === "Unknown", "made again")
 })
 
-test("the verdict over all conditions", (t) => {
+test("the summary covers all conditions", (t) => {
   const { status, reason, message } = wrong
   t.deepEqual(summarizeConditions([]), { result: "Unknown", errorSummary: "" })
   t.deepEqual(summarizeConditions([{ status: "True" }, { status: "False", reason: "UnknownError", message: "no" }]), {

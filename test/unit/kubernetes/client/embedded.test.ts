@@ -112,7 +112,7 @@ test("the condition of a pending Service is written and delivered by the watch",
   t.pass()
 })
 
-test("the configuration as the server completes it: defaults filled in, old peers in the new version", async (t) => {
+test("the configuration has the server's defaults, and old peers are converted to the new version", async (t) => {
   const { server, watch, configuration } = await start(t)
   server.objects.put(pool("blue", "192.168.1.0/24"))
   server.objects.put({
@@ -138,7 +138,7 @@ test("the configuration as the server completes it: defaults filled in, old peer
   await until(() => configuration()?.pools.length === 0, "the pool gone")
 })
 
-test("an Event is found on its Service, and the same again raises its count", async (t) => {
+test("an Event is attached to its Service, and a repeat raises its count", async (t) => {
   const { server, api } = await start(t)
   const web = server.objects.put(service("web"))
   const event = {
@@ -165,7 +165,7 @@ test("2,000 Services are listed in pages and all delivered", async (t) => {
   t.is(services.size, 2001)
 })
 
-test("a third of all requests failing, watches cut and history forgotten: still everything arrives", async (t) => {
+test("all changes arrive despite a third of requests failing, broken watches and compaction", async (t) => {
   const { server, services, watch, configuration } = await start(t)
   server.objects.put(pool("p0", "10.0.0.0/24"))
   server.chaos.errorRate = 0.33

@@ -47,7 +47,7 @@ function scene() {
   }
 }
 
-test("a thousand at once: a hundred by themselves, the others in one Event of the Node", (t) => {
+test("of a thousand Events, a hundred are recorded individually and the rest in one Event of the Node", (t) => {
   const { alone, told, pass } = scene()
   t.is(alone(1000), 100)
   t.deepEqual(told, [])
@@ -87,7 +87,7 @@ test("a stopped aggregator records nothing", (t) => {
   t.deepEqual(told, [])
 })
 
-test("the Node's Event, as the API server gets it", async (t) => {
+test("the aggregated Event reaches the API server on the Node", async (t) => {
   const fake = await fakeApi()
   const time = accelerated(100)
   const cluster = await connectTo(fake, { time })

@@ -45,7 +45,7 @@ async function start(t: ExecutionContext) {
   return { fake, recorder, sent, bodies, settled, pass: (ms: number) => (offsetMs += ms) }
 }
 
-test("an Event as kubectl describe shows it; the same again raises its count", async (t) => {
+test("an Event has the fields that kubectl describe shows, and a repeat raises its count", async (t) => {
   const { recorder, sent, bodies, settled, pass } = await start(t)
   recorder.record(event())
   await settled(1)
@@ -78,7 +78,7 @@ test("an Event as kubectl describe shows it; the same again raises its count", a
   t.is(bodies()[2]?.method, "POST")
 })
 
-test("a flood about one Service stops at 25; another Service is not held back; five minutes bring one more", async (t) => {
+test("Events are limited to 25 per Service, with one more every five minutes", async (t) => {
   const { recorder, bodies, settled, pass } = await start(t)
   for (let i = 0; i < 100; i++) recorder.record(event())
   recorder.record(event({ key: "shop/other", uid: "u2" }))
@@ -145,7 +145,7 @@ test("after a lost response, a repeated Event raises the existing count", async 
   t.is(recorder.counts().lost, 0)
 })
 
-test("more than fits in the queue is lost and counted, not kept", async (t) => {
+test("Events beyond the queue limit are dropped and counted", async (t) => {
   const { fake, recorder } = await start(t)
   fake.intercept(isEvent, () => {})
   for (let i = 0; i < 20_004 + 100; i++) recorder.record(event({ key: `shop/s${i}`, uid: `u${i}` }))

@@ -6,7 +6,7 @@ import { resourceFacts } from "../../../../kubernetes/client/facts/resource.ts"
 import { serviceFacts } from "../../../../kubernetes/client/facts/service.ts"
 import { isObject } from "../../../../kubernetes/client/json.ts"
 
-test("a Service in our words", (t) => {
+test("a Service is converted to facts", (t) => {
   const facts = serviceFacts({
     metadata: {
       name: "web",
@@ -74,7 +74,7 @@ test("a slice belongs to the Service its label names; absent conditions stay abs
   t.is(sliceFacts({ ...slice, metadata: { name: "x", namespace: "shop" } }), undefined)
 })
 
-test("of a Node: labels, internal addresses, and whether its network is there", (t) => {
+test("a Node's facts have its labels, internal addresses and network availability", (t) => {
   const node = (status: string) =>
     nodeFacts({
       metadata: { name: "n1", labels: { zone: "a" } },
@@ -116,7 +116,7 @@ test("of a Node: labels, internal addresses, and whether its network is there", 
   t.is(speakerPodFacts({ metadata: { name: "speaker-x" }, status: { phase: "Pending" } }), undefined)
 })
 
-test("strange objects never throw", (t) => {
+test("malformed objects never throw", (t) => {
   const branch = fc.object({
     key: fc.constantFrom(
       "metadata",

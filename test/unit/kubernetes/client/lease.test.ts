@@ -112,7 +112,7 @@ test("there are never two leaders despite failures, and there is one after they 
   t.true(losses > 200, `${losses} losses`)
 })
 
-test("a leader that crashes is followed after the lease has run out, one that stops in order at once", async (t) => {
+test("a crashed leader is replaced after the lease expires, and one that stops gracefully at once", async (t) => {
   const environment = new LeaseSimulation(7)
   environment.faultRate = 0
   const all = ["a", "b", "c"].map((id) => candidate(environment, id))
@@ -143,7 +143,7 @@ test("a leader that crashes is followed after the lease has run out, one that st
   t.deepEqual(second?.reasons, ["stopped"])
 })
 
-test("the lease is kept for as long as the work takes to end", async (t) => {
+test("the lease is held until the leader's work has stopped", async (t) => {
   const environment = new LeaseSimulation(3)
   environment.faultRate = 0
   const a = candidate(environment, "a", 60_000)
@@ -164,7 +164,7 @@ test("the lease is kept for as long as the work takes to end", async (t) => {
   t.false(a.atWork)
 })
 
-test("a leader that wakes from a long pause knows at once that it leads no more", async (t) => {
+test("a leader that resumes after a long pause knows at once that it lost leadership", async (t) => {
   const environment = new LeaseSimulation(11)
   environment.faultRate = 0
   const a = candidate(environment, "a")
@@ -220,7 +220,7 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
   t.is(objectAt(environment.lease, "spec")["holderIdentity"], "a")
 })
 
-test("once it has stopped no timer is left that would keep the process", async (t) => {
+test("a stopped election leaves no timer that keeps the process alive", async (t) => {
   const environment = new LeaseSimulation(5)
   const pending = new Set<object>()
   const time: Time = {
@@ -273,7 +273,7 @@ test("invalid options are rejected with a message", (t) => {
   t.is(fault({ retryPeriodMs: 0 }), "leader election: retryPeriod must be greater than zero")
 })
 
-test("against the lab's API server: two clients, one leads, and hands over", async (t) => {
+test("of two clients of the embedded API server, one leads and hands over", async (t) => {
   const { server, log, client } = await embeddedCluster(t)
   const at = new Map<string, number>()
   const one = async (identity: string) => {

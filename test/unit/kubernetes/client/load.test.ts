@@ -202,7 +202,7 @@ test.serial("a rotated token and CA are reloaded; otherwise connections are reus
   await api.close()
 })
 
-test.serial("certificates and keys in the kubeconfig or beside it go along, whichever way it is read", async (t) => {
+test.serial("inline and file-based certificates and keys are used by both kubeconfig loaders", async (t) => {
   const { plainLogin } = await import("../../../../kubernetes/client/plain-kubeconfig.ts")
   const { kubeconfigLogin } = await import("../../../../kubernetes/client/kubeconfig.ts")
   file("client.crt", "a certificate")

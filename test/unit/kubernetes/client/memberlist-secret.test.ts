@@ -17,7 +17,7 @@ const deployment = {
   },
 }
 
-test("made once, owned by the Deployment, and never changed; two controllers at once make one", async (t) => {
+test("the Secret is created once, owned by the Deployment and never changed, even with two controllers", async (t) => {
   const { server, time, client } = await embeddedCluster(t)
   const { cluster } = await client()
   const { uid } = server.objects.create(deployment).metadata
@@ -38,7 +38,7 @@ test("made once, owned by the Deployment, and never changed; two controllers at 
   t.is(key(), before)
 })
 
-test("the Secret is created despite failures; a missing Deployment or right is reported", async (t) => {
+test("the Secret is created despite failures, and a missing Deployment or permission is reported", async (t) => {
   const { server, time, client } = await embeddedCluster(t)
   const { cluster } = await client()
   const missing = await ensureMemberlistSecret(cluster, wanted, time)

@@ -42,7 +42,7 @@ async function nodeWithPods(t: ExecutionContext, time: Time) {
   return { fake, api, writes, podsOf }
 }
 
-test("of a dead node's Pods those behind a LoadBalancer Service go first, and all come back", async (t) => {
+test("a dead node's Pods behind a LoadBalancer Service are fenced first, and all are restored", async (t) => {
   const { fake, api, writes, podsOf } = await nodeWithPods(t, realTime)
   api.desiredPodReadiness("node-1", "not-ready")
   await until(() => writes().length === 3, "three Pods are not ready")
@@ -58,7 +58,7 @@ test("of a dead node's Pods those behind a LoadBalancer Service go first, and al
   t.like(JSON.parse(writes()[3]?.body ?? "").status.conditions[0], { type: "Ready", status: "True", reason: null })
 })
 
-test("the other Pods wait, also after another controller's write; a node that is back by then keeps them", async (t) => {
+test("other Pods are fenced later, even after another controller's write, and not at all if the node recovers", async (t) => {
   const pauses: (() => void)[] = []
   const after: Time["after"] = (delayMs, run) => {
     if (delayMs !== 250) return realTime.after(delayMs, run)

@@ -41,7 +41,7 @@ async function start(t: ExecutionContext) {
 const pool = (counters: string) =>
   `{"apiVersion":"metallb.io/v1beta1","kind":"IPAddressPool","metadata":{"name":"blue","namespace":"${ours}","resourceVersion":"7"},"spec":{"addresses":["fd00::/64"]},"status":${counters}}`
 
-test("one PUT of the whole pool, every digit as it is", async (t) => {
+test("the status is written with one PUT of the whole pool, with exact integers", async (t) => {
   const { fake, api, answerWith, puts } = await start(t)
   answerWith(pool("{}"))
   api.writePoolStatus(wish)
@@ -91,7 +91,7 @@ test("conflicts, rejections and broken connections are retried; only rejections 
   t.true(log.lines.some((line) => line.includes("the statuses of pools can be written again")))
 })
 
-test("a pool that is gone needs no status; made again it gets it; an edit is undone; the newest numbers win", async (t) => {
+test("a deleted pool is skipped, a recreated or edited one is written again, and the latest counters win", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
   await new Promise<void>((synced) => api.watch({ configuration: true }, { synced }))
@@ -122,7 +122,7 @@ test("a pool that is gone needs no status; made again it gets it; an edit is und
   t.is(counters()["assignedIPv4"], 78)
 })
 
-test("JSON there and back keeps every whole number", (t) => {
+test("integers survive a JSON round trip exactly", (t) => {
   fc.assert(
     fc.property(
       fc.bigInt({ min: -(2n ** 63n), max: huge }),

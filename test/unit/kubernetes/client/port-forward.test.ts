@@ -2,7 +2,7 @@ import test from "ava"
 import { podGateway } from "../../../support/cli/pod-gateway.ts"
 import { connectTo, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 
-test("a port on which nothing listens yet is an error in the answer, and no crash", async (t) => {
+test("forwarding to a closed port gives an error response and no crash", async (t) => {
   const gateway = await podGateway("http://127.0.0.1:1", "secret")
   t.teardown(gateway.close)
   gateway.forwards.set("speaker", `${temporaryDirectory()}/nobody.sock`)

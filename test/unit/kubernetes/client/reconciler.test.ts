@@ -16,7 +16,7 @@ function start(reconcile: ReconcilerOptions["reconcile"], workers = 2) {
   return { log, turn, pass, queue: startReconciler({ what: "things", workers, reconcile, log, time }) }
 }
 
-test("a key is worked on once for a burst, again when it is added meanwhile, and never twice at a time", async (t) => {
+test("a key is reconciled once per burst, again if it is added meanwhile, and never concurrently", async (t) => {
   const open: (() => void)[] = []
   const begun: string[] = []
   const { queue, turn } = start(async (key) => {

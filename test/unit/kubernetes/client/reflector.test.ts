@@ -81,7 +81,7 @@ test("a long list comes in pages", async (t) => {
   t.is(api.requests.filter(isList).length, 3)
 })
 
-test("a page that is too old: the list is read again, in one piece", async (t) => {
+test("an expired continue token causes an unpaginated relist", async (t) => {
   const { api, reflector, watching } = await follow(t, (api) => {
     for (let i = 0; i < 600; i++) api.put(all, service(`s${i}`))
     api.intercept((request) => request.url.searchParams.has("continue"), status(410, "Expired", "too old"))
@@ -94,7 +94,7 @@ test("a page that is too old: the list is read again, in one piece", async (t) =
   )
 })
 
-test("a reset while watching: it watches on from where it was, and nothing is lost", async (t) => {
+test("after a connection reset, the watch resumes without losing events", async (t) => {
   const { api, said, changes, watching } = await follow(t)
   await watching()
   api.endWatches(all, "reset")
@@ -124,7 +124,7 @@ test("a 410 event or response causes a relist that delivers the differences", as
   t.deepEqual(changes(), ["shop/kept plain", "shop/new plain", "shop/newer plain"])
 })
 
-test("deleted and made again while away: gone, then there", async (t) => {
+test("an object that was recreated during an outage is deleted, then added", async (t) => {
   const { api, changes, watching } = await follow(t, (api) => api.put(all, service("a")))
   await watching()
   api.putUnseen(all, service("a", { uid: "another" }))
@@ -196,7 +196,7 @@ test("a malformed list is reported and retried", async (t) => {
   t.is(said[1], "lost: services: the API server returned a malformed list")
 })
 
-test("a silent stream is given up after a while, without an alarm, and a bookmark moves the place to go on from", async (t) => {
+test("an idle watch is restarted without an error, and a bookmark advances the resume version", async (t) => {
   const { api, said, watching } = await follow(t, undefined, 300)
   await watching()
   for (let version = 100; version < 777; version++) api.putUnseen("/api/v1/nodes", { metadata: { name: "other" } })
@@ -233,7 +233,7 @@ test("a collection counts as empty until its CRD is installed", async (t) => {
   t.deepEqual(changes(), ["shop/a plain"])
 })
 
-test("allowed to list but not to watch: the list is read again and again, without an alarm", async (t) => {
+test("with permission to list but not to watch, the reflector polls without an error", async (t) => {
   const forbidden = status(403, "Forbidden", "services is forbidden: cannot watch")
   const { api, said, changes, watching } = await follow(t, (api) => {
     api.put(all, service("a"))
@@ -250,7 +250,7 @@ test("allowed to list but not to watch: the list is read again and again, withou
   )
 })
 
-test("an API server that has just started forbids everything: a watch that was allowed before is soon open again", async (t) => {
+test("a watch that a restarting API server briefly forbids is reopened soon", async (t) => {
   const forbidden = status(403, "Forbidden", "services is forbidden: clusterrole not found")
   const { api, said, changes, watching } = await follow(t, undefined, 10)
   await watching()
@@ -282,7 +282,7 @@ test("a 404 after the first list keeps the cache", async (t) => {
   t.deepEqual(changes(), ["shop/a plain"])
 })
 
-test("stopped at any moment, no watch stays open", async (t) => {
+test("stopping at any moment leaves no watch open", async (t) => {
   for (const moment of ["before the list", "during the list", "while watching", "between tries"]) {
     const { api, reflector, watching } = await follow(t, (api) => {
       if (moment === "during the list") api.intercept(isList, () => {})

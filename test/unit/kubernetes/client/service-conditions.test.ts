@@ -42,7 +42,7 @@ async function withService(t: Parameters<typeof embeddedCluster>[0]) {
   return { ...it, api, uid: made.metadata.uid ?? "", make, find, conditions, facts: () => seen.facts }
 }
 
-test("set and changed beside the addresses and the conditions of others, who change theirs meanwhile", async (t) => {
+test("conditions are set and changed without affecting addresses or concurrent foreign conditions", async (t) => {
   const { api, uid, find, conditions, facts } = await withService(t)
   const controller = (ingress: readonly string[], condition: ServiceCondition) =>
     api.writeServiceStatus({
@@ -86,7 +86,7 @@ test("set and changed beside the addresses and the conditions of others, who cha
   t.is(find()?.metadata.resourceVersion, version)
 })
 
-test("a Service that is gone, or another one of its name, is left alone", async (t) => {
+test("a deleted or recreated Service is not written", async (t) => {
   const { api, uid, server, make, conditions, facts } = await withService(t)
   await until(() => facts() !== undefined, "the Service")
   server.objects.delete("v1", "Service", "web", "default")

@@ -22,7 +22,7 @@ function words(object: KubeObject): string {
 }
 const show = (server: EmbeddedApi, kind?: string) => said(server, kind).join("; ")
 
-test("layer 2: one object with labels, owner and status in order; changed in place; deleted when it is given up", async (t) => {
+test("layer 2: one object has labels, owner and a sorted status, is updated in place, and is deleted on withdrawal", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("speaker-1")
   const { api } = await client("speaker-1")
@@ -72,7 +72,7 @@ test("layer 2: only the new announcer deletes the previous announcer's object", 
   t.pass()
 })
 
-test("BGP: each node speaks for itself, no peers is no object", async (t) => {
+test("BGP: each node writes its own object, and none without peers", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [one, two] = [(await client()).api, (await client()).api]
   const show = () => said(server, "ServiceBGPStatus").join("; ")
@@ -191,7 +191,7 @@ test("200 Services converge despite failed requests, broken watches and foreign 
   t.is(show(server), wanted)
 })
 
-test("two that both think they hold it do not hammer the API server", async (t) => {
+test("two nodes that both consider themselves the announcer do not flood the API server", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [one, two] = [(await client()).api, (await client()).api]
   one.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
@@ -229,7 +229,7 @@ test("without the watch nothing is written twice, and deletions are found by dir
   t.is(show(server), both)
 })
 
-test("our Pod cannot be read: waited for when the server fails, done without when there is none", async (t) => {
+test("reading the own Pod is retried on server errors, and skipped if the Pod does not exist", async (t) => {
   const { server, client, pod, log } = await embeddedCluster(t)
   pod("speaker-1")
   server.chaos.applies = (_, path) => path.endsWith("/pods/speaker-1")

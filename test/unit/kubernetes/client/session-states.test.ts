@@ -36,7 +36,7 @@ const said = (server: EmbeddedApi): string =>
     .sort()
     .join("; ")
 
-test("one object for each session: whose it is, how it stands, gone with its peer", async (t) => {
+test("each session has one object with its owner and state, which is deleted with its peer", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("speaker-1")
   const { api } = await client("speaker-1")

@@ -54,7 +54,7 @@ test("watches and requests at the same time share one connection", async (t) => 
   await api.close()
 })
 
-test("a server that speaks HTTP/1.1 alone is served, too", async (t) => {
+test("a server that supports only HTTP/1.1 works too", async (t) => {
   const pair = await certificate()
   const api = await fakeApi({ ...pair, ALPNProtocols: ["http/1.1"] })
   const cluster = await connectTo(api, { ...trusting(pair.cert), time: clock().time })
@@ -155,7 +155,7 @@ async function gateBefore(api: FakeApi, deadBackends = 0): Promise<Gate> {
   }
 }
 
-test("after a connection broke or fell silent the next request has a new one", async (t) => {
+test("after a connection breaks or goes silent, the next request opens a new one", async (t) => {
   const pair = await certificate()
   const api = await fakeApi(pair)
   const gate = await gateBefore(api)

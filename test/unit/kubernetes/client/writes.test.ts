@@ -52,7 +52,7 @@ async function start(t: ExecutionContext, { watching = true } = {}) {
   return { fake, api, cluster, wanted, facts: () => seen }
 }
 
-test("one PUT on the status with the whole object: addresses that stay keep their fields, annotations come and go", async (t) => {
+test("one status PUT keeps the fields of unchanged addresses, and adds and removes annotations", async (t) => {
   const { fake, api, wanted } = await start(t)
   fake.intercept(isPut, (response, socket) => {
     const body = JSON.parse(fake.requests.findLast(isPut)?.body ?? "{}") as { metadata: object }
@@ -87,7 +87,7 @@ test("one PUT on the status with the whole object: addresses that stay keep thei
   t.like(second.metadata, { resourceVersion: "555" })
 })
 
-test("decided on an older version, or on another Service of that name: nothing is sent", async (t) => {
+test("nothing is sent for a decision on an older version or on another Service of that name", async (t) => {
   const { fake, api, wanted, facts } = await start(t)
   const old = wanted()
   fake.put(services, { ...web, spec: { type: "ClusterIP" } })
@@ -142,7 +142,7 @@ test("the same address in another spelling is the same entry", (t) => {
   })
 })
 
-test("conditions come and go beside those of others; the time is that of the last change of status", (t) => {
+test("conditions are added and removed beside foreign ones, and lastTransitionTime follows the status", (t) => {
   const theirs = { type: "theirs", status: "True", reason: "Theirs", message: "", lastTransitionTime: "then" }
   const write = (conditions: ServiceStatusWrite["conditions"]): ServiceStatusWrite =>
     omitUndefined({

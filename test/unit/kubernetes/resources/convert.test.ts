@@ -3,7 +3,7 @@ import { validateSchema } from "../../../../config/resources/check.ts"
 import { specs } from "../../../../config/resources/specs.ts"
 import { convertBGPPeer } from "../../../../kubernetes/resources/convert.ts"
 
-test("a v1beta1 peer becomes v1beta2 with set times; the way back drops what v1beta1 cannot say", (t) => {
+test("a v1beta1 peer converts to v1beta2 with set times, and the reverse drops fields that v1beta1 lacks", (t) => {
   const old = {
     apiVersion: "metallb.io/v1beta1",
     kind: "BGPPeer",

@@ -6,7 +6,7 @@ import { crdYaml } from "../../../../kubernetes/resources/yaml.ts"
 
 const directory = new URL("../../../../deploy/crds/", import.meta.url)
 
-test("deploy/crds holds exactly what the schemas give; `npm run generate` makes it so", (t) => {
+test("deploy/crds matches the schemas (`npm run generate`)", (t) => {
   t.deepEqual(
     readdirSync(directory).sort(),
     definitions.map((definition) => `${definition.spec.names.plural}.yaml`),

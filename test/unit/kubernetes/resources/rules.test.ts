@@ -280,7 +280,7 @@ test("the old version of a peer is served with a warning", async (t) => {
   t.regex(old.warning, /v1beta1 is deprecated, please use v1beta2/)
 })
 
-test("columns: what each shows, of which type, and which only -o wide shows", (t) => {
+test("printer columns have the right paths, types and priorities", (t) => {
   const ofMetallb = definitions.filter(({ spec }) => spec.group === "metallb.io")
   const columns = ofMetallb.flatMap(({ spec: { names, versions } }) =>
     versions.flatMap(({ name: version, additionalPrinterColumns = [] }) =>

@@ -40,7 +40,7 @@ const denied = (message: string) => ({
   status: { code: 403, reason: "Forbidden", message },
 })
 
-test("a pool is judged by what the API server holds at that moment", async (t) => {
+test("a pool is validated against the API server's current objects", async (t) => {
   const { server, post } = await start(t)
   const pool = (name: string) => object("IPAddressPool", name, { addresses: ["192.0.2.0/24"] })
   const path = pathOf("IPAddressPool")
@@ -52,7 +52,7 @@ test("a pool is judged by what the API server holds at that moment", async (t) =
   t.deepEqual(answered(await post(path, asked("DELETE", pool("a")))), allowed)
 })
 
-test("answers carry the version and uid of the question, and warnings", async (t) => {
+test("a response has the version and uid of the request, and warnings", async (t) => {
   const { post } = await start(t)
   const peer = object("BGPPeer", "p", { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", disableMP: true }, "v1beta2")
   const answer = await post(pathOf("BGPPeer"), { ...asked("CREATE", peer), apiVersion: "admission.k8s.io/v1beta1" })
@@ -68,7 +68,7 @@ test("answers carry the version and uid of the question, and warnings", async (t
   })
 })
 
-test("a BFD profile that a peer names stays", async (t) => {
+test("deleting a BFD profile that a peer references is denied", async (t) => {
   const { server, post } = await start(t)
   server.objects.create(
     object("BGPPeer", "p", { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", bfdProfile: "fast" }, "v1beta2"),
@@ -79,7 +79,7 @@ test("a BFD profile that a peer names stays", async (t) => {
   t.deepEqual(await remove("slow"), allowed)
 })
 
-test("another namespace, taken from the request when the object has none yet", async (t) => {
+test("the namespace is checked, and is taken from the request if the object has none", async (t) => {
   const { post } = await start(t)
   const pool = { ...object("IPAddressPool", "p", { addresses: ["192.0.2.0/24"] }), metadata: { name: "p" } }
   const answer = await post(pathOf("IPAddressPool"), asked("CREATE", pool, { namespace: "default" }))
@@ -87,7 +87,7 @@ test("another namespace, taken from the request when the object has none yet", a
   t.deepEqual(answered(await post(pathOf("IPAddressPool"), asked("CREATE", pool, { namespace: ours }))), allowed)
 })
 
-test("without the API server nothing is let through, and the text says which list failed", async (t) => {
+test("without the API server everything is denied, and the message names the failed list", async (t) => {
   const fake = await fakeApi()
   const cluster = await connectTo(fake)
   t.teardown(async () => {
@@ -176,7 +176,7 @@ test("a malformed request gets a 400 with the reason", async (t) => {
   t.true(log.lines.length > 0)
 })
 
-test("conversion: all objects or none, in the version of the question", async (t) => {
+test("conversion converts all objects or none, and responds in the request's version", async (t) => {
   const { post } = await start(t)
   const spec = { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1" }
   const question = (objects: readonly unknown[], desiredAPIVersion = "metallb.io/v1beta1", version = "v1beta1") => ({
@@ -216,7 +216,7 @@ test("conversion: all objects or none, in the version of the question", async (t
   t.is((await post("/convert", "[]")).status, 400)
 })
 
-test("whatever comes, there is an answer and no exception", async (t) => {
+test("arbitrary requests get a response and never throw", async (t) => {
   const { answering, log } = await start(t)
   const paths = [...webhookRules.map(({ path }) => path), "/convert"]
   const review = fc.record({

@@ -34,7 +34,7 @@ test("deploy/webhooks.yaml matches the served webhooks", (t) => {
   t.true(caBundleTargets.some(({ name }) => name === objectAt(configuration, "metadata")["name"]))
 })
 
-test("an API server takes it", async (t) => {
+test("an API server accepts the manifest", async (t) => {
   const { server } = await embeddedCluster(t)
   for (const document of documents) t.notThrows(() => server.objects.put(objectAt(document)))
 })

@@ -39,7 +39,7 @@ const needed: Readonly<Record<ConfigurationKind, Readonly<Record<Operation, read
 
 for (const kind of kinds) {
   for (const operation of operations) {
-    test(`${operation} ${kind}: what is read first, and what another namespace comes to`, (t) => {
+    test(`${operation} ${kind} reads the right kinds and handles another namespace`, (t) => {
       const wanted = needed[kind][operation]
       const here = prepareReview(request(kind, operation, plain()), home)
       if (wanted.length > 0) t.deepEqual(here, { needed: [...wanted] } as typeof here)
@@ -190,7 +190,7 @@ test("up to ten errors are reported, with MetalLB's first", (t) => {
   t.is(lines.at(-1), "… and 2 more")
 })
 
-test("disableMP: a warning on creation, none later, and never a way past the checks", (t) => {
+test("disableMP gives a warning only on creation, and never bypasses validation", (t) => {
   const marked = peerNamed("p", { ...peer, disableMP: true })
   const answer = (operation: Operation, object: ResourceFacts<unknown>) =>
     review(request("BGPPeer", operation, object), {}, home)

@@ -56,7 +56,7 @@ async function start(t: ExecutionContext, { configured = true } = {}) {
   return { server, log, time, rotate, secret, data, bundles }
 }
 
-test("from nothing: a Secret, the CA in every webhook and in the definition, and something to serve with", async (t) => {
+test("a first start creates the Secret and a serving certificate, and puts the CA in every webhook and the CRD", async (t) => {
   const { server, log, rotate, secret, data, bundles } = await start(t)
   const { served } = await rotate()
   await until(() => served.length > 0, "served")
@@ -79,7 +79,7 @@ test("from nothing: a Secret, the CA in every webhook and in the definition, and
   t.is(JSON.stringify(definition?.["spec"]).match(/caBundle/g)?.length, 1)
 })
 
-test("MetalLB's empty Secret is filled; what else it holds stays", async (t) => {
+test("MetalLB's empty Secret is filled, and its other keys stay", async (t) => {
   const { server, rotate, secret, data } = await start(t)
   server.objects.create({
     apiVersion: "v1",
@@ -93,7 +93,7 @@ test("MetalLB's empty Secret is filled; what else it holds stays", async (t) => 
   t.is(data("other"), "x")
 })
 
-test("good certificates are taken as they are, and never written", async (t) => {
+test("valid certificates are used without a write", async (t) => {
   const { server, rotate, secret, log } = await start(t)
   const { ca, server: own } = await issueCertificates(dnsName, Date.now())
   const encoded = (text: string) => Buffer.from(text).toString("base64")

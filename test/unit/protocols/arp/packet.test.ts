@@ -61,7 +61,7 @@ const table: readonly { name: string; hex: string; destination: Uint8Array; sour
   ]
 
 for (const { name, hex, destination, source, packet } of table) {
-  test(`a captured ${name} is read and written the same`, (t) => {
+  test(`a captured ${name} round-trips`, (t) => {
     const frame = decodeFrame(bytes(hex))
     if (!frame.ok) return t.fail(frame.error.kind)
     t.deepEqual([frame.value.destination, frame.value.source], [destination, source])
@@ -74,7 +74,7 @@ for (const { name, hex, destination, source, packet } of table) {
   })
 }
 
-test("every truncation is refused", (t) => {
+test("every truncation is rejected", (t) => {
   const payload = bytes(captured.reply).subarray(14)
   for (let length = 0; length < 28; length++) {
     const error = { kind: "truncated", need: 28, got: length }
@@ -90,7 +90,7 @@ const wrong: readonly [name: string, at: number, value: number, error: ArpError]
   ["protocol length", 5, 16, { kind: "address-lengths", hardware: 6, protocol: 16 }],
 ]
 for (const [name, at, value, error] of wrong) {
-  test(`a wrong ${name} is refused with its value`, (t) => {
+  test(`a wrong ${name} is rejected with its value`, (t) => {
     const payload = bytes(captured.request).slice(14)
     payload[at] = value
     t.deepEqual(decodeArp(payload), { ok: false, error })
@@ -128,7 +128,7 @@ test("a long frame keeps its length, a short one is padded", (t) => {
   t.is(encodeFrame({ ...frame, payload: new Uint8Array(1) }).length, 60)
 })
 
-test("MAC addresses as text", (t) => {
+test("MAC addresses are parsed and formatted", (t) => {
   t.is(formatMac(a), "02:00:00:00:00:0a")
   t.deepEqual(parseMac("FF:ff:00:Ab:10:01"), Uint8Array.of(0xff, 0xff, 0, 0xab, 0x10, 1))
   for (const bad of ["", "02:00:00:00:00", "02:00:00:00:00:0g", "02-00-00-00-00-0a", "02:00:00:00:00:0a:0b"]) {

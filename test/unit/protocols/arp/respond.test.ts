@@ -33,7 +33,7 @@ function replyIn(verdict: ArpVerdict) {
   return { destination: frame.value.destination, source: frame.value.source, ...packet.value }
 }
 
-test("a captured request for an address of ours is answered with our MAC", (t) => {
+test("a captured request for an announced address is answered with the interface's MAC", (t) => {
   t.deepEqual(replyIn(respond(bytes(captured.request), ours, answers)), {
     destination: asker,
     source: ours,
@@ -45,7 +45,7 @@ test("a captured request for an address of ours is answered with our MAC", (t) =
   })
 })
 
-test("the answer goes to the sender in the packet, not to the sender of the frame", (t) => {
+test("the reply goes to the ARP sender address, not to the frame's source", (t) => {
   const relayed = request("10.9.0.2")
   relayed.set(mac("02:00:00:00:00:99"), 6)
   t.deepEqual(replyIn(respond(relayed, ours, answers)).destination, asker)
@@ -119,7 +119,7 @@ const drops: readonly [name: string, frame: Uint8Array, verdict: ArpVerdict][] =
   ],
 ]
 for (const [name, frame, verdict] of drops) {
-  test(`${name} gets no answer, and the reason is told`, (t) => t.deepEqual(respond(frame, ours, answers), verdict))
+  test(`${name} is dropped with a reason`, (t) => t.deepEqual(respond(frame, ours, answers), verdict))
 }
 
 test("a frame with another EtherType is dropped", (t) => {
@@ -144,7 +144,7 @@ test("arbitrary bytes never throw, and only announced addresses get a reply", (t
   t.pass()
 })
 
-test("an announcement is a broadcast request and a broadcast reply, both about us (RFC 5227 §3)", (t) => {
+test("an announcement is a gratuitous request and a gratuitous reply, both broadcast (RFC 5227 §3)", (t) => {
   const [asked, replied] = gratuitousFrames(asker, ip("10.9.0.1"))
   t.deepEqual(asked.subarray(0, 42), bytes(captured.gratuitous).subarray(0, 42))
   const expected = asked.slice()

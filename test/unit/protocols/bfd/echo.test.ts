@@ -20,7 +20,7 @@ function sumOf(bytes: Uint8Array, from = 0): number {
   return total
 }
 
-test("RFC 5881 §4: from us to us by way of the neighbour's MAC, TTL 255, to port 3785, both checksums right", (t) => {
+test("RFC 5881 §4: an Echo packet goes to the own address via the neighbour's MAC, with TTL 255, port 3785 and valid checksums", (t) => {
   const frame = encodeEcho(path, echo)
   t.deepEqual(frame.subarray(0, 6), path.neighbourMac)
   t.deepEqual(frame.subarray(6, 12), path.ownMac)
@@ -34,13 +34,13 @@ test("RFC 5881 §4: from us to us by way of the neighbour's MAC, TTL 255, to por
   t.is(sumOf(udp, 17 + udp.length + sumOf(ip.subarray(12, 20))), 0xffff)
 })
 
-test("it is known again when it comes back, forwarded once", (t) => {
+test("an Echo packet is recognized when it returns, forwarded once", (t) => {
   const frame = encodeEcho(path, echo)
   frame[22] = 254
   t.deepEqual(decodeBfdFrame(frame), { kind: "echo", address: path.own, ...echo })
 })
 
-test("no echo of ours: another's payload, another source than destination, cut short, IPv6, TCP", (t) => {
+test("a foreign payload, differing source and destination, truncation, IPv6 and TCP are not own Echo packets", (t) => {
   const bend = (at: number, value: number): Uint8Array => {
     const frame = encodeEcho(path, echo)
     frame[at] = value
@@ -77,7 +77,7 @@ test("the peer's MAC is learned only from control packets that were not forwarde
   t.is(decodeBfdFrame(frame), undefined)
 })
 
-test("any bytes are read without an exception", (t) => {
+test("decoding arbitrary bytes never throws", (t) => {
   const nearly = fc.uint8Array({ minLength: 42, maxLength: 120 }).map((bytes) => {
     bytes.set(encodeEcho(path, echo).subarray(0, 38))
     bytes[14] = 0x40 | ((bytes[41] ?? 0) & 0x0f)

@@ -61,13 +61,13 @@ const bent = (...changes: readonly (readonly [at: number, value: number])[]): Ui
 }
 
 for (const [name, packet, hex] of rows) {
-  test(`both ways: ${name}`, (t) => {
+  test(`round trip: ${name}`, (t) => {
     t.deepEqual(encode(packet), bytesOf(hex))
     t.deepEqual(decode(bytesOf(hex)), { ok: true, value: packet })
   })
 }
 
-test("every shorter prefix is refused", (t) => {
+test("every truncation is rejected", (t) => {
   const bytes = encode(down)
   for (let length = 0; length < packetLength; length++) {
     t.deepEqual(decode(bytes.subarray(0, length)), {
@@ -94,7 +94,7 @@ const refusals: readonly (readonly [name: string, bytes: Uint8Array, error: Deco
   ],
 ]
 for (const [name, bytes, error] of refusals) {
-  test(`refused: ${name}`, (t) => {
+  test(`rejected: ${name}`, (t) => {
     t.deepEqual(decode(bytes), { ok: false, error })
   })
 }

@@ -67,7 +67,7 @@ const begun = (more: Partial<Settings> = {}): Session =>
 const up = (more: Partial<Settings> = {}, peer: Partial<Packet> = {}): Session =>
   play(begun(more), hear("down", peer), hear("up", peer), hear("up", { final: true, ...peer })).session
 
-test("§6.8.3: not Up, it sends at most once a second", (t) => {
+test("§6.8.3: a session that is not Up sends at most once a second", (t) => {
   t.deepEqual(play(newSession(settings, ours), enable).did, [
     "admin-down -> down",
     "send down diag 0 tx 1000 rx 60 to 0",
@@ -79,7 +79,7 @@ test("§6.8.3: not Up, it sends at most once a second", (t) => {
   ])
 })
 
-test("§6.2: the three-way handshake, on the side whose packet arrives first", (t) => {
+test("§6.2: the three-way handshake completes on the side whose packet arrives first", (t) => {
   const first = play(begun(), hear("down", { yourDiscriminator: 0 }))
   t.deepEqual(first.did, [
     "down -> init",
@@ -121,14 +121,14 @@ const startOf: Readonly<Record<State, () => Session>> = {
   up: () => up(),
 }
 for (const [from, heard, to] of cells) {
-  test(`§6.8.6: ${from}, and the peer says ${heard}: ${to}`, (t) => {
+  test(`§6.8.6: ${from} goes to ${to} when the peer signals ${heard}`, (t) => {
     const before = startOf[from]()
     t.is(before.state, from)
     t.is(play(before, hear(heard)).session.state, to)
   })
 }
 
-test("§6.8.6: AdminDown discards packets, a Poll in them too", (t) => {
+test("§6.8.6: AdminDown discards packets, including Polls", (t) => {
   t.deepEqual(play(play(up(), { kind: "disable" }).session, hear("up", { poll: true })).did, [])
 })
 
@@ -138,7 +138,7 @@ test("§6.8.6: the diagnostic of a session that the peer took down is 3", (t) =>
   t.is(session.remote?.diagnostic, 1)
 })
 
-test("§6.8.4: silence for a detection time, and the session is Down with diagnostic 1, the peer forgotten", (t) => {
+test("§6.8.4: after the detection time, the session is Down with diagnostic 1 and clears the remote discriminator", (t) => {
   const before = up()
   t.is(detectionTimeUs(before), 5 * 100_000)
   const { did, session } = play(before, expire("detect"))
@@ -151,7 +151,7 @@ test("§6.8.4: the detection time uses the larger of the peer's TX interval and 
   t.is(detectionTimeUs(up({}, { desiredMinTxUs: 700_000 })), 5 * 700_000)
 })
 
-test("§6.8.7: the interval is the greater of ours and the peer's, shortened by chance by up to a quarter", (t) => {
+test("§6.8.7: the transmit interval is the larger of both, reduced by up to 25 % of jitter", (t) => {
   const slow = up({}, { requiredMinRxUs: 90_000 })
   const afterMs = (random: number, session: Session): number => {
     const timer = step(session, expire("transmit"), random)[1].find(({ kind }) => kind === "set-timer")
@@ -162,13 +162,13 @@ test("§6.8.7: the interval is the greater of ours and the peer's, shortened by 
   t.is(Math.round(afterMs(full, up({ detectMultiplier: 1 }))), 45, "one lost packet is fatal: at most 90 percent")
 })
 
-test("§6.8.7: no periodic packets to a peer that wants none", (t) => {
+test("§6.8.7: no periodic packets are sent if the peer's Required Min RX Interval is zero", (t) => {
   const asked = play(up(), hear("up", { requiredMinRxUs: 0 }))
   t.deepEqual(asked.did, ["no transmit", "detect in 500"])
   t.deepEqual(play(asked.session, hear("up", { requiredMinRxUs: 40_000 })).did, ["transmit in 50", "detect in 500"])
 })
 
-test("§6.8.7: no periodic packets to a peer in demand mode once both are Up, but for a Poll Sequence", (t) => {
+test("§6.8.7: a peer in demand mode gets no periodic packets once both are Up, except for a Poll Sequence", (t) => {
   const quiet = play(up(), hear("up", { demand: true }))
   t.deepEqual(quiet.did, ["no transmit", "detect in 500"])
   const changed = play(quiet.session, { kind: "settings", settings: { ...settings, requiredMinRxUs: 30_000 } })
@@ -195,7 +195,7 @@ test("§6.1: a passive session sends only while it receives packets", (t) => {
   t.deepEqual(lost.did, ["init -> down", "no transmit"])
 })
 
-test("§6.8.3: to send more slowly waits for the Final; to expect less often does not", (t) => {
+test("§6.8.3: a longer TX interval waits for the Final, and a longer RX interval does not", (t) => {
   const asked = play(up(), {
     kind: "settings",
     settings: { ...settings, desiredMinTxUs: 200_000, requiredMinRxUs: 200_000 },
@@ -210,7 +210,7 @@ test("§6.8.3: to send more slowly waits for the Final; to expect less often doe
   t.deepEqual(agreed.did, [`send up diag 0 tx 200 rx 200 to ${theirs}`, "transmit in 200"])
 })
 
-test("§6.8.3: to send faster is at once; to expect more often waits for the Final", (t) => {
+test("§6.8.3: a shorter TX interval applies at once, and a shorter RX interval waits for the Final", (t) => {
   const before = up({ desiredMinTxUs: 200_000, requiredMinRxUs: 200_000 })
   const asked = play(before, {
     kind: "settings",
@@ -252,7 +252,7 @@ test("§6.8.16: AdminDown is sent immediately with diagnostic 7, and for the pee
   ])
 })
 
-test("§6.8.9: echoes while Up and while the peer loops them, at the slower of both rates", (t) => {
+test("§6.8.9: Echo packets are sent while Up and while the peer accepts them, at the slower of both rates", (t) => {
   const offer = { requiredMinEchoRxUs: 30_000 }
   const start = play(begun({ echoIntervalUs: 20_000 }), hear("down", offer))
   t.false(start.did.some((line) => line.startsWith("echo")))
@@ -289,7 +289,7 @@ test("echo mode off and on again: echoes have to return anew before their absenc
   )
 })
 
-test("whatever happens: one transmit timer runs unless the RFC forbids packets, and the values stay sane", (t) => {
+test("for any events, one transmit timer runs unless the RFC forbids packets, and the values stay in range", (t) => {
   const anyPacket = fc
     .record({
       state: fc.constantFrom<State>("admin-down", "down", "init", "up"),

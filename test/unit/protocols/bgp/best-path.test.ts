@@ -57,7 +57,7 @@ for (const [rule, candidates, want] of [
     t.deepEqual(names, want)
   })
 
-test("the answer does not hang on the order of the question", (t) => {
+test("the result does not depend on the order of the paths", (t) => {
   const candidate = fc.record({
     peer: fc.constantFrom("a", "b", "c", "d"),
     route: fc.record({

@@ -15,7 +15,7 @@ for (const golden of [...metallb, ...recorded]) {
     t.deepEqual(decoded, { ok: true, value: want })
   })
 
-  test(`${golden.name}: no shorter piece of it is taken for a message`, (t) => {
+  test(`${golden.name}: no truncation decodes as a message`, (t) => {
     const whole = hex(golden.hex)
     for (let length = 0; length < whole.length; length++) {
       t.false(decode(whole.subarray(0, length), context).ok, `${length} octets`)
@@ -71,7 +71,7 @@ const refused: readonly [name: string, bytes: string, code: number, subcode: num
   ["capability of the wrong length", `${marker}00220104fc00005ac0000201050203410101`, 2, 0, ""],
 ]
 for (const [name, bytes, code, subcode, data] of refused) {
-  test(`refused: ${name}`, (t) => {
+  test(`rejected: ${name}`, (t) => {
     const decoded = decode(hex(bytes), { fourOctet: true })
     t.false(decoded.ok)
     if (decoded.ok) return
@@ -83,7 +83,7 @@ for (const [name, bytes, code, subcode, data] of refused) {
   })
 }
 
-test("RFC 9072: optional parameters with two octets of length", (t) => {
+test("RFC 9072: optional parameters with a two-octet length are decoded", (t) => {
   const decoded = decode(hex(`${marker}0029 01 04 fc00 005a c0000201 ff ff 0009 02 0006 4104 0000fc00`), {
     fourOctet: true,
   })

@@ -22,7 +22,7 @@ const table: Readonly<Record<State, readonly [sent: Collision, confirm: Collisio
   established: ["first", "first", "first"],
 }
 for (const state of states)
-  test(`the first is in ${state}`, (t) => {
+  test(`a collision while the first connection is in ${state}`, (t) => {
     const results = (["open-sent", "open-confirm", "established"] as const).map((second) =>
       resolveCollision(session(state), session(second), false),
     )
@@ -39,12 +39,12 @@ for (const [ours, theirs, peerASN, want] of [
   ["10.0.0.1", "10.0.0.1", 64513, "second"],
   ["10.0.0.1", "10.0.0.1", 64511, "first"],
 ] as const)
-  test(`both confirmed, we ${ours}, they ${theirs} in AS ${peerASN}`, (t) => {
+  test(`both in OpenConfirm: local ${ours}, remote ${theirs} in AS ${peerASN}`, (t) => {
     const both = session("open-confirm", ours, theirs, peerASN)
     t.is(resolveCollision(both, both, false), want)
   })
 
-test("where the peer has opened both, the later one counts, unless the first is established", (t) => {
+test("if the peer opened both connections, the later one wins unless the first is established", (t) => {
   for (const state of ["open-sent", "open-confirm"] as const)
     t.is(resolveCollision(session(state), session("open-sent"), true), "second")
   t.is(resolveCollision(session("established"), session("open-sent"), true), "first")

@@ -3,7 +3,7 @@ import { parseCommunities } from "../../../../protocols/bgp/communities.ts"
 import { decode, encode } from "../../../../protocols/bgp/packet.ts"
 import { hex, ip, prefix, toHex } from "./goldens.ts"
 
-test("each form goes into its attribute, ascending by number, none twice", (t) => {
+test("each community type goes into its own attribute, sorted and without duplicates", (t) => {
   t.deepEqual(
     parseCommunities([
       "65000:10",
@@ -45,14 +45,14 @@ for (const text of [
   "1:-1",
   "1:2:",
 ]) {
-  test(`no community: "${text}"`, (t) => {
+  test(`an invalid community is rejected: "${text}"`, (t) => {
     const parsed = parseCommunities([text])
     t.false(parsed.ok)
     if (!parsed.ok) t.true(parsed.error.startsWith(`community ${text} is not of the form`))
   })
 }
 
-test("RFC 8092 §3, RFC 4360 §2: the octets of both attributes, and back", (t) => {
+test("RFC 8092 §3, RFC 4360 §2: both attributes round-trip with the right octets", (t) => {
   const communities = parseCommunities(["65000:1", "65000:1:2", "4294967295:0:1", "rt:65000:1"])
   if (!communities.ok) return t.fail()
   const attributes = { origin: "igp", asPath: [], nextHop: ip("192.0.2.1"), ...communities.value } as const

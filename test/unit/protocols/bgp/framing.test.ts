@@ -6,7 +6,7 @@ import { hex, metallb, recorded, toHex } from "./goldens.ts"
 const messages = [...metallb, ...recorded].map((golden) => golden.hex)
 const stream = hex(messages.join(""))
 
-test("a stream gives the same messages however it is cut", (t) => {
+test("a stream gives the same messages for any chunking", (t) => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 200 }), (sizes) => {
       const found: string[] = []
@@ -29,7 +29,7 @@ test("a stream gives the same messages however it is cut", (t) => {
   t.pass()
 })
 
-test("part of a message waits", (t) => {
+test("a partial message is buffered", (t) => {
   const whole = hex(messages[0] ?? "")
   for (let length = 0; length < whole.length; length++) {
     const frames = takeFrames(new Uint8Array(0), whole.subarray(0, length))
@@ -37,7 +37,7 @@ test("part of a message waits", (t) => {
   }
 })
 
-test("a bad header is refused at once, after the good messages before it", (t) => {
+test("a bad header is rejected at once, after the good messages before it", (t) => {
   const frames = takeFrames(new Uint8Array(0), hex(`${messages[0]}${"00".repeat(19)}`))
   t.is(frames.messages.length, 1)
   t.deepEqual([frames.fault?.code, frames.fault?.subcode], [1, 1])

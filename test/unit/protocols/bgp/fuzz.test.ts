@@ -52,12 +52,12 @@ const framed = (type: number, body: Uint8Array): Uint8Array => {
   return bytes
 }
 
-test("any bytes", (t) => {
+test("decoding arbitrary bytes never throws", (t) => {
   fc.assert(fc.property(fc.uint8Array({ maxLength: 5000 }), fc.boolean(), survives))
   t.pass()
 })
 
-test("any body behind a good header", (t) => {
+test("decoding an arbitrary body after a valid header never throws", (t) => {
   fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 6 }),
@@ -82,7 +82,7 @@ const keepalives = [framed(4, new Uint8Array(0))]
 const runs = Number(process.env["TROUPE_FUZZ_RUNS"] ?? 200_000)
 const seed = Number(process.env["TROUPE_FUZZ_SEED"] ?? Date.now() % 2 ** 32)
 
-test(`${runs} messages that are nearly right: each decoded or answered, none thrown at`, (t) => {
+test(`${runs} mutated messages each decode or give a NOTIFICATION, and none throws`, (t) => {
   t.timeout(3_600_000)
   const mutations = new Mutations(seed, goldens)
   let good = 0
@@ -100,7 +100,7 @@ test(`${runs} messages that are nearly right: each decoded or answered, none thr
   t.true(good > runs / 20 && good < runs, "some are good, some are not")
 })
 
-test(`${runs / 10} of them as a stream in pieces, into a session: it is up, or on its way, or waits; nothing piles up`, (t) => {
+test(`${runs / 10} mutated messages as a chunked stream leave the session in a valid state with bounded buffers`, (t) => {
   t.timeout(3_600_000)
   const mutations = new Mutations(seed ^ 0x5bd1e995, goldens)
   let session: Session = newSession({

@@ -30,7 +30,7 @@ function agreed(ours: CapabilityOffer, theirs: CapabilityOffer): NegotiatedParam
   return verdict.value
 }
 
-test("RFC 5492: both offer everything, everything holds", (t) => {
+test("RFC 5492: capabilities that both sides offer are negotiated", (t) => {
   t.like(agreed(everything, everything), {
     families: ["ipv4", "ipv6"],
     extendedNextHop: true,
@@ -44,14 +44,14 @@ for (const [what, ours, theirs] of [
   ["we", { families: ["ipv4"] }, everything],
   ["the peer", everything, { families: ["ipv4"] }],
 ] as const) {
-  test(`only one side offers it: ${what} do not, so nothing holds`, (t) => {
+  test(`a capability is not negotiated if ${what} do not offer it`, (t) => {
     const { gracefulRestart, ...rest } = agreed(ours, theirs)
     t.like(rest, { families: ["ipv4"], extendedNextHop: false, extendedMessage: false, routeRefresh: "no" })
     t.is(gracefulRestart, undefined)
   })
 }
 
-test("RFC 4760 §8: a peer that names no family speaks IPv4; one that names others only does not", (t) => {
+test("RFC 4760 §8: a peer that lists no family supports IPv4, and one that lists only others does not", (t) => {
   t.deepEqual(agreed(everything, { families: [] }).families, ["ipv4"])
   t.deepEqual(agreed(everything, { families: ["ipv6"] }).families, ["ipv6"])
   t.deepEqual(agreed({ families: ["ipv4"] }, { families: ["ipv6"] }).families, [])
@@ -87,7 +87,7 @@ test("RFC 2918 §4: a ROUTE-REFRESH applies only to a negotiated family", (t) =>
   t.deepEqual(effects(refresh(1, 1, 77)), [], "RFC 7313 §5: an unknown subtype is ignored")
 })
 
-test("RFC 8538 §3: a goodbye for good is a Hard Reset; a change of settings leaves the routes where they are", (t) => {
+test("RFC 8538 §3: a final shutdown is a Hard Reset, and a configuration change keeps the routes", (t) => {
   const sent = (code: number, subcode: number): string => {
     const [effect] = step(established(), { kind: "stop", notification: notification(code, subcode) }, full)[1]
     return effect?.kind === "send" && effect.message.kind === "notification" ? describeNotification(effect.message) : ""

@@ -8,7 +8,7 @@ import { hex, toHex } from "./goldens.ts"
 const someNumber = fc.nat({ max: 0xffff_ffff })
 const someLength = fc.integer({ min: 0, max: 32 })
 
-test("the quick parser agrees with the strict one, on canonical text and on near misses", (t) => {
+test("the fast parser agrees with the strict one on canonical text and on near misses", (t) => {
   const octet = fc.oneof(fc.nat({ max: 300 }).map(String), fc.constantFrom("00", "01", "", "1e2", " 1", "-1"))
   const text = fc.oneof(
     fc.tuple(someNumber, someLength).map(([n, length]) => prefixAround(ipFromNumber(BigInt(n), "ipv4"), length).text),
@@ -27,7 +27,7 @@ test("the quick parser agrees with the strict one, on canonical text and on near
   )
 })
 
-test("RFC 4271 §4.3: written and read back, with as few octets as hold the bits", (t) => {
+test("RFC 4271 §4.3: a prefix round-trips with the minimum number of octets", (t) => {
   fc.assert(
     fc.property(someNumber, someLength, (n, length) => {
       const prefix = prefixAround(ipFromNumber(BigInt(n), "ipv4"), length)
@@ -39,7 +39,7 @@ test("RFC 4271 §4.3: written and read back, with as few octets as hold the bits
   )
 })
 
-test("an IPv6 prefix has the same shape", (t) => {
+test("an IPv6 prefix has the same encoding", (t) => {
   const prefix = parsePrefix("2001:db8::/33")
   if (prefix === undefined) return t.fail()
   const bytes = new Uint8Array(nlriLength(prefix))

@@ -68,7 +68,7 @@ for (const [text, error] of [
   ["10.0.0.0/8{16,33}", '"10.0.0.0/8{16,33}": lengths must be within 8 and 32, the smaller one first'],
   ["10.0.0.0/8 le 24", '"10.0.0.0/8 le 24" is no prefix'],
 ] as const)
-  test(`no filter: ${text}`, (t) => {
+  test(`an invalid filter is rejected: ${text}`, (t) => {
     const parsed = parsePrefixRange(text)
     t.is(parsed.ok ? "" : parsed.error, error)
   })
@@ -112,7 +112,7 @@ test("an internal peer's LOCAL_PREF counts; without one it is 100", (t) => {
   )
 })
 
-test("IPv6, with its link-local next hop; withdrawn again", (t) => {
+test("an IPv6 route is stored with its link-local next hop, and withdrawn", (t) => {
   const rib = emptyRibIn()
   const mpReach = {
     family: "ipv6",
@@ -149,7 +149,7 @@ for (const [why, given, change] of [
   ["next-hop", update([], v6("::ffff:192.0.2.2".slice(7), "2001:db8:7::/48")), {}],
   ["maximum", update(["10.0.0.0/8"]), { policy: { ...everything, maximum: 0 } }],
 ] as const satisfies readonly (readonly [Rejection, ReceivedUpdate, object])[])
-  test(`not taken, ${why}: ${JSON.stringify([...given.nlri, ...(given.attributes.mpReach?.nlri ?? [])].map(({ text }) => text))} by ${given.attributes.nextHop ?? given.attributes.mpReach?.nextHop}`, (t) => {
+  test(`rejected, ${why}: ${JSON.stringify([...given.nlri, ...(given.attributes.mpReach?.nlri ?? [])].map(({ text }) => text))} by ${given.attributes.nextHop ?? given.attributes.mpReach?.nextHop}`, (t) => {
     const rib = emptyRibIn()
     const { policy = everything, context: around = context } = change as {
       policy?: typeof everything
@@ -163,7 +163,7 @@ for (const [why, given, change] of [
     )
   })
 
-test("a route that is not taken any more is gone", (t) => {
+test("a route that is no longer accepted is removed", (t) => {
   const rib = emptyRibIn()
   importUpdate(rib, update(["10.0.0.0/8"]), everything, context)
   t.true(
@@ -172,7 +172,7 @@ test("a route that is not taken any more is gone", (t) => {
   t.is(rib.routes.size, 0)
 })
 
-test("IPv4 by an IPv6 next hop: only where that was agreed on (RFC 8950)", (t) => {
+test("an IPv4 route with an IPv6 next hop is accepted only if that was negotiated (RFC 8950)", (t) => {
   const mpReach = { family: "ipv4", nextHop: "fe80::2" as Ip, nlri: [prefix("10.0.0.0/8")] } as const
   const given = update([], { attributes: { origin: "igp", asPath: [], mpReach } })
   const rib = emptyRibIn()

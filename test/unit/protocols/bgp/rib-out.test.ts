@@ -50,7 +50,7 @@ function say(routes: readonly OutGroup[], sent: Map<string, string>, context: Ro
   return said
 }
 
-test("golden bytes of MetalLB come out for its routes", (t) => {
+test("MetalLB's routes encode to its golden bytes", (t) => {
   const bytes = (context: RouteContext, ...routes: OutGroup[]): string[] =>
     [...buildUpdates(diffRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
   const marker = "ff".repeat(16)
@@ -65,7 +65,7 @@ test("golden bytes of MetalLB come out for its routes", (t) => {
   ])
 })
 
-test("RFC 4271 §5.1.5: LOCAL_PREF to internal peers always, even 0; to external ones never", (t) => {
+test("RFC 4271 §5.1.5: LOCAL_PREF always goes to internal peers, even if 0, and never to external ones", (t) => {
   t.deepEqual(say([route("10.0.0.0/24")], new Map(), ibgp), ["+10.0.0.0/24 pref 0"])
   t.deepEqual(say([route("10.0.0.0/24", 300)], new Map(), ebgp), ["+10.0.0.0/24"])
 })
@@ -77,7 +77,7 @@ test("RFC 6793 §4.2.2: a large AS number to an old peer is AS_TRANS with AS4_PA
   t.true(toHex(update?.bytes ?? new Uint8Array(0)).includes("c011060201fa56ea00"))
 })
 
-test("one UPDATE for each set of attributes, then nothing while nothing changes", (t) => {
+test("each attribute set gets one UPDATE, and unchanged routes get none", (t) => {
   const sent = new Map<string, string>()
   const routes = [
     route("10.0.0.1/32", 0, ["65000:1"]),
@@ -99,7 +99,7 @@ test("a changed route is replaced without a withdrawal, and withdrawals follow n
   ])
 })
 
-test("one prefix of several advertisements: communities united, first preference", (t) => {
+test("a prefix of several advertisements gets the union of communities and the first preference", (t) => {
   t.deepEqual(say([route("10.0.0.1/32", 7, ["1:2"]), route("10.0.0.1/32", 9, ["1:1", "1:2"])], new Map(), ibgp), [
     "+10.0.0.1/32 pref 7 comm 65537,65538",
   ])
@@ -178,7 +178,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
   t.true(quick > 500, `${quick} times`)
 })
 
-test("one set of attributes for all, in order or not, prefixes twice or none: the same as by the table", (t) => {
+test("the single-group fast path matches the table for unsorted, duplicate and empty prefixes", (t) => {
   const someHosts = fc.array(fc.integer({ min: 1, max: 12 }), { maxLength: 12 })
   const group = (hosts: readonly number[], sort: boolean): OutGroup => {
     const prefixes = hosts.map((host) => (host === 7 ? "no prefix" : `10.0.0.${host}/32`))
@@ -199,7 +199,7 @@ test("one set of attributes for all, in order or not, prefixes twice or none: th
   )
 })
 
-test("whatever the sequence of desired sets, the peer has exactly the last one", (t) => {
+test("after any sequence of desired sets, the peer has exactly the last one", (t) => {
   const someRoute = fc
     .tuple(fc.integer({ min: 0, max: 20 }), fc.integer({ min: 0, max: 2 }), fc.subarray(["1:1", "1:2", "2:1"]))
     .map(([host, localPref, communities]) => route(`10.0.0.${host}/32`, localPref, communities))
@@ -216,7 +216,7 @@ test("whatever the sequence of desired sets, the peer has exactly the last one",
   t.pass()
 })
 
-test("as many communities as a message holds, where MetalLB stops at 63", (t) => {
+test("a route can have as many communities as fit a message, beyond MetalLB's 63", (t) => {
   const communities = Array.from({ length: 900 }, (_, i) => `65000:${i}`)
   const [said = "", ...more] = say([route("10.0.0.7/32", 0, communities)], new Map(), ebgp)
   t.true(said.startsWith("+10.0.0.7/32 comm "))

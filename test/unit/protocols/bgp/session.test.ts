@@ -351,7 +351,7 @@ const everyEvent: readonly Event[] = [
   { kind: "notification", notification: admin },
   { kind: "fault", fault: bad },
 ]
-test("every other cell does nothing and changes no state", (t) => {
+test("every other pair of state and event has no effect", (t) => {
   const decided = new Set(cells.map(([state, event]) => `${state} ${event.kind}`))
   for (const state of Object.keys(upTo) as State[]) {
     for (const event of everyEvent) {
@@ -394,7 +394,7 @@ const openChecks: readonly [
   ],
 ]
 for (const [name, open, ours, code, because] of openChecks) {
-  test(`OPEN refused: ${name}`, (t) => {
+  test(`OPEN rejected: ${name}`, (t) => {
     const [session, effects] = run(
       [{ kind: "start" }, opened, { kind: "open", open }],
       newSession({ ...config, ...ours }),
@@ -436,7 +436,7 @@ test("the OPEN carries the configured router id, else the local address", (t) =>
   t.deepEqual(second[0], { kind: "send", message: buildOpen(64512, 90, ip("10.9.8.7")) })
 })
 
-test("failed tries wait 0, 1, 2, 4 … 120 s; the jitter takes a quarter at most (RFC 4271 §10)", (t) => {
+test("failed attempts back off 0, 1, 2, 4 … 120 s, with at most 25 % of jitter (RFC 4271 §10)", (t) => {
   const waits = (random: number): number[] => {
     let [session] = run([{ kind: "start" }])
     return Array.from({ length: 10 }, () => {
@@ -450,7 +450,7 @@ test("failed tries wait 0, 1, 2, 4 … 120 s; the jitter takes a quarter at most
   t.deepEqual(waits(0), [0, 0.75, 1.5, 3, 6, 12, 24, 48, 90, 90])
 })
 
-test("a session that was up for a while reconnects at once; one that fell at once waits longer each time", (t) => {
+test("a stable session reconnects at once, and a flapping one backs off", (t) => {
   const lost: Event = { kind: "tcp-closed", error: "ECONNRESET" }
   const again: readonly Event[] = [{ kind: "retry-timer" }, ...upTo.established.slice(1)]
   const [flapped] = run([lost, ...again, lost, ...again], inState("established"))
@@ -464,7 +464,7 @@ test("a stopped session stays down until it is started again", (t) => {
   t.is(run([{ kind: "start" }], stopped)[0].state, "connect")
 })
 
-test("whatever happens: one connection at most, none left behind, and a way up again", (t) => {
+test("for any events, there is at most one connection, none leaks, and the session can recover", (t) => {
   fc.assert(
     fc.property(
       fc.array(fc.constantFrom(...everyEvent), { maxLength: 60 }),

@@ -78,7 +78,7 @@ const fatal: readonly [name: string, bytes: Uint8Array, subcode: number][] = [
   ["withdrawn length past the message", hex(`${"ff".repeat(16)}0017 02 0005 0000`), 1],
 ]
 for (const [name, bytes, subcode] of fatal) {
-  test(`ends the session: ${name}`, (t) => {
+  test(`session reset: ${name}`, (t) => {
     const decoded = decode(bytes, { fourOctet: true })
     t.false(decoded.ok)
     if (!decoded.ok) t.deepEqual([decoded.error.code, decoded.error.subcode], [3, subcode])
@@ -122,7 +122,7 @@ test("RFC 7606 §3 (d): an IPv6 route without ORIGIN or AS_PATH is withdrawn; it
   }
 })
 
-test("RFC 7606 §3 (c): flags of MP_REACH_NLRI that do not fit withdraw its routes", (t) => {
+test("RFC 7606 §3 (c): invalid flags of MP_REACH_NLRI withdraw its routes", (t) => {
   const decoded = decode(updateBytes(`c00e1e ${mpRoute} 400101 00 400200`, ""), { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
   t.deepEqual(
@@ -135,7 +135,7 @@ test("RFC 7606 §3 (c): flags of MP_REACH_NLRI that do not fit withdraw its rout
   )
 })
 
-test("routes of a family that is not spoken here are kept as bytes", (t) => {
+test("routes of an unsupported family are kept as bytes", (t) => {
   const decoded = decode(updateBytes("800e09 000146 04 c0000201 00 400101 00 400200", ""), { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
   t.deepEqual(decoded.value.faults, [])

@@ -29,7 +29,7 @@ for (const { id, key, label, packets, streams } of vectors.captured.scenarios) {
   const keys = key === null ? [] : [bytes(key)]
   const labelBytes = Uint8Array.from(Buffer.from(label))
 
-  test(`captured ${id}: every packet`, (t) => {
+  test(`captured ${id}: every packet decodes`, (t) => {
     t.true(packets.length > 0)
     for (const { hex: wire, decoded } of packets) {
       const packet = decodePacket(bytes(wire), { keys, label: labelBytes })
@@ -37,7 +37,7 @@ for (const { id, key, label, packets, streams } of vectors.captured.scenarios) {
     }
   })
 
-  test(`captured ${id}: every stream, in chunks of 1, 7 and all bytes`, (t) => {
+  test(`captured ${id}: every stream decodes in chunks of 1, 7 and all bytes`, (t) => {
     t.true(streams.length > 0)
     for (const stream of streams) {
       const directions = [
@@ -72,7 +72,7 @@ test("a stream is rejected with a reason if only one side uses encryption", (t) 
   }
 })
 
-test("a label is expected of the side that opened the stream alone", (t) => {
+test("only the side that opened a stream must send a label", (t) => {
   const label = Buffer.from("blue")
   const key = new Uint8Array(16)
   for (const sealing of [undefined, { key, nonce: new Uint8Array(12) }]) {
@@ -88,7 +88,7 @@ test("a label is expected of the side that opened the stream alone", (t) => {
   }
 })
 
-test("a frame above 20 MiB is refused before it arrives", (t) => {
+test("a frame above 20 MiB is rejected before it arrives", (t) => {
   const decoder = new StreamDecoder({ keys: [new Uint8Array(16)], label: new Uint8Array() }, "request")
   const result = decoder.push(bytes("0a01400001"))
   t.is(result?.ok === false ? result.error.kind : "", "too-long")
@@ -105,7 +105,7 @@ const endless = {
   ],
 } as const
 for (const [what, [head, piece]] of Object.entries(endless)) {
-  test(`${what}, in small pieces: refused before it costs more than its sender`, (t) => {
+  test(`${what}, in small chunks, is rejected before it costs the receiver more than the sender`, (t) => {
     const decoder = new StreamDecoder({ keys: [], label: new Uint8Array() }, "request")
     let result = decoder.push(bytes(head.replaceAll(" ", "")))
     const chunk = bytes(piece.repeat(100))

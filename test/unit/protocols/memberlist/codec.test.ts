@@ -28,7 +28,7 @@ const { golden } = vectors
 const plainSecurity = { label: new Uint8Array(), keys: [] }
 
 for (const { id, hex: wire, fields } of golden.messages) {
-  test(`message ${id}: both ways`, (t) => {
+  test(`message ${id} round-trips`, (t) => {
     const value = message(fields)
     if (fields["name"] === "err") {
       t.deepEqual(decodeStreamMessage(bytes(wire)), { ok: true, value })
@@ -39,7 +39,7 @@ for (const { id, hex: wire, fields } of golden.messages) {
     }
   })
 
-  test(`message ${id}: every truncated prefix is refused`, (t) => {
+  test(`message ${id}: every truncated prefix is rejected`, (t) => {
     const whole = bytes(wire)
     for (let length = 0; length < whole.length; length++) {
       const decoded = decodeStreamOr(whole.slice(0, length), fields["name"] === "err")
@@ -50,7 +50,7 @@ for (const { id, hex: wire, fields } of golden.messages) {
 const decodeStreamOr = (wire: Uint8Array, stream: boolean) => (stream ? decodeStreamMessage(wire) : decodeMessage(wire))
 
 for (const { id, hex: wire, fields } of golden.streams) {
-  test(`stream ${id}: both ways, and truncated`, (t) => {
+  test(`stream ${id} round-trips, and its truncation is detected`, (t) => {
     const value = message(fields)
     t.deepEqual(decodeStreamMessage(bytes(wire)), { ok: true, value })
     t.is(hex(encodeStreamMessage(value)), wire)
@@ -82,7 +82,7 @@ for (const { id, hex: wire, fields } of golden.compound) {
   })
 }
 
-test("a compound without its count or lengths is refused", (t) => {
+test("a compound without its count or lengths is rejected", (t) => {
   for (const wire of ["07", "0702", "07020001", "0702000100"])
     t.deepEqual(decodeCompound(bytes(wire)), { ok: false, error: { kind: "compound-truncated", got: wire.length / 2 } })
 })
@@ -100,7 +100,7 @@ function lzwInput(id: string, length: number, plain: string | undefined): Uint8A
 const sha256 = (value: Uint8Array) => createHash("sha256").update(value).digest("hex")
 
 for (const { id, plain, plainLen, plainSha256, lzw, lzwLen, lzwSha256 } of golden.lzw) {
-  test(`lzw ${id}: both ways`, (t) => {
+  test(`lzw ${id} round-trips`, (t) => {
     const input = lzwInput(id, plainLen, plain)
     if (plainSha256) t.is(sha256(input), plainSha256, "the generator")
     const packed = lzwCompress(input)
@@ -138,7 +138,7 @@ for (const [length, packedLength, hash] of [
   })
 }
 
-test("lzw: any bytes come back", (t) => {
+test("lzw: arbitrary bytes round-trip", (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12_000, size: "max" }), fc.constantFrom(1, 2, 4, 256), (input, alphabet) => {
       const narrow = input.map((byte) => byte % alphabet)
@@ -150,13 +150,13 @@ test("lzw: any bytes come back", (t) => {
   t.pass()
 })
 
-test("lzw: a code that is not yet defined is refused", (t) => {
+test("lzw: a code that is not yet defined is rejected", (t) => {
   // clear, then 300 at nine bits
   t.deepEqual(lzwDecompress(bytes("00590200"), 100), { ok: false, error: { kind: "lzw-bad-code", code: 300 } })
 })
 
 for (const { id, hex: wire, plain, smaller } of golden.compressMessages) {
-  test(`compressed message ${id}: both ways`, (t) => {
+  test(`compressed message ${id} round-trips`, (t) => {
     t.is(hex(encodeCompressed(bytes(plain))), wire)
     const back = decodeCompressed(bytes(wire), 1 << 20)
     t.is(back.ok ? hex(back.value) : back.error.kind, plain)
@@ -165,7 +165,7 @@ for (const { id, hex: wire, plain, smaller } of golden.compressMessages) {
   })
 }
 
-test("a compressed message that inflates to nothing, or by another algorithm, is refused", (t) => {
+test("a compressed message that inflates to nothing, or by another algorithm, is rejected", (t) => {
   t.deepEqual(decodeCompressed(bytes("0982a4416c676f00a3427566a3000302"), 100), {
     ok: false,
     error: { kind: "inflates-to-nothing" },
@@ -201,7 +201,7 @@ for (const { id, hex: wire, inner, label, error } of golden.label) {
 }
 
 for (const { id, aad, key, nonce, plain, out, frame, version } of golden.encryption) {
-  test(`encryption ${id}: both ways`, (t) => {
+  test(`encryption ${id} round-trips`, (t) => {
     t.is(hex(encrypt(bytes(plain), { key: bytes(key), nonce: bytes(nonce), version }, bytes(aad))), out)
     const other = new Uint8Array(32)
     const opened = decrypt(bytes(out), [other, bytes(key)], bytes(aad))
@@ -240,7 +240,7 @@ for (const { id, body: wire, accepted, fields } of vectors.decoderLeniency) {
   })
 }
 
-test("any bytes give a packet or a reason", (t) => {
+test("arbitrary bytes give a packet or an error", (t) => {
   const key = metallbKey(Buffer.from("secret"))
   const known = golden.messages.map((row) => bytes(row.hex))
   const spoiled = fc.tuple(fc.constantFrom(...known), fc.nat(), fc.nat(255), fc.nat()).map(([wire, at, value, cut]) => {
@@ -267,21 +267,21 @@ test("any bytes give a packet or a reason", (t) => {
   t.pass()
 })
 
-test("a packet cannot inflate without end: its parts share one allowance", (t) => {
+test("the parts of a packet share one decompression limit", (t) => {
   const bomb = encodeCompressed(Buffer.concat([Uint8Array.of(messageType.user), new Uint8Array(700_000)]))
   const result = decodePacket(encodeCompound([bomb, bomb]), plainSecurity)
   t.is(result.ok ? result.value.messages.length : 0, 1)
   t.deepEqual(result.ok ? result.value.faults : [], [{ kind: "inflates-too-far", limit: (1 << 20) - 700_001 }])
 })
 
-test("nesting ends", (t) => {
+test("the nesting depth is limited", (t) => {
   let wire = bytes(golden.messages[0]?.hex ?? "")
   for (let i = 0; i < 20; i++) wire = encodeCompound([wire, wire].slice(i % 2))
   const result = decodePacket(wire, plainSecurity)
   t.deepEqual(result, { ok: false, error: { kind: "nested-too-deep" } })
 })
 
-test("every message of any field values comes back", (t) => {
+test("every message round-trips with arbitrary field values", (t) => {
   const u32 = fc.integer({ min: 0, max: 0xffff_ffff })
   const port = fc.nat(65_535)
   const raw = fc.option(fc.uint8Array({ maxLength: 300 }), { nil: undefined })

@@ -1,7 +1,7 @@
 import test from "ava"
 import { metallbKey, metallbKeys } from "../../../../protocols/memberlist/encryption.ts"
 
-test("the gossip key is no digest of the Secret: its text, then the digest of nothing", (t) => {
+test("the legacy gossip key is the Secret's text followed by the digest of the empty string", (t) => {
   const secret = "AAECAwQFBgcICQoLDA0ODw"
   const key = Buffer.from(metallbKey(Buffer.from(secret)))
   t.is(key.length, 32)
@@ -10,7 +10,7 @@ test("the gossip key is no digest of the Secret: its text, then the digest of no
   t.is(Buffer.from(metallbKey(Buffer.from(secret), 16)).toString(), secret.slice(0, 16), "before 0.14")
 })
 
-test("since v0.16 MetalLB's key is the digest of the Secret; this node reads both", (t) => {
+test("since v0.16 MetalLB's key is the digest of the Secret, and both keys are accepted", (t) => {
   const keys = metallbKeys(Buffer.from("secret")).map((key) => Buffer.from(key).toString("hex"))
   t.is(keys.length, 2)
   t.regex(keys[0] ?? "", /^736563726574e3b0c442/)

@@ -18,7 +18,7 @@ function said(frame: Uint8Array): string {
   return `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "asked"}`
 }
 
-test("a kernel's answer and our own announcement", (t) => {
+test("a kernel's advertisement and an own announcement are decoded", (t) => {
   t.is(said(bytes(captured.advertisement)), "fd00:9::2 02:00:00:00:00:0b asked")
   t.is(said(unsolicitedFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
 })

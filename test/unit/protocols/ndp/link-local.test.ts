@@ -2,6 +2,6 @@ import test from "ava"
 import { parseMac } from "../../../../protocols/ethernet/mac.ts"
 import { linkLocalOf } from "../../../../protocols/ndp/link-local.ts"
 
-test("the link-local address that a Linux host with that MAC has given itself", (t) => {
+test("the link-local address matches the one that Linux derives from the MAC", (t) => {
   t.is(String(linkLocalOf(parseMac("82:0c:8e:74:2e:60") ?? new Uint8Array())), "fe80::800c:8eff:fe74:2e60")
 })

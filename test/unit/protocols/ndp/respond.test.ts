@@ -11,7 +11,7 @@ const ours = mac("02:00:00:00:00:0b")
 const answers = (entries: Record<string, "here" | "elsewhere">): ResponderTable =>
   new Map(Object.entries(entries).map(([text, where]) => [ip(text), where]))
 
-test("a captured solicitation gets the very bytes with which a Linux host answered it", (t) => {
+test("a captured solicitation gets the same reply bytes as from a Linux host", (t) => {
   const verdict = respond(bytes(captured.resolution), ours, answers({ "fd00:9::2": "here" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame, bytes(captured.advertisement))
@@ -53,7 +53,7 @@ function withoutOption(to: string): Uint8Array {
   return frame
 }
 
-test("a unicast solicitation may leave its MAC out: the frame has it", (t) => {
+test("a unicast solicitation without the link-layer option is answered at the frame's source MAC", (t) => {
   const verdict = respond(withoutOption("02:00:00:00:00:0b"), ours, answers({ "fd00:9::abcd": "here" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame.subarray(0, 6), mac("02:00:00:00:00:0a"))
@@ -119,7 +119,7 @@ const drops: readonly [
   ],
 ]
 for (const [name, frame, mac, answers, verdict] of drops) {
-  test(`no answer, and the reason: ${name}`, (t) => t.deepEqual(respond(frame, mac, answers), verdict))
+  test(`dropped with a reason: ${name}`, (t) => t.deepEqual(respond(frame, mac, answers), verdict))
 }
 
 test("arbitrary bytes never throw", (t) => {

@@ -3,12 +3,12 @@ import { icmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
 import { encodeRouterAdvertisement } from "../../../../protocols/ndp/router-advertisement.ts"
 import { bytes } from "../../../support/arp/frames.ts"
 
-test("a Router Advertisement offers nothing", (t) => {
+test("a Router Advertisement offers no prefix or route", (t) => {
   // Type, code, checksum; hop limit, flags, lifetime; reachable time; retransmission time.
   t.deepEqual(encodeRouterAdvertisement(), bytes("8600 0000 0000 0000 0000 0000 0000 0000"))
 })
 
-test("with the checksum that the kernel fills in for fe80::1 it is as it stands on the wire", (t) => {
+test("the checksum for the source fe80::1 matches the one computed by hand", (t) => {
   const message = encodeRouterAdvertisement()
   const source = bytes("fe80 0000 0000 0000 0000 0000 0000 0001")
   const destination = bytes("ff02 0000 0000 0000 0000 0000 0000 0001")

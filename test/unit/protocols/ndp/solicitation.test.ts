@@ -45,7 +45,7 @@ for (const [name, value] of table) {
   test(`captured: ${name}`, (t) => t.deepEqual(decodeSolicitation(packetIn(captured[name])), { ok: true, value }))
 }
 
-test("every truncation is refused", (t) => {
+test("every truncation is rejected", (t) => {
   const packet = packetIn(captured.solicitation)
   for (let length = 0; length < packet.length; length++) {
     const decoded = decodeSolicitation(packet.subarray(0, length))
@@ -53,7 +53,7 @@ test("every truncation is refused", (t) => {
   }
 })
 
-test("what follows the IPv6 packet in the frame is padding", (t) => {
+test("bytes after the IPv6 packet are ignored as padding", (t) => {
   const packet = packetIn(captured.solicitation)
   t.deepEqual(decodeSolicitation(Uint8Array.from([...packet, 1, 2, 3])), decodeSolicitation(packet))
 })
@@ -95,10 +95,10 @@ const wrong: readonly [name: string, packet: Uint8Array, error: SolicitationErro
   ],
 ]
 for (const [name, packet, error] of wrong) {
-  test(`refused, RFC 4861 §7.1.1: ${name}`, (t) => t.deepEqual(decodeSolicitation(packet), { ok: false, error }))
+  test(`rejected, RFC 4861 §7.1.1: ${name}`, (t) => t.deepEqual(decodeSolicitation(packet), { ok: false, error }))
 }
 
-test("refused: one wrong bit anywhere in the message", (t) => {
+test("any single flipped bit in the message is rejected", (t) => {
   for (let at = 42; at < 72; at++) {
     const packet = packetIn(captured.solicitation)
     packet[at] = (packet[at] ?? 0) ^ 0x10
@@ -107,7 +107,7 @@ test("refused: one wrong bit anywhere in the message", (t) => {
   }
 })
 
-test("any bytes give a solicitation or a reason", (t) => {
+test("arbitrary bytes give a solicitation or an error", (t) => {
   const valid = packetIn(captured.solicitation)
   const damaged = fc
     .array(fc.tuple(fc.nat(valid.length - 1), fc.nat(255)), { maxLength: 6 })
@@ -120,7 +120,7 @@ test("any bytes give a solicitation or a reason", (t) => {
   t.pass()
 })
 
-test("the group of an address has its last 24 bits, and an Ethernet address (RFC 4291 §2.7.1, RFC 2464 §7)", (t) => {
+test("the solicited-node group has the address's last 24 bits and a multicast MAC (RFC 4291 §2.7.1, RFC 2464 §7)", (t) => {
   t.is(solicitedNodeGroup(ip("4037::1:800:200e:8c6c")), ip("ff02::1:ff0e:8c6c"))
   t.deepEqual(groupMac(ip("ff02::1:ff0e:8c6c")), mac("33:33:ff:0e:8c:6c"))
 })

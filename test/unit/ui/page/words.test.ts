@@ -7,13 +7,13 @@ Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => nu
 const { sizeText } = await import("../../../../ui/web/page/pools.ts")
 const { arrowKeys } = await import("../../../../ui/web/page/services.ts")
 
-test("the size of a pool is one that it has", (t) => {
+test("the displayed size of a pool is accurate", (t) => {
   t.is(sizeText(254), "254")
   t.is(sizeText(2 ** 64), "2·10^19")
   t.is(sizeText(2 ** 80), "10^24")
 })
 
-test("the arrow keys go through what was searched for, and keep the search", (t) => {
+test("the arrow keys move through the search results and keep the search", (t) => {
   const found = ["a", "b"].map((name): ServiceModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }))
   const press = arrowKeys(found, "default/a", "is:problem")
   press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
