@@ -64,6 +64,27 @@ const debugLines = [
   "debug bfd zebra",
 ]
 
+/**
+ * FRR's names for well-known communities. Its running configuration shows the name, so frr-reload.py would remove a numeric
+ * line and add it again at each reload. Meanwhile the routes would be sent without the community, for example NO_EXPORT.
+ */
+const wellKnownNames: ReadonlyMap<string, string> = new Map([
+  ["65535:0", "graceful-shutdown"],
+  ["65535:1", "accept-own"],
+  ["65535:2", "route-filter-translated-v4"],
+  ["65535:3", "route-filter-v4"],
+  ["65535:4", "route-filter-translated-v6"],
+  ["65535:5", "route-filter-v6"],
+  ["65535:6", "llgr-stale"],
+  ["65535:7", "no-llgr"],
+  ["65535:8", "accept-own-nexthop"],
+  ["65535:666", "blackhole"],
+  ["65535:65281", "no-export"],
+  ["65535:65282", "no-advertise"],
+  ["65535:65283", "local-AS"],
+  ["65535:65284", "no-peer"],
+])
+
 const nameOf = ({ at }: Neighbour, { vrf }: FrrRouter): string => neighbourId(at, vrf)
 
 const families: readonly Family[] = ["ipv4", "ipv6"]
@@ -91,10 +112,10 @@ function filters(neighbour: Neighbour, name: string, routerAsn: number): string[
       ({ communities }) => communities,
       (community, word) => ({
         list: `${name}-${communityName(community)}-${word}-community-prefixes`,
-        set: `${isLargeCommunity(community) ? "large-community" : "community"} ${community} additive`,
+        set: `${isLargeCommunity(community) ? "large-community" : "community"} ${wellKnownNames.get(community) ?? community} additive`,
       }),
     ),
-    // For the annotations troupe.dev/…. Without these annotations the file has the same lines as MetalLB's.
+    // For the annotations troupe.dev/…. MetalLB's file has no such entries.
     ...routeMapEntries(
       routes,
       ({ med }) => (med === undefined ? [] : [med]),

@@ -13,13 +13,23 @@ refused_lines() {
   grep -o 'line [0-9]*: .*' output | sed "s/\(\\\\n\)*'*\$//" | grep . || tail -n 1 output
 }
 
+# Some versions of FRR 8 show "ebgp-multihop" with its default TTL. Unless the file has the same form, each reload removes the line
+# and resets the session. This function prints that TTL if the running FRR shows it.
+shown_multihop_ttl() {
+  # shellcheck disable=SC2046
+  grep -q 'ebgp-multihop$' frr.conf &&
+    vtysh $(echo "$options" | grep -o -e '--vty_socket [^ ]*') -c 'show running-config bgpd' 2>/dev/null |
+    grep -q 'ebgp-multihop 255$' && echo 255
+}
+
 # The speaker numbers the lines of a prefix list 1, 2, 3 …, as MetalLB does. A new prefix would then change the numbers of all
 # lines after it. FRR deletes these lines and adds them again, which takes seconds. Meanwhile the router loses routes that nobody
 # has changed. So this function gives each line a number that depends only on its prefix. The order of the lines has no meaning:
 # all of them permit.
 # bgpd waits 5 seconds before it applies a changed list. "delay-timer 1" makes this 1 second.
-number_lines() {
-  awk '
+normalize_lines() {
+  awk -v ttl="$(shown_multihop_ttl)" '
+    ttl && NF == 3 && $3 == "ebgp-multihop" { $0 = $0 " " ttl }
     $2 == "prefix-list" && $3 ~ /-(allowed-ipv[46]|(localpref|community|med|prepend)-prefixes)$/ && $6 == "permit" {
       number = 0
       for (i = 1; i <= length($7); i++)
@@ -35,9 +45,10 @@ number_lines() {
 }
 
 # frr-reload.py reads the whole file before it touches FRR. A file that FRR refuses changes nothing.
+# It must not run after normalize_lines has failed, because it would remove the lines that an incomplete file lacks.
 frr_reload() {
   # shellcheck disable=SC2086
-  python3 /usr/lib/frr/frr-reload.py --reload --overwrite --stdout $options numbered.conf >output 2>&1
+  normalize_lines 2>output && python3 /usr/lib/frr/frr-reload.py --reload --overwrite --stdout $options numbered.conf >output 2>&1
 }
 
 # frr-reload.py sends new lines twice, and FRR 8 calls the second "neighbor … graceful-restart" an error. So it is asked again:
@@ -45,8 +56,7 @@ frr_reload() {
 reload_once() {
   began=$(date +%s)
   echo "Caught SIGHUP and acquired lock! Reloading FRR.."
-  # Half a file would take the other half of the configuration away from FRR.
-  if number_lines 2>output && { frr_reload || frr_reload; }; then
+  if frr_reload || frr_reload; then
     outcome=success said="FRR reloaded successfully!"
   else
     outcome=failure said="Failed to fully apply configuration file"

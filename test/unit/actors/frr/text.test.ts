@@ -159,6 +159,11 @@ test("an external IPv6 neighbour on the link has the connected check disabled", 
   t.false(at({ families: ["ipv4", "ipv6"] }))
 })
 
+test("well-known communities are written by name, as FRR shows them", (t) => {
+  const routes = [{ localPref: 0, communities: ["65535:65281"], prefixes: ["198.51.100.7/32"] }]
+  t.true(textOf({ ...exampleRouter, routes }).includes("  set community no-export additive\n"))
+})
+
 test("routes of a family that the neighbour lacks are omitted, and large communities are included", (t) => {
   const text = textOf({
     ...exampleRouter,
