@@ -45,10 +45,12 @@ export function demultiplex<Owner>(
   envelope: PacketInfo,
 ): DemuxEntry<Owner> | BfdDropReason {
   if (!envelope.multihop && envelope.ttl !== 255) return "ttl"
+  // RFC 5880 §6.8.6 discards a packet with an unknown discriminator. But after AdminDown, FRR keeps sending Down with the old
+  // one, so a restarted passive session would never come up. Such a packet has no more effect than one with 0.
+  const isInitial = packet.yourDiscriminator === 0 || packet.state === "down"
   const target =
-    packet.yourDiscriminator === 0
-      ? findByAddress(directory, envelope)
-      : directory.byDiscriminator.get(packet.yourDiscriminator)
+    directory.byDiscriminator.get(packet.yourDiscriminator) ??
+    (isInitial ? findByAddress(directory, envelope) : undefined)
   if (target === undefined || target.multihop !== envelope.multihop || !matchesInterface(target, envelope))
     return "no-session"
   return envelope.multihop && envelope.ttl < target.minimumTtl ? "ttl" : target

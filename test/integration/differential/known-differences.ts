@@ -1,10 +1,13 @@
 import type { PeerCase } from "./generate.ts"
+import type { NeighborView } from "./router.ts"
 
 /** A property of a `NeighborView` that has different values with the two backends. */
 export interface Difference extends PeerCase {
   readonly property: string
   readonly native: unknown
   readonly frr: unknown
+  /** All properties with the FRR backend. */
+  readonly frrView: NeighborView
 }
 
 /** The accepted differences, by the title of their row in docs/compatibility.md. */
@@ -22,6 +25,8 @@ export const knownDifferences: Readonly<Record<string, (difference: Difference) 
     property.startsWith("capabilities.extendedNexthop") && peer.interface === undefined && frr === undefined,
   "IPv6 routes on an IPv4 session": ({ property, neighbor, native }) =>
     property.endsWith(".linkLocalNextHop") && neighbor.includes(".") && native === undefined,
+  "BFD `passiveMode` with an FRR router": ({ property, bfd, frrView }) =>
+    property.startsWith("bfd.") && bfd?.passiveMode === true && frrView["bfd.status"] !== "up",
   "BFD Echo on a multihop session": ({ property, peer, native }) =>
     property === "bfd.remote-echo-receive-interval" && peer.ebgpMultiHop === true && native === 0,
 }

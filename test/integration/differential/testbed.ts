@@ -1,9 +1,10 @@
-import { type ChildProcess, execFileSync, spawn } from "node:child_process"
+import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
+import { promisify } from "node:util"
 import { frrReloader } from "../../../lab/frr.ts"
 import { troupe } from "../../../lab/processes.ts"
 import { installNamespace } from "../../support/cli/small-cluster.ts"
@@ -70,6 +71,16 @@ export class Testbed {
   async stopPod(): Promise<void> {
     await terminate(this.#pod, this.#backend === "frr" ? "SIGKILL" : "SIGTERM")
     this.#pod = []
+  }
+
+  /** Returns the lines that frr-reload.py would remove from the node's FRR if it loaded the same file again. */
+  async linesRemovedByReload(): Promise<readonly string[]> {
+    const directory = `${this.#directory}/node`
+    await this.#waitForFile("node/.status")
+    const flags = ["--vty_socket", "--confdir", "--rundir"].flatMap((flag) => [flag, directory])
+    const test = ["/usr/lib/frr/frr-reload.py", "--test", ...flags, `${directory}/numbered.conf`]
+    const { stdout } = await promisify(execFile)("python3", test)
+    return stdout.split("Lines To Add")[0]?.match(/^ *no .*/gm) ?? []
   }
 
   async stop(): Promise<void> {
@@ -141,7 +152,7 @@ export class Testbed {
   #spawn(side: Side, ...command: readonly string[]): ChildProcess {
     const child = spawn("ip", ["netns", "exec", this.#namespace(side), ...command])
     for (const stream of [child.stdout, child.stderr])
-      stream.on("data", (data: Buffer) => (this.log = `${this.log}${data.toString()}`.slice(-4000)))
+      stream.on("data", (data: Buffer) => (this.log = `${this.log}${data.toString()}`.slice(-2000)))
     child.once("exit", () => child.stdio.forEach((stream) => void stream?.destroy()))
     this.#processes.push(child)
     return child

@@ -60,7 +60,8 @@ const find = (discriminator: number, more: Partial<PacketInfo> = {}): string => 
 
 const rows: readonly (readonly [what: string, discriminator: number, more: Partial<PacketInfo>, owner: string])[] = [
   ["RFC 5880 §6.3: by our discriminator, wherever it comes from", 1, { from: "203.0.113.9" }, "plain"],
-  ["a discriminator that nobody has", 9, {}, "no-session"],
+  ["Down with the discriminator of an earlier session, by its source", 9, {}, "plain"],
+  ["Down with an unknown discriminator and source", 9, { from: "203.0.113.9" }, "no-session"],
   ["RFC 5881 §3: the first packet by its source", 0, {}, "plain"],
   ["by its source and the interface, where the session has one", 0, { interface: "eth1" }, "on eth1"],
   ["a source that nobody waits for", 0, { from: "203.0.113.9" }, "no-session"],
@@ -80,6 +81,11 @@ const rows: readonly (readonly [what: string, discriminator: number, more: Parti
 for (const [what, discriminator, more, owner] of rows) {
   test(`demultiplexing: ${what}`, (t) => t.is(find(discriminator, more), owner))
 }
+
+test("RFC 5880 §6.8.6: any other state with an unknown discriminator is discarded", (t) => {
+  for (const state of ["admin-down", "init", "up"] as const)
+    t.is(demultiplex(directory, { ...packet(9), state }, envelope()), "no-session")
+})
 
 test("RFC 5881 §4: source ports start at 49152 and are unique per session", (t) => {
   const seen = new Set<number>()
