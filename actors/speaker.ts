@@ -32,7 +32,7 @@ export interface SpeakerConfig {
   readonly nodeName: string
   readonly api: ClusterApi
   readonly threads: {
-    /** Absent: no gossip; every node that the API server knows counts as alive. */
+    /** Absent if gossip is off. Every Node then counts as alive. */
     readonly gossip?: ThreadEntry<GossipCommand>
     readonly layer2: ThreadEntry<Layer2Command>
     /** Runs while this node has a BGPPeer. With `frr`, it always runs. */
@@ -102,7 +102,7 @@ interface SpeakerState {
   readonly layer2: ActorRef<Layer2Command>
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
-  /** Which of the two threads of BGP exist, and whether they have started. */
+  /** The state of the BGP and BFD threads. */
   readonly bgpThreads: Readonly<Record<BgpThread, "absent" | "starting" | "running">>
   readonly peers: ActorRef<PeersCommand>
   readonly reports: ActorRef<ReportsCommand>
@@ -413,8 +413,8 @@ const handOverMs = 250
 const prepareMs = 500
 
 /**
- * Shuts down, make before break. The layer 2 thread gets its hand-overs first. Then the speaker leaves gossip and
- * closes its sessions, and answers until the successors have taken over.
+ * Shuts the speaker down (make before break). First the layer 2 thread gets the addresses to hand over. Then the speaker leaves
+ * gossip and closes its sessions. It answers ARP and NDP until the successors have taken over.
  */
 async function shutDown(
   state: SpeakerState,

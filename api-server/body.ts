@@ -29,7 +29,7 @@ export function readBody(request: IncomingMessage): Promise<Buffer> {
   })
 }
 
-/** The client went away before its request was complete. */
+/** The client disconnected before its request was complete. */
 export class ConnectionLost extends Error {}
 
 export function mediaType(header: string | undefined): string {
@@ -103,6 +103,10 @@ function withNumbers(value: unknown): unknown {
   return result
 }
 
+/**
+ * Parses the JSON body of a patch.
+ * @throws {ApiError} 400 if it is invalid.
+ */
 export function parsePatch(bytes: Buffer): unknown {
   const text = bytes.toString("utf8")
   try {

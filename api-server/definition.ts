@@ -40,7 +40,7 @@ export interface PrinterColumn {
   readonly priority?: number
 }
 
-/** A structural schema: OpenAPI v3 as CustomResourceDefinitions use it. The built-in kinds are described with it too. */
+/** A structural schema, which is the subset of OpenAPI v3 that CRDs use. It also describes the built-in kinds. */
 export interface Schema {
   readonly type?: string | undefined
   readonly description?: string | undefined

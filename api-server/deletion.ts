@@ -50,7 +50,7 @@ export class Deletion {
     return this.#end(key, object, isNamespace(kind))
   }
 
-  /** Whether finalizers keep the object after it was deleted. */
+  /** Returns true if finalizers keep the object after its deletion. */
   held(kind: ServedKind, object: KubeObject): boolean {
     return isHeld(object, isNamespace(kind))
   }

@@ -57,7 +57,7 @@ function subVerbsOf(name: string): readonly string[] {
   return subVerbs[name] ?? ["get", "patch", "update"]
 }
 
-/** Group to its versions, the preferred one first. */
+/** Returns the versions of each group, with the preferred one first. */
 function groups(registry: KindRegistry): Map<string, Map<string, ServedKind[]>> {
   const result = new Map<string, Map<string, ServedKind[]>>()
   for (const kind of registry.kinds) {
@@ -73,7 +73,7 @@ function groups(registry: KindRegistry): Map<string, Map<string, ServedKind[]>> 
   return result
 }
 
-/** v2 before v1 before v1beta2 before v1beta1 before v1alpha1. */
+/** Returns a sort key for the order v2, v1, v1beta2, v1beta1, v1alpha1. */
 function priority(version: string): number {
   const [, major = "0", stage = "", minor = "0"] = /^v(\d+)(?:(alpha|beta)(\d+))?$/.exec(version) ?? []
   const weight = stage === "" ? 2 : stage === "beta" ? 1 : 0

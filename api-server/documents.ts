@@ -7,7 +7,10 @@ import type { KindRegistry } from "./registry.ts"
 import { finish, respond, respondText } from "./respond.ts"
 import { PageNotFound } from "./routes.ts"
 
-/** Serves health, version, discovery and OpenAPI paths. Returns true if it handled the request. */
+/**
+ * Serves health, version, discovery and OpenAPI paths. Returns true if it handled the request. @@throws {PageNotFound} for an
+ * unknown discovery or OpenAPI path.
+ */
 export function serveNonResourcePath(
   registry: KindRegistry,
   request: IncomingMessage,

@@ -1,4 +1,4 @@
-/** An age as kubectl prints it: two units at most, fewer as it grows (`59s`, `2m31s`, `64m`, `5h12m`, `3d4h`, `2y10d`). */
+/** Formats an age as kubectl does, with at most two units: `59s`, `2m31s`, `64m`, `5h12m`, `3d4h`, `2y10d`. */
 export function humanDuration(ms: number): string {
   const seconds = Math.trunc(ms / 1000)
   if (seconds < -1) return "<invalid>"

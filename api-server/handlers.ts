@@ -27,7 +27,7 @@ export interface ResourceResponse {
   readonly body: JsonObject
 }
 
-/** Answers a request on a resource; watches are answered elsewhere. Throws `ApiError`. */
+/** Handles all resource requests except watches. Its methods throw `ApiError`. */
 export class ResourceHandlers {
   readonly #store: Store
   readonly #resources: Resources

@@ -33,7 +33,7 @@ export class WatchHistory {
 
   append(event: StoreEvent): void {
     this.#events.push(event)
-    // Cut in blocks: a shift per event would copy the array every time.
+    // Trim in blocks, because removing one event at a time would copy the array each time.
     if (this.#events.length >= this.#limit * 2) this.#cut(this.#events.length - this.#limit)
     this.#undelivered.push(event)
     this.#deliver()
@@ -65,7 +65,7 @@ export class WatchHistory {
     return this.#events.slice(low)
   }
 
-  /** Forgets events up to `revision`: watches from there or before get 410 Expired. */
+  /** Drops events up to `revision`. A watch that needs them gets 410 Expired. */
   compact(revision: number): void {
     this.#events = this.#events.filter((event) => event.revision > revision)
     this.#compacted = Math.max(this.#compacted, revision)

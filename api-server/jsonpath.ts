@@ -10,8 +10,8 @@ type Step =
 const parsed = new Map<string, readonly Step[] | undefined>()
 
 /**
- * The part of JSONPath that printer columns use: `.a.b`, `['a.b']`, `[0]`, `[*]`, `[?(@.type=="Ready")]`. An expression
- * outside of it finds nothing.
+ * Evaluates the subset of JSONPath that printer columns use: `.a.b`, `['a.b']`, `[0]`, `[*]`, `[?(@.type=="Ready")]`. Any other
+ * expression matches nothing.
  */
 export function jsonPath(expression: string, root: unknown): unknown[] {
   if (!parsed.has(expression)) addToCache(parsed, expression, parse(expression))

@@ -17,6 +17,10 @@ export function parseSelectors(kind: ServedKind, query: URLSearchParams): Object
   return (object) => labels(object) && fields(object)
 }
 
+/**
+ * Parses the `resourceVersion` parameter.
+ * @throws {ApiError} 400 if it is not a number.
+ */
 export function parseResourceVersion(query: URLSearchParams): number | undefined {
   const text = query.get("resourceVersion") ?? ""
   if (text === "") return undefined
@@ -28,7 +32,10 @@ export function parseResourceVersion(query: URLSearchParams): number | undefined
   return Number(text)
 }
 
-/** A list, or one page of it. Pages after the first show the state at the first one's revision. */
+/**
+ * Returns a list, or one page of it. Later pages show the state at the first page's revision.
+ * @throws {ApiError} 400 for an invalid query, or 410 if the revision was compacted.
+ */
 export function listObjects(store: Store, kind: ServedKind, namespace: string, query: URLSearchParams): ListResult {
   const matches = parseSelectors(kind, query)
   const selective = (query.get("labelSelector") ?? "") !== "" || (query.get("fieldSelector") ?? "") !== ""
@@ -75,7 +82,7 @@ function limitIn(query: URLSearchParams): number {
   return Number(text)
 }
 
-/** The revision to show exactly, or undefined for the present. */
+/** Returns the exact revision that the request selects, or undefined for the current one. */
 function exactVersion(store: Store, query: URLSearchParams): number | undefined {
   const version = parseResourceVersion(query)
   if (version === undefined && query.has("resourceVersionMatch")) {

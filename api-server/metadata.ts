@@ -23,7 +23,7 @@ export function decodeMetadata(object: KubeObject): Metadata {
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(metadataSchema.properties ?? {}, key))
   const metadata = dropZeros(metadataSchema, Object.fromEntries(known)) as Metadata
   const managed = raw["managedFields"]
-  // An explicit reset: one empty entry, which must survive until ownership is computed.
+  // A single empty entry resets `managedFields`. Keep it until ownership is computed.
   if (Array.isArray(managed) && managed.length > 0) metadata.managedFields ??= []
   delete (metadata as Record<string, unknown>)["selfLink"]
   return metadata

@@ -37,10 +37,10 @@ export function validateObjectName(form: KindRules["names"], name: string, prefi
   return pattern.test(whole) ? undefined : message
 }
 
-// No vowels, no look-alikes: names that cannot spell words.
+// Without vowels and look-alike characters, generated names cannot spell words.
 const letters = "bcdfghjklmnpqrstvwxz2456789"
 
-/** A name from `generateName`: five letters more, at most 63 in all. */
+/** Appends five random characters to `generateName`. The result has at most 63 characters. */
 export function generatedName(base: string): string {
   const suffix = [...randomBytes(5)].map((byte) => letters[byte % letters.length]).join("")
   return `${base.slice(0, 58)}${suffix}`

@@ -1,6 +1,6 @@
 import { stringifyExactJson } from "../common/exact-json.ts"
 
-/** JSON objects as the API carries them. The shape of everything below `metadata` is checked by schemas, not by types. */
+/** A JSON object from the API. Schemas, not types, check the shape of its content. */
 export type JsonObject = Record<string, unknown>
 
 export interface ManagedFieldsEntry {
@@ -44,7 +44,7 @@ export function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value)
 }
 
-/** A deep copy of JSON data. Stored objects are shared between readers and are never changed in place. */
+/** Returns a deep copy of JSON data. Stored objects are shared between readers and must not be mutated. */
 export function copy<T>(value: T): T {
   if (Array.isArray(value)) return value.map((item: unknown) => copy(item)) as T
   if (!isObject(value)) return value
@@ -64,7 +64,7 @@ export function get(target: JsonObject, key: string): unknown {
   return Object.hasOwn(target, key) ? target[key] : undefined
 }
 
-/** Equality of JSON data; the order of keys does not matter, an undefined field counts as absent. */
+/** Compares JSON data. Key order is ignored, and an undefined field counts as absent. */
 export function equal(a: unknown, b: unknown): boolean {
   if (a === b) return true
   if (Array.isArray(a) || Array.isArray(b)) {
@@ -76,7 +76,7 @@ export function equal(a: unknown, b: unknown): boolean {
   return keysOfA.length === keysOfB.length && keysOfA.every((key) => Object.hasOwn(b, key) && equal(a[key], b[key]))
 }
 
-/** Reads `a.b.c`; undefined where the path ends early. */
+/** Returns the value at a path, or undefined if the path does not exist. */
 export function at(value: unknown, ...path: readonly (string | number)[]): unknown {
   let current = value
   for (const step of path) {
@@ -97,7 +97,7 @@ export function listAt(value: unknown, ...path: readonly (string | number)[]): u
   return Array.isArray(found) ? found : []
 }
 
-/** A scalar as text, anything else as JSON: for messages and columns. */
+/** Formats a value for messages and columns: a scalar as text, anything else as JSON. */
 export function display(value: unknown): string {
   if (typeof value === "string") return value
   return typeof value === "object" && value !== null ? stringifyExactJson(value) : `${value as number}`

@@ -15,7 +15,7 @@ export function openApiV2(
     const document = { swagger: "2.0", info: { title, version }, paths: {}, definitions: {} }
     return { type: "application/json", bytes: Buffer.from(JSON.stringify(document)) }
   }
-  // Document: 1 swagger, 2 info (1 title, 2 version), 8 paths (2 path, repeated).
+  // Protobuf field numbers of Document: 1 swagger, 2 info (1 title, 2 version), 8 paths (2 path, repeated).
   const info = [field(1, title), field(2, version)]
   const paths = registry.kinds.filter((kind) => kind.verbs.includes("patch")).map((kind) => field(2, pathOf(kind)))
   return {
@@ -24,19 +24,19 @@ export function openApiV2(
   }
 }
 
-/** NamedPathItem: 1 name, 2 value (8 patch: 8 parameters, 13 vendor extension). */
+/** Encodes a NamedPathItem. Its field numbers are 1 name, 2 value (8 patch: 8 parameters, 13 vendor extension). */
 function pathOf(kind: ServedKind): Buffer[] {
   const base = kind.group === "" ? `/api/${kind.version}` : `/apis/${kind.group}/${kind.version}`
   const name = `${base}${kind.namespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
-  // ParametersItem 1, Parameter 2, NonBodyParameter 3, QueryParameterSubSchema: 2 in, 4 name.
+  // Field numbers: ParametersItem 1, Parameter 2, NonBodyParameter 3, QueryParameterSubSchema (2 in, 4 name).
   const dryRun = field(8, [field(1, [field(2, [field(3, [field(2, "query"), field(4, "dryRun")])])])])
   const gvk = JSON.stringify({ group: kind.group, version: kind.version, kind: kind.kind })
-  // NamedAny: 1 name, 2 value (2 yaml).
+  // Field numbers of NamedAny: 1 name, 2 value (2 yaml).
   const extension = field(13, [field(1, "x-kubernetes-group-version-kind"), field(2, [field(2, gvk)])])
   return [field(1, name), field(2, [field(8, [dryRun, extension])])]
 }
 
-/** One length-delimited field. */
+/** Encodes one length-delimited protobuf field. */
 function field(number: number, content: string | readonly Buffer[]): Buffer {
   const bytes = typeof content === "string" ? Buffer.from(content) : Buffer.concat(content)
   return Buffer.concat([varint(number * 8 + 2), varint(bytes.length), bytes])

@@ -5,8 +5,8 @@ import { type ServedKind, apiVersionOf } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
 
-// The OpenAPI documents, as far as kubectl reads them: whether the server validates fields (the `fieldValidation`
-// parameter of PATCH), and the schemas for `kubectl explain`. Merge keys are left out: kubectl knows the built-in kinds'.
+// The parts of the OpenAPI documents that kubectl reads: the `fieldValidation` parameter of PATCH, and the schemas for `kubectl
+// explain`. Merge keys are omitted, because kubectl knows those of the built-in kinds.
 
 function pathOf(kind: ServedKind): string {
   return kind.group === "" ? `api/${kind.version}` : `apis/${kind.group}/${kind.version}`

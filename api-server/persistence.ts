@@ -21,7 +21,7 @@ export class Persistence {
 
   /**
    * Loads the file. Returns false if it does not exist.
-   * @throws if it is unreadable or not a store dump.
+   * @throws {Error} if it is unreadable or not a store dump.
    */
   async load(): Promise<boolean> {
     let text: string

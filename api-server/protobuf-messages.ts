@@ -6,13 +6,13 @@ export interface ProtobufField {
   /** A scalar, `map:` of a type, or the name of another message. */
   readonly type: string
   readonly many: boolean
-  /** JSON leaves it out when it is empty. */
+  /** True if the field is omitted from JSON when it is empty. */
   readonly optional: boolean
 }
 export type ProtobufMessage = ReadonlyMap<number, ProtobufField>
 
 interface Messages {
-  /** `apps/v1 Deployment` → the message's name. */
+  /** Message names by API version and kind, such as `apps/v1 Deployment`. */
   readonly kinds: ReadonlyMap<string, string>
   readonly fields: ReadonlyMap<string, ProtobufMessage>
 }

@@ -2,8 +2,8 @@ import { badRequest, unsupportedMediaType } from "./status.ts"
 import { type JsonObject, set } from "./object.ts"
 import { type ProtobufMessage, protobufMessages } from "./protobuf-messages.ts"
 
-// Kubernetes' protobuf encoding, reading only: kubectl sends it for `create namespace` and the like, and takes JSON back.
-// The envelope is `k8s\0` and a runtime.Unknown: 1 TypeMeta (1 apiVersion, 2 kind), 2 raw bytes.
+// Decodes Kubernetes' protobuf encoding. kubectl sends it for commands such as `create namespace`, and accepts JSON responses.
+// The envelope is `k8s\0` and a runtime.Unknown with the fields 1 TypeMeta (1 apiVersion, 2 kind) and 2 raw bytes.
 
 const MAGIC = Buffer.from("k8s\0")
 
@@ -149,7 +149,7 @@ function decodeValue(type: string, value: bigint | Uint8Array, depth: number): u
   }
 }
 
-/** A message whose only field is a text, or bytes. */
+/** Decodes a message whose only field is a string or bytes. */
 function innerText(bytes: Uint8Array): string {
   for (const { number, value } of fieldsOf(bytes)) if (number === 1 && value instanceof Uint8Array) return textOf(value)
   return ""
@@ -160,7 +160,7 @@ function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    throw badRequest("protobuf: an embedded object is no JSON")
+    throw badRequest("protobuf: an embedded object is not JSON")
   }
 }
 

@@ -49,7 +49,7 @@ export interface ObjectWriteResult {
   readonly created: boolean
 }
 
-/** Reads and writes of objects, by the rules that hold for every kind. Everything here is synchronous, so nothing races. */
+/** Reads and writes objects by the rules that all kinds share. All methods are synchronous, so requests cannot race. */
 export class Resources {
   readonly deletion: Deletion
   readonly #store: Store
@@ -168,7 +168,7 @@ export class Resources {
     const name = metadata.name ?? ""
     const key: ObjectKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
     if (this.#store.get(key) !== undefined) throw alreadyExists(kind, name)
-    if (this.#store.full) throw new ApiError(507, "InsufficientStorage", "the store holds as many objects as it may")
+    if (this.#store.full) throw new ApiError(507, "InsufficientStorage", "the store has reached its object limit")
     const refused = kind.rules.allocate?.(ready, undefined) ?? []
     if (refused.length > 0) throw invalid(kind, name, refused)
     return toServedVersion(kind, target.dryRun ? ready : this.#store.put(key, ready))

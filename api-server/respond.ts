@@ -9,7 +9,7 @@ export function warn(response: ServerResponse, warnings: readonly string[]): voi
   response.setHeader("warning", quoted)
 }
 
-/** Header values carry no control characters and no letters beyond Latin-1. */
+/** Makes a text safe for a header value, which allows no control characters and nothing beyond Latin-1. */
 function printable(text: string): string {
   return text.replaceAll(/[^\x20-\x7e]/g, "?").slice(0, 1000)
 }

@@ -27,7 +27,7 @@ export interface EmbeddedApiOptions {
   readonly conversions?: Readonly<Record<string, Conversion>>
   /** Objects to create at start if they do not exist, in order. List namespaces first. */
   readonly seeds?: readonly JsonObject[]
-  /** JSON file that survives a restart. */
+  /** A JSON file in which the objects are saved across restarts. */
   readonly persistTo?: string
   readonly persistIntervalMs?: number
   /** The first is the primary family; a second one makes the cluster dual-stack. Default 10.96.0.0/16. */
@@ -36,7 +36,7 @@ export interface EmbeddedApiOptions {
   /** Wall clock in ms since 1970, for timestamps and ages. */
   readonly nowMs?: () => number
   readonly random?: () => number
-  /** Requests must carry it as `Authorization: Bearer …`. */
+  /** If set, requests must send this token as `Authorization: Bearer …`. */
   readonly bearerToken?: string
   /** Events kept for watches that start in the past. Default 10 000. */
   readonly historyEvents?: number
@@ -61,7 +61,7 @@ export interface EmbeddedApi {
   readonly objects: ObjectAccess
   readonly revision: () => number
   readonly counts: () => EmbeddedCounts
-  /** Forgets the history: watches from before now get 410 Expired. */
+  /** Drops the watch history. Watches from an earlier revision get 410 Expired. */
   compact(): void
   /** Ends every open watch. */
   closeWatches(): void

@@ -3,7 +3,9 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ServedKind } from "./kinds/kind.ts"
 import type { StatusCause, JsonObject } from "./object.ts"
 
-/** A request that ends in a Status body. Thrown by the handlers, written by `http.ts`; anything else thrown is a bug. */
+/**
+ * An error that is returned to the client as a Status. Handlers throw it, and `http.ts` writes it. Any other exception is a bug.
+ */
 export class ApiError extends Error {
   readonly code: number
   readonly body: JsonObject
@@ -32,7 +34,7 @@ export class ApiError extends Error {
   }
 }
 
-/** `services` for the core group, `leases.coordination.k8s.io` otherwise. */
+/** Returns the resource name with its group, such as `leases.coordination.k8s.io`, or `services` for the core group. */
 export function qualifiedResourceName(kind: ServedKind): string {
   return kind.group === "" ? kind.resource : `${kind.resource}.${kind.group}`
 }
@@ -156,7 +158,7 @@ export const required = (field: string, detail = ""): StatusCause => ({
   field,
 })
 
-/** How the API prints a bad value inside an error text. */
+/** Formats an invalid value as kube-apiserver does in error messages. */
 export function formatErrorValue(value: unknown): string {
   return typeof value === "string" || Array.isArray(value) || (typeof value === "object" && value !== null)
     ? stringifyExactJson(value)

@@ -7,8 +7,8 @@ export interface StoreDump {
 }
 
 /**
- * The objects, under one revision counter. Every write makes one event with the next revision; the event's object carries
- * that revision as `metadata.resourceVersion`. Stored objects are shared and must not be changed by readers.
+ * Stores all objects under one revision counter. Each write creates one event with the next revision, which becomes the object's
+ * `metadata.resourceVersion`. Stored objects are shared, and readers must not mutate them.
  */
 export class Store {
   readonly history: WatchHistory
@@ -53,7 +53,7 @@ export class Store {
       .map(([, object]) => object)
   }
 
-  /** The keys of everything in a namespace, of any kind. */
+  /** Returns the keys of all objects in a namespace. */
   inNamespace(namespace: string): ObjectKey[] {
     const prefix = `${namespace}/`
     return [...this.#objects].flatMap(([storageKey, paths]) =>
@@ -63,7 +63,7 @@ export class Store {
     )
   }
 
-  /** The list as it was at a revision, or undefined when the history no longer reaches back. */
+  /** Lists the objects as they were at a revision. Returns undefined if that revision was compacted. */
   listAt(storageKey: string, namespace: string, revision: number): KubeObject[] | undefined {
     const events = this.history.since(revision)
     if (events === undefined) return undefined

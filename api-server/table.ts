@@ -8,7 +8,7 @@ import { type JsonObject, type KubeObject, omit } from "./object.ts"
 
 export type IncludeObject = "None" | "Metadata" | "Object"
 
-/** `meta.k8s.io/v1 Table`, what kubectl prints. `metadata` is that of the list, or of the single object. */
+/** Builds the `meta.k8s.io/v1` Table that kubectl prints. `metadata` is that of the list or of the single object. */
 export function buildTableResponse(
   kind: ServedKind,
   rows: readonly KubeObject[],

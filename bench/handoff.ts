@@ -108,7 +108,7 @@ try {
   const prober = probe(lab, ip)
   const ready = async () => {
     // A speaker that starts on a busy machine takes its time.
-    await until("the speakers to know each other", 120_000, async () => {
+    await until("gossip to converge", 120_000, async () => {
       for (const name of all) {
         const status = await debugStatus(lab, name)
         if (status?.speakers !== all.length || status.liveness !== "on") return undefined

@@ -10,12 +10,9 @@ export interface GossipConfig {
   /** The member name. MetalLB's speakers require the Kubernetes node name. */
   readonly name: string
   readonly bindAddress: string
-  /** UDP and TCP. 0: any port that is free for both. */
+  /** The port for both UDP and TCP. 0 selects a port that is free for both. */
   readonly bindPort: number
-  /**
-   * The address at which other nodes reach this one, if it is another than `bindAddress`. Required with `0.0.0.0` or
-   * `::`.
-   */
+  /** The address at which other nodes reach this one, if it differs from `bindAddress`. Required with `0.0.0.0` or `::`. */
   readonly advertise?: { readonly address?: string; readonly port?: number }
   /** The raw content of MetalLB's secret, from which the AES-256 key is derived. Absent or empty disables encryption. */
   readonly secretKey?: Uint8Array | string
@@ -26,7 +23,7 @@ export interface GossipConfig {
    * be elected for addresses that it does not know.
    */
   readonly silentUntilPeers?: boolean
-  /** The initial node metadata. Absent: none, as in MetalLB. */
+  /** The initial node metadata. If absent, none is published, as in MetalLB. */
   readonly mark?: NodeMeta
   /** Rings with different labels do not mix. At most 255 bytes of UTF-8. */
   readonly label?: string
@@ -35,7 +32,7 @@ export interface GossipConfig {
 export interface ResolvedGossipConfig {
   readonly name: string
   readonly bind: Endpoint
-  /** The port is 0 where the bound one is meant. */
+  /** Port 0 stands for the bound port. */
   readonly advertise: { readonly address: Ip; readonly port: number }
   readonly secrets: readonly Uint8Array[]
   readonly keys: readonly Uint8Array[]
@@ -62,12 +59,12 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
   const address = parseIp(advertise?.address ?? bind)
   if (!address) return err(`gossip: advertise.address "${advertise?.address}" is not an IP address`)
   if (address === "0.0.0.0" || address === "::")
-    return err(`gossip: advertise.address is required, as nobody can be reached at ${address}`)
+    return err(`gossip: advertise.address is required, because other nodes cannot connect to ${address}`)
 
   const secret = typeof secretKey === "string" ? Buffer.from(secretKey) : secretKey
   const keys = secret && secret.length > 0 ? metallbKeys(secret) : []
   const label = Uint8Array.from(Buffer.from(config.label ?? ""))
-  if (label.length > 255) return err(`gossip: label has ${label.length} bytes; 255 is the most`)
+  if (label.length > 255) return err(`gossip: label has ${label.length} bytes; the maximum is 255`)
 
   const settings = settingsOf(profile)
   const error = validateSettings(settings)

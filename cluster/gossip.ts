@@ -347,15 +347,15 @@ function peersOf(state: GossipState, addresses: readonly string[], context: Goss
   for (const text of addresses) {
     const peer = parsePeer(text, state.machine.advertise.port)
     if (peer) peers.set(`${peer.address} ${peer.port}`, peer)
-    // A pod that has no address yet is listed as an empty text.
+    // A Pod without an address is listed as an empty string.
     else if (text !== "") recordError(state, "bad-peer", `"${text}" is not an address`, context)
   }
   return [...peers.values()]
 }
 
 /**
- * The first change is reported at once, and those that follow are reported together. Otherwise a thousand changes would
- * send the whole list a thousand times.
+ * The first membership change is reported at once, and later ones are batched for this time. Otherwise each of a thousand changes
+ * would send the whole list.
  */
 const batchMs = 50
 

@@ -8,14 +8,11 @@ export type GossipCommand =
   | { readonly kind: "peers"; readonly addresses: readonly string[] }
   /** Requests the member list, now and after each change. Replaces the previous subscriber. */
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Members> }
-  /**
-   * Leaves the ring with a good-bye, so that the others need not suspect this node. The answer comes when that was
-   * sent, or after a second.
-   */
+  /** Broadcasts a leave message, so that other members do not suspect this node. Replies when it is sent, or after a second. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<{ readonly kind: "left" }> }
   /** Replaces this node's metadata. */
   | { readonly kind: "mark"; readonly mark: NodeMeta }
-  /** Exchanges whole tables with that member now. Ignored if gossip does not know the member. */
+  /** Starts a push/pull with the member now. Ignored if the member is unknown. */
   | { readonly kind: "sync"; readonly name: string }
   /** Replaces the keys that were derived from `secretKey`. */
   | { readonly kind: "keyring"; readonly keyring: Keyring }
@@ -28,6 +25,7 @@ export interface SubscribeKeys {
   readonly kind: "subscribe-keys"
   readonly subscriber: ActorRef<GossipKeys>
 }
+/** The reply to `SubscribeKeys`. */
 export interface GossipKeys {
   readonly kind: "keys"
   /** The raw secrets that gossip accepts. Empty if gossip is not encrypted. */
@@ -43,6 +41,7 @@ export interface VerifyRequest {
   readonly timeoutMs: number
   readonly replyTo: ActorRef<VerifyResult>
 }
+/** The reply to a `VerifyRequest`. */
 export interface VerifyResult {
   readonly kind: "verified"
   readonly name: string
@@ -77,6 +76,7 @@ export interface Members {
   readonly members: readonly Member[]
 }
 
+/** A member of the gossip ring. */
 export interface Member {
   readonly name: string
   readonly address: string

@@ -4,14 +4,14 @@ import { familyOf, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
 import { bitsOf, parsePrefix, prefixAround } from "../protocols/prefix.ts"
 
 /**
- * The sections of node metadata: a type, two bytes of length, the content. One that is not known is skipped, so that versions
- * may differ. All numbers are in network order.
+ * Section types of node metadata. A section is a type byte, a two-byte length and the content, in network byte order. Unknown
+ * sections are skipped, so that different versions interoperate.
  *
- * flags: one byte, 1 when drained, 2 when deaf; without any there is no such section.
- * subnets: one byte, 1 when they are all of them; then each as two bytes of interface tag, the length of the prefix
- * (plus 64 for IPv6), and as many bytes of it as are not zero by definition.
- * downLinks: the number of interfaces, two bytes of tag for each, then subnets as above.
- * claims: see `encodeClaims`.
+ * - `flags`: one byte (1 drained, 2 no liveness detection). The section is omitted if no flag is set.
+ * - `subnets`: one byte (1 if the list is complete). Then, for each subnet, a two-byte interface tag, the prefix length (plus 64
+ * for IPv6) and the significant bytes of the prefix.
+ * - `downLinks`: the number of interfaces, a two-byte tag for each, then subnets as above.
+ * - `claims`: see `encodeClaims`.
  */
 const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
 const flags = { drained: 1, deaf: 2 } as const
@@ -181,46 +181,49 @@ export interface NodeMeta {
   readonly drained?: true
   /** The node does not take part in layer 2 liveness detection. */
   readonly deaf?: true
-  /** Absent if no link that matters to an election is down. */
+  /** Absent if all links that affect an election are up. */
   readonly downLinks?: DownLinks
 }
 
-/** The links of a node that are switched off or have no carrier. */
+/** The links of a node that are administratively down or have no carrier. */
 export interface DownLinks {
-  /** `interfaceTag` of those that an L2Advertisement names. */
+  /** The `interfaceTag` of each such link that an L2Advertisement names. */
   readonly interfaces: readonly number[]
   /** The subnets that only these links reach. */
   readonly subnets: readonly MetaSubnet[]
 }
 
+/** The subnets of a node's interfaces. */
 export interface MetaSubnets {
   readonly list: readonly MetaSubnet[]
   /** False if the list was truncated. */
   readonly complete: boolean
 }
 export interface MetaSubnet {
-  /** `interfaceTag` of the name. */
+  /** The `interfaceTag` of the interface's name. */
   readonly interface: number
-  /** `192.0.2.0/24`. */
+  /** A CIDR, such as `192.0.2.0/24`. */
   readonly prefix: string
 }
+/** A node's claim to an address with the `sticky` policy. */
 export interface MetaClaim {
-  /** `addressTag` of the address. */
+  /** The `addressTag` of the claimed address. */
   readonly address: number
-  /** From 1 to 65535. A node that takes the address over uses the next number after the highest that it knows. */
+  /** From 1 to 65535. A node that takes the address over uses the highest known epoch plus one. */
   readonly epoch: number
 }
 
-/** From this version on a speaker honours election policies. */
+/** The first metadata version whose speakers support election policies. */
 export const policiesVersion = 2
-/** From this version on a speaker knows that others may be drained. */
+/** The first metadata version whose speakers support drains. */
 export const drainVersion = 2
+/** The version of node metadata that this speaker publishes. */
 export const nodeMetaVersion = 2
 const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** memberlist's size limit for Meta. */
 const maxBytes = 512
-/** Further MACs are known only from heartbeats. */
+/** The maximum number of MACs, by metadata version. Further MACs are known only from heartbeats. */
 const maxMacs = { 1: 84, 2: 16 } as const
 
 /** Encodes node metadata. Subnets and claims that do not fit are truncated. */

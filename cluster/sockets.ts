@@ -7,7 +7,7 @@ import type {
   UdpPort,
 } from "../supervision/environment.ts"
 
-/** With port 0 the system picks one for UDP, which may be taken for TCP: then it picks again. */
+/** With port 0, the UDP port that the kernel selects may be in use for TCP. Binding is then retried. */
 const MAX_BIND_ATTEMPTS = 20
 
 export interface Sockets {

@@ -22,7 +22,7 @@ export interface StreamsOptions {
   /** The source address of streams that this node opens. */
   readonly sourceAddress: string | undefined
   readonly spoken: PeerKeys
-  /** The key and a new nonce for each message. Undefined: no encryption. */
+  /** Returns the key with a new nonce for one message, or undefined if encryption is off. */
   readonly sealing: (key: Uint8Array | undefined) => Sealing | undefined
   readonly inboundTimeoutMs: number
   readonly ring: KnownRing
@@ -31,11 +31,11 @@ export interface StreamsOptions {
 
 export interface StreamsHandlers {
   request(exchange: string, message: StreamMessage): void
-  /** Exactly one of these two follows each `open`. */
+  /** Each `open` is followed by exactly one call of `reply` or `noReply`. */
   reply(exchange: string, message: StreamMessage): void
   noReply(exchange: string, reason: string): void
   fault(kind: string, detail: string): void
-  /** `expire(exchange)` is to be called after that time, unless `settled` comes first. */
+  /** Requests a call of `expire(exchange)` after `afterMs`. `settled` cancels it. */
   deadline(exchange: string, afterMs: number): void
   settled(exchange: string): void
 }
@@ -51,7 +51,7 @@ interface Stream {
 interface InboundStream extends Stream, StreamUsage {
   readonly exchange: string
   heldBytes: number
-  /** Bytes that came after the message, or after this node has refused it. */
+  /** The number of bytes received after the message, or after this node rejected it. */
   excessBytes: number
 }
 const maxExcessBytes = 256 << 10
@@ -66,7 +66,7 @@ export class Streams {
   /** In arrival order. */
   readonly #inbound = new Map<string, InboundStream>()
   #heldBytes = 0
-  /** The table that was sent last, already encoded. */
+  /** The last push/pull message that was sent, with its encoding. */
   #table: { readonly message: PushPull; readonly packed: Uint8Array } | undefined
   /** After `closeAll`, no more messages are delivered. */
   #closed = false
@@ -173,11 +173,13 @@ export class Streams {
             stream.connection?.destroy()
             stream.connection = connect(2)
           } else if (result?.ok) settle(() => on.reply(exchange, result.value))
-          else if (result) settle(() => on.noReply(exchange, `unreadable answer: ${result.error.kind}`))
+          else if (result) settle(() => on.noReply(exchange, `invalid reply: ${result.error.kind}`))
         },
         closed: (error) => {
           if (isReplaced) return
-          const cut = decoder.started ? "closed in the middle of the answer" : "closed without an answer"
+          const cut = decoder.started
+            ? "the connection closed during the reply"
+            : "the connection closed without a reply"
           settle(() => on.noReply(exchange, error?.message ?? cut))
           this.#remove(exchange)
         },
@@ -210,7 +212,7 @@ export class Streams {
     if (!stream) return
     if (!stream.inbound && !stream.heard) {
       stream.heard = true
-      this.#options.on.noReply(exchange, "no answer in time")
+      this.#options.on.noReply(exchange, "timed out waiting for a reply")
     }
     stream.connection?.destroy()
   }

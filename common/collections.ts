@@ -4,7 +4,7 @@ export function setOrDelete<Key, Value>(map: Map<Key, Value>, key: Key, value: V
   else map.set(key, value)
 }
 
-/** Empties a set and returns what it held. */
+/** Empties a set and returns its former elements. */
 export function takeAll<Value>(set: Set<Value>): readonly Value[] {
   const values = [...set]
   set.clear()

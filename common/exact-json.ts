@@ -6,7 +6,10 @@ type Reviver = (this: unknown, key: string, value: unknown) => unknown
 
 const replaceBigInt = (_: string, member: unknown) => (typeof member === "bigint" ? rawJSON(String(member)) : member)
 
-/** Serializes like `JSON.stringify`, and writes a BigInt as a JSON number. */
+/**
+ * Serializes like `JSON.stringify`, and writes a BigInt as a JSON number.
+ * @throws {TypeError} if the value is circular.
+ */
 export function stringifyExactJson(value: unknown): string {
   try {
     return JSON.stringify(value)

@@ -48,7 +48,7 @@ const reasons: Readonly<Record<string, string>> = {
   ENOENT: "no such file or directory",
   EACCES: "permission denied",
   EISDIR: "it is a directory",
-  ENOTDIR: "a part of the path is no directory",
+  ENOTDIR: "a component of the path is not a directory",
   ENOSPC: "no space is left on the device",
   EROFS: "the file system is read-only",
   ECONNREFUSED: "connection refused",

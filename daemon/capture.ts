@@ -14,7 +14,7 @@ const refused: Captured = {
   frames: [],
   dropped: 0,
   interfaces: 0,
-  problem: "this speaker runs with --capture=false",
+  problem: "capture is disabled on this speaker (--capture=false)",
 }
 
 /** The thread may have to start first. */
@@ -40,8 +40,8 @@ export function captureHandler(system: System, { isAllowed, gossip, logLevel }: 
     if (actor === undefined) return json(refused)
     const id = query.get("id") ?? ""
     const address = parseIp(query.get("address") ?? "")
-    if (!/^[\w-]{1,40}$/.test(id)) return text("id: give up to 40 letters and digits", 400)
-    if (address === undefined) return text("address: give an IP address", 400)
+    if (!/^[\w-]{1,40}$/.test(id)) return text("id must have 1 to 40 letters and digits", 400)
+    if (address === undefined) return text("address must be an IP address", 400)
     const make = (replyTo: ActorRef<Captured>): CaptureCommand => ({ kind: "capture", id, address, replyTo })
     const reply = await system.ask<CaptureCommand, Captured>(actor, make, replyTimeoutMs)
     return reply.ok ? json(reply.value) : text("the capture thread timed out", 503)

@@ -30,7 +30,7 @@ export interface DaemonContext {
   /** Set if the speaker runs inside the lab's process, on a simulated host. */
   readonly simulation?: {
     readonly environment: Environment
-    /** Replaces worker threads by the same actors in that environment. */
+    /** Replaces the worker threads by the same actors, running in the simulated environment. */
     readonly inlineThreads: (threads: SpeakerConfig["threads"]) => SpeakerConfig["threads"]
   }
 }
@@ -83,7 +83,7 @@ function openHealthPort(
   at: { readonly host: string; readonly port: number },
   ports: HttpPorts,
 ): DaemonContext["answer"] {
-  let handlers: readonly HttpHandler[] = [healthHandler(() => "it is starting")]
+  let handlers: readonly HttpHandler[] = [healthHandler(() => "the daemon is starting")]
   if (at.port !== 0) ports.keepOpen("health", () => serve(at, [(request) => runHandlers(handlers, request)]))
   return (next) => {
     handlers = next

@@ -33,10 +33,10 @@ import { probeConfigMap } from "../config/address-probes.ts"
 import { retentionConfigMap } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 
-/** Reports of a dead node arrive through the API server, which may have run on that node. */
+/** Checked often, because reports of a dead node arrive through the API server, which may have run on that node. */
 const apiHealthCheckMs = 500
 const replyTimeoutMs = 2_000
-/** Longer than pending writes can take. */
+/** The timeout for stepping down. It is longer than pending writes can take. */
 const standByWithinMs = 20_000
 
 /**

@@ -12,11 +12,11 @@ import type { Exporter } from "./metrics/exporter.ts"
 export function deadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "fence" | "limits"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
-    throw new UserError(`dead-node-endpoints: ${JSON.stringify(mode)} is neither report nor fence`)
+    throw new UserError(`--dead-node-endpoints must be report or fence, got ${JSON.stringify(mode)}`)
   const after = flags.text("dead-node-after")
   const afterMs = parseDurationMs(after)
   if (afterMs === undefined || afterMs < 0)
-    throw new UserError(`dead-node-after: ${JSON.stringify(after)} is not a duration such as 5s`)
+    throw new UserError(`--dead-node-after must be a duration such as 5s, got ${JSON.stringify(after)}`)
   return { fence: mode === "fence", limits: { afterMs, atOnce: flags.number("dead-node-limit") } }
 }
 

@@ -41,5 +41,5 @@ const maxListed = 5
 function refusal(alone: DrainStatus["services"]): string {
   const names = alone.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
   const more = alone.length > maxListed ? ` and ${alone.length - maxListed} more` : ""
-  return `nobody else would announce ${names.join(", ")}${more}; --force drains all the same`
+  return `no other node can announce ${names.join(", ")}${more}; use --force to drain anyway`
 }

@@ -15,7 +15,10 @@ const messages = [
   "failed to create k8s client",
 ]
 
-/** Logs a UserError that ends the daemon, and rethrows it. */
+/**
+ * Logs a UserError that ends the daemon.
+ * @throws the error with which `running` rejects, after logging it.
+ */
 export async function logFatalError(running: Promise<number>): Promise<number> {
   try {
     return await running

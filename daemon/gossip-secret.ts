@@ -71,7 +71,10 @@ export function loadGossipSecret(
     return key.length === 0 ? err(`the Secret ${namespace}/${name} has no secretkey`) : ok(key)
   }
 
-  /** A watch sees a new key long before kubelet mounts it. It is used once the named Secret has matched the mounted key. */
+  /**
+   * Follows key changes. A watch sees them long before kubelet does, but is used only after the Secret has matched the mounted
+   * key.
+   */
   function follow(initial: Uint8Array, onChange: (keyring: Keyring) => void): void {
     if (initial.length === 0 || ending.signal.aborted) return
     const rotation = new KeyRotation(initial, time, (keyring, step) => {

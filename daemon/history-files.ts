@@ -32,7 +32,7 @@ export class EntryFiles implements HistoryFiles {
 
   async read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }> {
     await this.flush()
-    await fs.mkdir(path.dirname(this.#file)).catch(() => undefined) // a later write reports any error
+    await fs.mkdir(path.dirname(this.#file)).catch(() => undefined) // Ignore errors here, because a later write reports them.
     const before = await this.#readTail(this.#before)
     const present = await this.#readTail(this.#file)
     // The two files together may exceed the maximum string length.
@@ -103,7 +103,7 @@ export class EntryFiles implements HistoryFiles {
         // The previous process may have been killed in the middle of a line.
         await fs.appendFile(this.#file, this.#hasWritten ? text : `\n${text}`, { mode: 0o600 })
         this.#hasWritten = true
-        if (this.#isFailing) this.#log.info("the history is written to its file again", { file: this.#file })
+        if (this.#isFailing) this.#log.info("the history file can be written again", { file: this.#file })
         this.#isFailing = false
       } catch (thrown) {
         for (const { count } of some) this.lost += count

@@ -47,9 +47,10 @@ export function startHistory(
 ): DaemonHistory {
   const { component, name } = self
   const mostEntries = flags.number("history-entries")
-  if (mostEntries > 1_000_000) throw new UserError(`history-entries: ${mostEntries} is more than 1000000`)
+  if (mostEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${mostEntries}`)
   if (mostEntries === 0) {
-    const off: HttpHandler = ({ path }) => (path === "/debug/history" ? text("--history-entries is 0", 404) : undefined)
+    const off: HttpHandler = ({ path }) =>
+      path === "/debug/history" ? text("the history is disabled (--history-entries is 0)", 404) : undefined
     return { handler: off, metrics: async () => undefined, crashed: () => undefined, stopping: async () => undefined }
   }
   const directory = flags.text("history-dir")
@@ -117,10 +118,11 @@ function subnets(): readonly string[] {
 /** Parses the query, or returns an error message. A query about this node selects all entries. */
 function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
-  if (since !== undefined && !/^\d{1,15}$/.test(since)) return "since: give Unix milliseconds"
-  if (after !== undefined && !/^\w+\.\d+\.\d+$/.test(after)) return "after: give the `next` of an answer before"
+  if (since !== undefined && !/^\d{1,15}$/.test(since)) return "since must be a time in Unix milliseconds"
+  if (after !== undefined && !/^\w+\.\d+\.\d+$/.test(after))
+    return "after must be the `next` cursor of a previous response"
   const waitSeconds = Number(wait ?? 0)
-  if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait: give 0 to ${maxWaitSeconds} seconds`
+  if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait must be 0 to ${maxWaitSeconds} seconds`
   const about = query.getAll("about")
   return {
     about: about.includes(self) ? [] : about,

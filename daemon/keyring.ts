@@ -1,10 +1,10 @@
 import type { Keyring } from "../cluster/messages.ts"
 import type { Time } from "../kubernetes/client/time.ts"
 
-/** By then every speaker has the new key, also one that waits for kubelet to update the mounted Secret. */
+/** The delay before a new key becomes the primary key. By then every speaker has it, even one that waits for kubelet's mount. */
 const useAfterMs = 120_000
 const removeAfterMs = 300_000
-/** Each key costs time for every packet that cannot be decrypted. */
+/** Limits the keys, because each one is tried on every packet that cannot be decrypted. */
 const maxKeys = 4
 
 type RotationStep = "installed" | "primary" | "complete"
@@ -33,7 +33,7 @@ export class KeyRotation {
     return Buffer.compare(key, this.#target) === 0
   }
 
-  /** Starts a rotation, in place of one that is under way. Ignores the newest key and an empty key. */
+  /** Starts a rotation, replacing any that is in progress. Ignores an empty key and the current newest key. */
   rotateTo(key: Uint8Array): void {
     if (key.length === 0 || this.isTarget(key)) return
     this.stop()

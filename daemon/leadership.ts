@@ -70,7 +70,7 @@ export function createLeadership(
     if (!allowed.yes) {
       isStandalone = true
       log.warn(
-        `may not use the Lease ${namespace}/${leaseName}: this controller works alone. Run one replica, or grant get, ` +
+        `access to the Lease ${namespace}/${leaseName} is forbidden, so leader election is off. Run one replica, or grant get, ` +
           "create and update on leases of coordination.k8s.io in this namespace",
         { op: "leaderElection", reason: allowed.reason },
       )
@@ -87,7 +87,7 @@ export function createLeadership(
       cluster,
       lease,
       {
-        started: (term) => becomeLeader(on, "this controller leads", { term }),
+        started: (term) => becomeLeader(on, "this controller is the leader", { term }),
         async stopped(reason) {
           role = "standby"
           log.warn("leadership lost", { op: "leaderElection", identity, reason })
@@ -126,7 +126,7 @@ export function restrictToLeader(api: ClusterApi, leading: () => boolean): Clust
   return {
     watch: (wanted, on) => api.watch(wanted, on),
     writeServiceStatus: async (write) =>
-      leading() ? api.writeServiceStatus(write) : { kind: "failed", message: "this controller does not lead" },
+      leading() ? api.writeServiceStatus(write) : { kind: "failed", message: "this controller is not the leader" },
     recordEvent(event) {
       if (leading()) api.recordEvent(event)
     },
@@ -178,7 +178,7 @@ async function waitForLeaseAccess(cluster: Cluster, namespace: string, signal: A
   return false
 }
 
-/** The proportions are Kubernetes': 15 s, 10 s, 2 s. */
+/** Derives the election timings in the proportions of Kubernetes' defaults: 15 s, 10 s and 2 s. */
 const timings = (leaseDurationMs: number) => ({
   leaseDurationMs,
   renewDeadlineMs: (leaseDurationMs * 2) / 3,

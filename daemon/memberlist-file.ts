@@ -37,7 +37,7 @@ export function parseMemberlistSettings(text: string): Result<Settings, string> 
   try {
     parsed = JSON.parse(text)
   } catch {
-    return err("this is no JSON")
+    return err("not valid JSON")
   }
   if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return err("not a JSON object")
   const byName = new Map(Object.entries(parsed).map(([key, value]) => [key.toLowerCase(), value as unknown]))
@@ -53,8 +53,8 @@ export function parseMemberlistSettings(text: string): Result<Settings, string> 
 }
 
 const typeErrors: Readonly<Record<Kind, string>> = {
-  duration: 'no duration such as "500ms"',
-  number: "no whole number",
+  duration: 'not a duration such as "500ms"',
+  number: "not a whole number",
   boolean: "neither true nor false",
 }
 

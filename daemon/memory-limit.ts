@@ -1,5 +1,5 @@
 const mib = 2 ** 20
-/** Measured with 2,000 Services: docs/install.md. */
+/** The minimum memory limit, measured with 2,000 Services (docs/install.md). */
 const minMib = 128
 
 /** Returns the memory limit that a speaker needs for this many Services, as docs/install.md gives it. */

@@ -52,16 +52,16 @@ export class ProbeEndpoint {
     const service = query.get("service") ?? ""
     const requested = [...new Set((query.get("ask") ?? "").split(","))]
     const unknown = requested.find((name) => !isProbeName(name))
-    if (!/^[^/]+\/[^/]+$/.test(service)) return this.#refuse("malformed", 400, "service: give NAMESPACE/NAME")
+    if (!/^[^/]+\/[^/]+$/.test(service)) return this.#refuse("malformed", 400, "service must be NAMESPACE/NAME")
     if (unknown !== undefined) {
       return this.#refuse(
         "malformed",
         400,
-        `ask: there is no question ${JSON.stringify(unknown)}; there are ${probeNames.join(", ")}`,
+        `Unknown probe ${JSON.stringify(unknown)}. Available: ${probeNames.join(", ")}.`,
       )
     }
     if (!this.#admit()) {
-      return this.#refuse("too-many", 429, `this speaker answers ${maxPerSecond} such requests a second; ask again`)
+      return this.#refuse("too-many", 429, `this speaker accepts ${maxPerSecond} probe requests a second; try again`)
     }
     const targets: ProbeTargets = omitUndefined({
       leader: query.get("leader") ?? undefined,

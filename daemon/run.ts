@@ -40,7 +40,7 @@ export async function runUntilStopped(running: RunOptions): Promise<number> {
     const shutdown = await Promise.race([context.signalled, waitForFailure(system)])
     if (shutdown.gaveUp) log.error("the root supervisor failed", { op: "shutdown", error: shutdown.reason })
     log.info("starting shutdown", { op: "shutdown", reason: shutdown.reason })
-    context.answer([healthHandler(() => "it is shutting down")])
+    context.answer([healthHandler(() => "the daemon is shutting down")])
     if (!shutdown.gaveUp) await running.beforeStop()
     return shutdown.gaveUp ? 1 : 0
   } finally {
@@ -63,7 +63,8 @@ function openPorts({ context, system, ...running }: RunOptions): void {
     const { access } = running
     const options = { host: "0.0.0.0", port, certDirectory, settings: tls, access, metrics, log }
     const open = () => void ports.keepOpen("metrics", () => openMetrics(options))
-    // A self-signed certificate takes a second process and an RSA key. Under a CPU limit, announcing goes first.
+    // A self-signed certificate needs a child process and an RSA key. Under a CPU limit, defer it so that announcements start
+    // first.
     if (certDirectory === "" && hasCpuLimit()) whenStarted(open)
     else open()
   }

@@ -4,7 +4,7 @@ import type { FlagValues } from "./flags/parse.ts"
 /** The cause of a shutdown. */
 export interface ShutdownCause {
   readonly reason: string
-  /** True if the daemon failed, and false if it was asked to stop. */
+  /** True if the daemon failed, and false after a request to stop. */
   readonly gaveUp: boolean
 }
 

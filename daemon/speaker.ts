@@ -54,7 +54,7 @@ import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
 import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
 import { realtimeMetrics } from "./metrics/components.ts"
 
-/** For an API server on a node that this speaker does not probe. A silent node triggers a check at once. */
+/** The check interval for an API server whose node this speaker does not probe. A silent node triggers a check at once. */
 const apiHealthCheckMs = 2_000
 const replyTimeoutMs = 2_000
 /** Longer than any probe's own timeout, so that the speaker can report that timeout. */
@@ -171,7 +171,7 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
         const seen = synced && configured && !sessionsDue ? undefined : await status()
         if (!synced) return "waiting for the initial sync with the API server"
         // This stops a rolling update, because only the running speakers still have the last valid configuration.
-        if (!configured) return "the configuration is invalid, and this node has no valid one from before"
+        if (!configured) return "the configuration is invalid, and this speaker has no earlier valid one"
         if (sessionsDue && seen === undefined) return "the state of the BGP sessions is not known yet"
         return secret?.missing() ?? (seen && frrSessions?.missing(seen.sessions))
       },
@@ -269,7 +269,7 @@ async function askSpeaker<R>(
 
 function parseConflictPolicy(text: string): "defend" | "cease" {
   if (text === "defend" || text === "cease") return text
-  throw new UserError(`layer2-conflicts: ${JSON.stringify(text)} is neither defend nor cease`)
+  throw new UserError(`--layer2-conflicts must be defend or cease, got ${JSON.stringify(text)}`)
 }
 
 const thread = (name: Parameters<typeof threadModule>[0], config: unknown) =>
@@ -333,7 +333,7 @@ function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): 
   if (bindAddress === "" || flags.text("ml-labels") === "") return undefined
   const port = flags.text("ml-bindport")
   if (port !== "" && !(/^\d{1,5}$/.test(port) && Number(port) < 65_536)) {
-    throw new UserError(`unable to parse ml-bindport: ${JSON.stringify(port)} is no port`)
+    throw new UserError(`unable to parse ml-bindport: ${JSON.stringify(port)} is not a port`)
   }
   const config: GossipThreadConfig = {
     logLevel,

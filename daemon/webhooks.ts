@@ -35,7 +35,7 @@ export interface WebhookServer {
   readonly stop: () => Promise<void>
 }
 
-// The API server sends an object with its old version; a list of BGPPeers to convert may be larger.
+// The API server sends an object together with its old version, and a list of BGPPeers to convert may be larger still.
 const bodyLimitBytes = 16 * 1024 * 1024
 const bodyBudgetBytes = 2 * bodyLimitBytes
 
@@ -51,8 +51,8 @@ export function startWebhooks(
   const { flags, namespace, log } = context
   if (mode === "disabled") {
     log.info(
-      "webhooks are disabled: the API server checks each object by its schema and CEL rules alone; what makes a " +
-        "configuration invalid as a whole is accepted there, and named here and in ConfigurationState. BGPPeers cannot " +
+      "webhooks are disabled. The API server checks each object only against its schema and CEL rules. Other " +
+        "configuration errors are accepted, and then reported in this log and in ConfigurationState. BGPPeers cannot " +
         "be read or written as v1beta1",
       { op: "startup" },
     )

@@ -116,7 +116,7 @@ function label(document: Document): void {
 
 function print(document: Document): string {
   const lines = document.toString({ lineWidth: 0, directives: false, flowCollectionPadding: false }).trimEnd()
-  if (lines.includes("{{")) throw new Error("a manifest has {{, which the chart would take for a template")
+  if (lines.includes("{{")) throw new Error("a manifest contains {{, which Helm would read as a template")
   let text = lines
     .replace(
       /^( *)"?⟨labels⟩"?: 0$/gm,

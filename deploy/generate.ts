@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs"
 import { generated } from "./generated.ts"
 
-// `npm run generate`. A test compares the files with what they are generated from.
+// The entry point of `npm run generate`. A test checks that the generated files are up to date.
 for (const [file, text] of generated()) {
   const path = new URL(file, import.meta.url)
   mkdirSync(new URL(".", path), { recursive: true })

@@ -9,7 +9,7 @@ import { speakerMetrics } from "../daemon/metrics/speaker.ts"
 import { instrumentWebhooks } from "../daemon/metrics/webhook.ts"
 import { workMetrics } from "../daemon/metrics/work.ts"
 
-/** Stands in for any state: every field exists, every list is empty, and every number is 0. So no metric is skipped. */
+/** A stub for any state, in which every field exists, every list is empty and every number is 0, so that no metric is skipped. */
 const stub = new Proxy(() => {}, {
   apply: (): unknown => stub,
   get(_, key): unknown {

@@ -6,12 +6,13 @@ import { specs } from "../config/resources/specs.ts"
 type Schema = Readonly<Record<string, unknown>>
 
 /**
- * The schema of the chart's values: keys, types and descriptions are those of `values.yaml`. Other keys are allowed, as in
+ * Builds the schema of the chart's values from the keys, types and comments of `values.yaml`. Other keys are allowed, as in
  * MetalLB's chart, and `NOTES.txt` lists them.
+ * @throws {Error} if the file is not a map, or a key has no default.
  */
 export function valuesSchema(valuesYaml: string): Schema {
   const root = parseDocument(valuesYaml).contents
-  if (!isMap(root)) throw new Error("values.yaml holds no object")
+  if (!isMap(root)) throw new Error("values.yaml is not a map")
   const { properties } = objectSchema(root, [], { global: anything })
   return {
     $schema: "http://json-schema.org/draft-07/schema#",

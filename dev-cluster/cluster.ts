@@ -16,13 +16,13 @@ import { buildClusterNetwork } from "./network.ts"
 import { firstProcess, nodeProgram, removeCgroups } from "./node.ts"
 import { resetNetworkState, routeApi } from "./stacked.ts"
 
-/** A running Kubernetes of several nodes, with a client and a router beside them. */
+/** A running Kubernetes cluster, with a client host and a router. */
 export interface DevCluster extends Administrator {
   readonly layout: ClusterLayout
   /** Path of the administrator's kubeconfig. It works outside the namespaces. */
   readonly kubeconfig: string
   readonly processes: ProcessTable
-  /** MAC address → node. */
+  /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
   /** Runs a program inside a node, as a shell on that machine would. */
   inNode(node: string, command: string, args: readonly string[]): Promise<RunResult>
@@ -30,9 +30,9 @@ export interface DevCluster extends Administrator {
   controlPlaneOn(host: string): readonly Program[]
   /** Simulates a power loss: cuts the link, then kills all processes of the node. */
   powerOff(node: string): Promise<void>
-  /** Boots it again, with empty disks. Only etcd keeps its data. */
+  /** Boots the node with empty disks. Only etcd keeps its data. */
   powerOn(node: string): Promise<void>
-  /** Ends every process, removes every namespace, cgroup and file. Safe to call twice. */
+  /** Ends all processes, and removes all namespaces, cgroups and files. Idempotent. */
   stop(): Promise<void>
 }
 
@@ -41,7 +41,7 @@ export interface DevClusterOptions {
   readonly nodes?: number
   /** Runs etcd and the control plane on each of the first three nodes. */
   readonly stacked?: boolean
-  /** The nodes have an image of FRR, from the machine's Debian packages. */
+  /** Imports an FRR image into the nodes, built from this machine's Debian packages. */
   readonly frr?: boolean
   /** Receives progress messages. */
   readonly said?: (line: string) => void
@@ -56,7 +56,7 @@ export interface DevClusterOptions {
 export async function startCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, said = () => undefined } = options
   const unless = <T>(work: Promise<T>): Promise<T> => unlessStopped(options.stopped, work)
-  if (!programsBuilt()) said("building Kubernetes, once on this machine: this takes some ten minutes …")
+  if (!programsBuilt()) said("building Kubernetes; this takes about ten minutes, once on this machine …")
   const programs = path.dirname(await unless(program("kubelet")))
   const layout = clusterLayout(name, nodes)
   await lock(layout)
@@ -79,7 +79,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     said("created the switch, the client and the router")
 
     const processes = processTable(layout.directory, {
-      exited: (name, how) => said(`${name} ended (${how}); it is started again`),
+      exited: (name, how) => said(`${name} exited (${how}) and is being restarted`),
     })
     undo.push(() => processes.stopAll())
     const proxy = await startNamespaceProxy(layout.controlPlane.namespace)

@@ -25,13 +25,13 @@ interface Options {
 
 /** Runs `npm run cluster`, always cleans up, and returns the exit code. */
 async function clusterCommand({ name, nodes, stacked = false, script, troupe }: Options): Promise<number> {
-  if (!isLabName(name)) throw new UserError(`--name ${name}: use small letters, digits and dashes`)
+  if (!isLabName(name)) throw new UserError(`--name ${name}: use lowercase letters, digits and dashes`)
   if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes takes a number from 1 to 9")
   if (stacked && Number(nodes) < 3) throw new UserError("--stacked needs at least 3 nodes")
   if (script !== undefined && script !== "demo") {
     throw new UserError(`Unknown script "${script}". Available: demo.`)
   }
-  if (script !== undefined && !troupe) throw new UserError("the script needs Troupe: leave out --no-troupe")
+  if (script !== undefined && !troupe) throw new UserError("--script cannot be used with --no-troupe")
   const missing = await clusterMissing(stacked ? stackedPackages : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
@@ -107,7 +107,7 @@ function listenToKeys(keys: Keys, report: (line: string) => void, quit: () => vo
       .catch((error: unknown) => (error instanceof UserError ? error.message : Promise.reject(error)))
       .then(
         (line) => (line === undefined ? undefined : report(line)),
-        () => report("that did not work"),
+        () => report("the action failed"),
       )
   process.stdin.setRawMode(true).resume()
   process.stdin.on("data", (data) => {
@@ -123,7 +123,7 @@ async function powerOff(cluster: DevCluster, ip: string): Promise<string> {
   const leader = await arpAnswerer(cluster, ip)
   await cluster.powerOff(leader)
   const next = await arpAnswerer(cluster, ip, { not: leader })
-  return `${leader} has no power any more; ${next} announces ${ip} now`
+  return `${leader} is powered off; ${next} now announces ${ip}`
 }
 
 async function boot(cluster: DevCluster): Promise<string> {

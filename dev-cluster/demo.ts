@@ -54,7 +54,7 @@ export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<str
 async function rollingRestart(cluster: DevCluster, step: StepRunner, ips: readonly string[]): Promise<void> {
   const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
   try {
-    await step("all speakers are replaced, one after the other; meanwhile", async () => {
+    await step("requests during a rolling restart of the speakers", async () => {
       await restartSpeakers(cluster)
       return clients.map(assertNoFailures).join(", ")
     })
@@ -71,7 +71,7 @@ function assertNoFailures(client: SteadyClient): string {
 }
 
 async function powerCut(cluster: DevCluster, step: StepRunner, ip: string): Promise<void> {
-  const leader = await step(`who answers ARP for ${ip}`, () => actions.arpAnswerer(cluster, ip))
+  const leader = await step(`ARP responder for ${ip}`, () => actions.arpAnswerer(cluster, ip))
   await step(`power off ${leader}`, async () => {
     await cluster.powerOff(leader)
     return "done"

@@ -5,7 +5,10 @@ import { writeArchive } from "../deploy/image/oci.ts"
 import { program } from "./programs/build.ts"
 import { writeFrrImage } from "./frr-image.ts"
 
-/** Writes the image archives that nodes import, because there is no registry. */
+/**
+ * Writes the image archives that nodes import, because there is no registry. @@throws {Error} if this machine's architecture is
+ * not supported.
+ */
 export async function writeImages(directory: string, { frr }: { readonly frr: boolean }): Promise<void> {
   fs.mkdirSync(directory, { recursive: true })
   const architecture = process.arch === "arm64" ? "arm64" : "amd64"

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { installed } from "../lab/run.ts"
 import { programsMissing } from "./programs/build.ts"
 
-/** Program or file → the Debian package that has it. */
+/** The Debian package of each required program or file. */
 const packages = {
   ip: "iproute2",
   curl: "curl",

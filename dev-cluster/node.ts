@@ -40,7 +40,7 @@ const podNetwork = ({ podCidrs }: NodeHost) => ({
       type: "bridge",
       bridge: "cni0",
       isGateway: true,
-      // A Pod may be sent to itself by its own Service.
+      // Hairpin mode lets a Pod reach itself through its own Service.
       hairpinMode: true,
       ipam: {
         type: "host-local",

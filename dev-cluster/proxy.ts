@@ -8,7 +8,7 @@ import { forkIn, killAndWait } from "./process.ts"
  * to a child process inside.
  */
 export interface NamespaceProxy {
-  /** On 127.0.0.1. */
+  /** The listening port on 127.0.0.1. */
   readonly port: number
   /** Starts forwarding to this address in the namespace. */
   open(to: { readonly host: string; readonly port: number }): void

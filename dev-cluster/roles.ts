@@ -17,7 +17,7 @@ export interface ApiCall {
   readonly account: string
   readonly verb: string
   readonly group: string
-  /** With its subresource: `services/status`. */
+  /** The resource with its subresource, such as `services/status`. */
   readonly resource: string
   /** Absent for cluster-wide requests. */
   readonly namespace?: string
@@ -28,7 +28,7 @@ const file = new URL("../deploy/rbac.yaml", import.meta.url)
 
 /**
  * Returns all rules that `deploy/rbac.yaml` grants.
- * @throws if a binding names an unknown role.
+ * @throws {Error} if a binding names an unknown role.
  */
 export function grantedRules(): readonly GrantedRule[] {
   const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => objectAt(document.toJS()))

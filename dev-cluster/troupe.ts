@@ -20,7 +20,7 @@ export async function installTroupe(cluster: Administrator, ...options: readonly
     ["upgrade", "--install", release, chart, ...inSystem, "--create-namespace", "--wait", ...options],
     { timeoutMs: rolloutMs },
   )
-  // Helm does not wait for the last speaker: one of them may be missing during an update.
+  // Helm does not wait for the last speaker, because a rolling update allows one to be unavailable.
   await speakersReady(cluster)
 }
 

@@ -76,7 +76,7 @@ export class Memberships {
     return setsockopt(this.#packetFd, level.packet, option, request, request.length)
   }
 
-  /** ipv6_mreq: group, interface. The group ff02::1:ffXX:XXXX has the last three bytes of its Ethernet address. */
+  /** Adds or drops a membership with an ipv6_mreq. The group ff02::1:ffXX:XXXX ends in the last three bytes of its MAC. */
   #setGroup(udpFd: number, option: number, mac: Uint8Array): number {
     const request = Buffer.alloc(20)
     request.set([0xff, 0x02, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], 0)
@@ -86,7 +86,7 @@ export class Memberships {
   }
 }
 
-/** packet_mreq: interface, type, length, address. */
+/** Encodes a struct packet_mreq: interface, type, address length and address. */
 export function membershipRequest(
   interfaceIndex: number,
   type: keyof typeof packetMembership,

@@ -2,7 +2,7 @@ import { addressBytes, addressText } from "./ip-address.ts"
 import { family, netlinkFlag, netlinkType, routeAttribute, routeType, ruleAction, ruleAttribute } from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
 
-/** Encodes and decodes the routes and rules of rtnetlink(7). */
+/** A next hop of a kernel route, as in rtnetlink(7). */
 export interface NextHop {
   /** May be of another family than the route. It is then encoded as RTA_VIA. */
   readonly gateway: string

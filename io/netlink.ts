@@ -1,7 +1,7 @@
 import { stringifyIp } from "ip-bigint"
 import { addressAttribute, addressFlag, linkAttribute, linkFlag, netlinkFlag, netlinkType } from "./linux.ts"
 
-/** Encodes and decodes rtnetlink messages (RFC 3549 §3). All numbers are in host byte order. */
+/** An rtnetlink message (RFC 3549 §3). All numbers are in host byte order. */
 export interface NetlinkMessage {
   readonly type: number
   readonly flags: number
@@ -107,7 +107,7 @@ export interface LinkAddress {
   readonly tentative: boolean
 }
 
-/** ifaddrmsg and its attributes. On a point-to-point link IFA_ADDRESS is the peer, IFA_LOCAL is ours. */
+/** Decodes an ifaddrmsg. On a point-to-point link, IFA_ADDRESS is the peer and IFA_LOCAL is the local address. */
 export function decodeAddress(body: DataView): LinkAddress | undefined {
   if (body.byteLength < addressLength) return undefined
   const attributes = decodeNetlinkAttributes(body, addressLength)
@@ -123,7 +123,7 @@ export function decodeAddress(body: DataView): LinkAddress | undefined {
   }
 }
 
-/** rtattr: length with header, type, payload, padded to four bytes. The payloads are views. */
+/** Decodes rtattr attributes: length, type and payload, padded to four bytes. The payloads are views into `body`. */
 export function decodeNetlinkAttributes(body: DataView, from: number): Map<number, Uint8Array> {
   const found = new Map<number, Uint8Array>()
   for (let at = from; at + 4 <= body.byteLength; ) {

@@ -28,7 +28,7 @@ const arpRequests: readonly BpfInstruction[] = [
   refuse,
 ]
 
-/** EtherType ARP; a reply, or a request for the sender's own address (RFC 5227 §2.3). */
+/** Accepts ARP replies, and requests for the sender's own address (RFC 5227 §2.3). */
 const arpClaims: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 7, 0x0806],
@@ -42,7 +42,7 @@ const arpClaims: readonly BpfInstruction[] = [
   refuse,
 ]
 
-/** EtherType IPv6, next header ICMPv6, hop limit 255 (RFC 4861 §7.1.1, §7.1.2). */
+/** Accepts ICMPv6 messages of this type with hop limit 255 (RFC 4861 §7.1.1, §7.1.2). */
 const neighbourDiscovery = (type: number): readonly BpfInstruction[] => [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 7, 0x86dd],

@@ -25,7 +25,7 @@ const maxFrameBytes = 2048
 /** Limits each read, so that a flood does not starve messages and timers. */
 const maxFramesPerRead = 256
 
-/** An AF_PACKET socket on one interface: whole Ethernet frames of one kind, in and out. */
+/** An AF_PACKET socket that sends and receives Ethernet frames of one kind on one interface. */
 export class PacketSocket {
   readonly interfaceIndex: number
   readonly #fd: number
@@ -147,7 +147,7 @@ function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): 
   return result < 0 ? syscallFailure(`setting interface ${interfaceIndex} to ${receive}`, result) : undefined
 }
 
-/** A socket for one EtherType gets only frames that come in. Outgoing frames go to sockets that ask for all EtherTypes. */
+/** The EtherType to bind for each filter. Such a socket gets only incoming frames; outgoing ones need ETH_P_ALL. */
 const etherTypeOf = {
   arp: etherType.arp,
   "arp-claim": etherType.arp,
@@ -159,7 +159,7 @@ const etherTypeOf = {
   "connection-ipv6": etherType.ipv6,
 } as const
 
-/** sockaddr_ll; the protocol is in network order. */
+/** Binds the socket with a sockaddr_ll, whose protocol is in network byte order. */
 function bindTo(fd: number, interfaceIndex: number, protocol: number): Failure | undefined {
   const address = Buffer.alloc(20)
   address.writeUInt16LE(family.packet, 0)

@@ -17,7 +17,7 @@ export class PollSet {
     this.fd = fd
   }
 
-  /** Returns undefined if the kernel or the descriptor table has no room. */
+  /** Creates the set. Returns undefined if the kernel refuses or the descriptor table is full. */
   static open(descriptors: Descriptors): PollSet | undefined {
     const fd = epollCreate(socketType.closeOnExec)
     if (fd < 0) return undefined

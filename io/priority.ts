@@ -70,7 +70,7 @@ export class ThreadPriority {
     }
     const [policy, priority] = realTime ? [scheduler.roundRobin, 1] : [scheduler.ordinary, 0]
     const result = setScheduler(0, policy, Uint8Array.of(priority, 0, 0, 0))
-    if (result < 0) return syscallFailure("asking for real-time priority", result)
+    if (result < 0) return syscallFailure("requesting real-time priority", result)
     this.#realTime = realTime
     return done
   }

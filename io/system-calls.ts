@@ -62,7 +62,7 @@ export const setLimit = native<[resource: number, limit: Uint8Array]>("int setrl
 /** malloc_trim(3). Returns 1 if it released memory to the system. */
 export const trimMemory = native<[keptBytes: number]>("int malloc_trim(size_t keptBytes)")
 
-/** madvise(2). */
+/** madvise(2). Tells the kernel how a memory range will be used. */
 export const adviseMemory = native<[address: bigint, length: number, advice: number]>(
   "int madvise(uintptr_t address, size_t length, int advice)",
 )
@@ -85,7 +85,7 @@ export const addressOf = (bytes: Uint8Array): bigint => koffi.address(bytes)
 
 /**
  * Returns libuv's backend descriptor, which is readable when this thread's event loop has work.
- * @throws if the thread has no event loop.
+ * @throws {Error} if the thread has no event loop.
  */
 export function eventLoopDescriptor(): number {
   const loop: unknown[] = [null]

@@ -30,13 +30,13 @@ interface SecurityOptions {
 const meanings = {
   md5: [
     ["TCPMD5Failure", "arrived with a wrong signature: the passwords differ"],
-    ["TCPMD5NotFound", "arrived unsigned: the peer has no password for us, or refuses connections"],
+    ["TCPMD5NotFound", "arrived unsigned: the peer has no password for this node, or refuses connections"],
     ["TCPMD5Unexpected", "arrived signed on connections without a password"],
   ],
   ao: [
     ["TCPAOBad", "arrived with a wrong signature: the keys differ"],
-    ["TCPAOKeyNotFound", "arrived with a KeyID that is not ours"],
-    ["TCPAORequired", "arrived unsigned: the peer has no key for us, or refuses connections"],
+    ["TCPAOKeyNotFound", "arrived with an unknown KeyID"],
+    ["TCPAORequired", "arrived unsigned: the peer has no key for this node, or refuses connections"],
   ],
   ttl: [["TCPMinTTLDrop", "arrived from farther away than TTL security allows, or not sent with TTL 255"]],
 } as const
@@ -65,5 +65,5 @@ export function explainConnectTimeout(
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `${hints.join(", or ")} looks like this; no segment was dropped here, the peer's counters ${names} may tell`
+  return `possible cause: ${hints.join(", or ")}; this host dropped no segment, so check the peer's counters ${names}`
 }

@@ -150,14 +150,14 @@ function addAuthenticationKey(
 
 const tooLong = (what: string): SyscallResult<void> => ({
   ok: false,
-  error: { code: "EINVAL", message: `${what} has 1 to ${maxKeyBytes} octets` },
+  error: { code: "EINVAL", message: `${what} must have 1 to ${maxKeyBytes} octets` },
 })
 const unsupportedByKernel = (what: string): SyscallResult<void> => ({
   ok: false,
   error: { code: "ENOPROTOOPT", message: `this kernel has no ${what}` },
 })
 
-/** struct tcp_md5sig. Undefined when the password is too long. */
+/** Encodes a struct tcp_md5sig. Returns undefined if the password is too long. */
 export function encodeMd5Key(peer: string, password: string): Uint8Array | undefined {
   const address = socketAddress(peer, 0)
   const key = new TextEncoder().encode(password)
@@ -177,7 +177,7 @@ const macLength = 12
 const setCurrent = 1
 const setReceiveNext = 2
 
-/** struct tcp_ao_add. Undefined when the key is too long or empty. */
+/** Encodes a struct tcp_ao_add. Returns undefined if the key is too long or empty. */
 export function encodeAoKey(
   peer: string,
   key: TcpAoKey,
@@ -195,7 +195,7 @@ export function encodeAoKey(
   return bytes
 }
 
-/** Encodes struct tcp_ao_del. Returns undefined if the address is invalid. */
+/** Encodes a struct tcp_ao_del. Returns undefined if the address is invalid. */
 export function encodeAoKeyRemoval(
   peer: string,
   { sendId, receiveId }: Pick<TcpAoKey, "sendId" | "receiveId">,
@@ -208,7 +208,7 @@ export function encodeAoKeyRemoval(
   return bytes
 }
 
-/** sockaddr_in or sockaddr_in6. A link-local address gets its link from the device that the socket is bound to. */
+/** Encodes a sockaddr_in or sockaddr_in6. A link-local address uses the device that the socket is bound to. */
 export function socketAddress(address: string, port: number): Uint8Array | undefined {
   const ip = addressBytes(address)
   if (ip === undefined) return undefined

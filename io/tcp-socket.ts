@@ -15,7 +15,7 @@ export interface TcpTarget extends TcpOptions {
 }
 
 export interface PreparedTcp {
-  /** Not yet connected. Node closes it. */
+  /** The unconnected socket. Node owns and closes its descriptor. */
   readonly socket: net.Socket
   /** The address to connect to, with its zone where it needs one. */
   readonly host: string
@@ -56,7 +56,7 @@ function withZone(host: string, device: string | undefined): SyscallResult<strin
   if (!isLinkLocal(host) || device === undefined) return { ok: true, value: host }
   const zoned = `${host}%${device}`
   if (net.isIPv6(zoned)) return { ok: true, value: zoned }
-  const message = `interface "${device}" cannot stand in a link-local address: its name has other than letters, digits, ".", "-" and ":"`
+  const message = `interface "${device}" cannot be the zone of a link-local address; the name may contain only letters, digits, ".", "-" and ":"`
   return { ok: false, error: { code: "EINVAL", message } }
 }
 

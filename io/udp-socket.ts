@@ -171,7 +171,7 @@ function bindTo(fd: number, { address, port }: Endpoint, bytes: Uint8Array): Fai
   return result < 0 ? syscallFailure(`binding to ${address} port ${port}`, result) : undefined
 }
 
-/** sockaddr_in or sockaddr_in6; a link-local address needs no scope on a socket that is bound to its interface. */
+/** Encodes a sockaddr_in or sockaddr_in6. A link-local address needs no scope if the socket is bound to its interface. */
 function socketAddress({ address, port }: Endpoint): Uint8Array | undefined {
   const ip = addressBytes(address)
   if (ip === undefined || !Number.isInteger(port) || port < 0 || port > 0xffff) return undefined

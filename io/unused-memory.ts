@@ -6,7 +6,7 @@ const everyMs = 30_000
 /** By this time the threads of the daemon have started. */
 const startedMs = 10_000
 
-// asm-generic/mman-common.h
+// From asm-generic/mman-common.h.
 const MADV_DONTNEED = 4
 const MADV_COLD = 20
 
@@ -43,7 +43,7 @@ function pagesOf(file: string): readonly Pages[] {
   })
 }
 
-/** The kernel maps a page again when it is read. Until then the page is the first to go if the node is short of memory. */
+/** Unmaps the pages. The kernel maps them again on access, and reclaims them first under memory pressure. */
 function release(pages: readonly Pages[]): void {
   for (const { address, length } of pages) {
     adviseMemory(address, length, MADV_COLD)

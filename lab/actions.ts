@@ -23,7 +23,7 @@ export async function applyConfiguration(lab: Lab): Promise<void> {
 /** Waits until every running speaker has all others in its member list. Before that, they may elect different leaders. */
 export function speakersAgree(lab: Lab): Promise<string> {
   const names = lab.layout.nodes.map(({ name }) => name).filter((name) => lab.processes.isRunning(name))
-  return until("the speakers to know each other", 30_000, async () => {
+  return until("gossip to converge", 30_000, async () => {
     for (const name of names) {
       const status = await fetchSpeakerStatus(debugSocket(lab.layout, name)).catch(() => undefined)
       if (!status || typeof status.gossip === "string" || !status.gossip.settled) return undefined

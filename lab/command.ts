@@ -24,7 +24,10 @@ export interface LabOptions {
   readonly script?: string
 }
 
-/** Runs `troupe lab`, cleans up, and returns the exit code. */
+/**
+ * Runs `troupe lab`, cleans up, and returns the exit code. @@throws {UserError} if an option is invalid or a prerequisite is
+ * missing.
+ */
 export async function labCommand(options: LabOptions): Promise<number> {
   if (!isLabName(options.name)) throw new UserError(`--name ${options.name}: use lowercase letters, digits and dashes`)
   if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes takes a number from 1 to 9")

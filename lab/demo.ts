@@ -7,6 +7,7 @@ import { service } from "./objects.ts"
 import { watchRouterLog } from "./router-log.ts"
 import { until } from "./wait.ts"
 
+/** Runs one step of a scenario, prints its result, and returns it. */
 export type StepRunner = (what: string, run: () => Promise<string>) => Promise<string>
 
 /** Returns a function that runs a step and prints its result and duration. */

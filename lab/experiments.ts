@@ -58,10 +58,10 @@ export function createExperiments(lab: Lab): Experiments {
       await change(wanted)
       const done = descriptions[what](node, broken)
       if (!broken) return done
-      if (what === "gossip") return `${done}: its addresses should stay where they are`
-      if (ip === undefined) return `${done}: no address had to move`
+      if (what === "gossip") return `${done}; its addresses should not move`
+      if (ip === undefined) return `${done}; no address had to move`
       const to = await arpAnswerer(lab, ip, { not: node, limitMs: failoverTimeoutMs })
-      return `${done}: a client reached ${ip} again after ${Math.round(performance.now() - beganMs)} ms, at ${to}`
+      return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - beganMs)} ms, at ${to}`
     },
   }
 }

@@ -131,7 +131,7 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
 
 const pick = <T>(from: readonly T[]): T | undefined => from[Math.floor(Math.random() * from.length)]
 
-/** Every path in the tree, parents before children. */
+/** Returns all actor paths in the tree, with parents before children. */
 export function pathsOf(tree: TreeNode): string[] {
   return [...(tree.path === "/" ? [] : [tree.path]), ...tree.children.flatMap(pathsOf)]
 }

@@ -23,11 +23,11 @@ export interface Lab {
   /** True if BIRD is running. */
   readonly hasRouter: boolean
   readonly bgp: LabBgp
-  /** MAC address → node. */
+  /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
   /** Starts the speaker of that node again after `processes.kill`. */
   startSpeaker(node: string): void
-  /** Ends every process, removes every namespace and file. Safe to call twice. */
+  /** Ends all processes, and removes all namespaces and files. Idempotent. */
   stop(): Promise<void>
 }
 
@@ -45,7 +45,10 @@ interface StartOptions {
   readonly isSimulated?: boolean
 }
 
-/** Starts the network, the API server and the daemons. Cleans up before it throws. */
+/**
+ * Starts the network, the API server and the daemons.
+ * @throws {UserError} if a step fails, after cleaning up.
+ */
 export async function startLab(
   layout: Layout,
   on: LabEvents,
@@ -191,7 +194,10 @@ function agent(layout: Layout, node: string): Program {
   }
 }
 
-/** Returns the node with this name. Throws if there is none. */
+/**
+ * Returns the node with this name.
+ * @throws {Error} if there is none.
+ */
 export function hostOf(layout: Layout, node: string): Layout["nodes"][number] {
   const host = layout.nodes.find(({ name }) => name === node)
   if (!host) throw new Error(`no node named ${node} in the lab`)

@@ -11,7 +11,7 @@ import { labDirectory } from "../admin/connect/local-labs.ts"
  */
 export interface Layout {
   readonly name: string
-  /** Sockets, kubeconfig, logs; gone when the lab stops. */
+  /** The directory for sockets, kubeconfig and logs. It is removed when the lab stops. */
   readonly directory: string
   readonly switch: Host
   readonly client: Host
@@ -22,7 +22,7 @@ export interface Layout {
 
 /** A machine of the lab, with its network namespace and its addresses on the segment. */
 export interface Host {
-  /** Such as `node-1`. */
+  /** The host name, such as `node-1`. */
   readonly name: string
   readonly namespace: string
   readonly address: string
@@ -53,7 +53,7 @@ export const nodeApiPort = 6443
 
 /** Computes the names and addresses of a lab with this many nodes. */
 export function layout(name: string, nodes: number): Layout {
-  /** The last octet in both families: `192.0.2.11` and `2001:db8:1::11`. */
+  /** Creates a host whose addresses end in `last`, such as `192.0.2.11` and `2001:db8:1::11`. */
   const host = (short: string, last: number): Host => ({
     name: short,
     namespace: `troupe-${name}-${short}`,

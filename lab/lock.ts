@@ -60,7 +60,7 @@ export async function lock(lab: Layout): Promise<void> {
   const owner = labProcessId(lab.name)
   if (owner !== undefined) {
     throw new UserError(
-      `a lab named ${lab.name} is running already (process ${owner}): stop it, or start this one with --name OTHER`,
+      `a lab named ${lab.name} is already running (process ${owner}); stop it, or choose another name with --name`,
     )
   }
   await unlock(lab)
@@ -70,7 +70,7 @@ export async function lock(lab: Layout): Promise<void> {
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     if (code === "EEXIST") throw new UserError(`another lab named ${lab.name} is just starting`)
-    throw new UserError(`cannot make the directory ${lab.directory}: ${code}`)
+    throw new UserError(`cannot create the directory ${lab.directory}: ${code}`)
   }
 }
 

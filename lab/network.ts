@@ -4,7 +4,10 @@ import { type LabClient, namespaceClient } from "./client.ts"
 import { gossipPort, type Host, hostsOf, type Layout } from "./layout.ts"
 import { firstLine, ipBatch, run } from "./run.ts"
 
-/** Builds all namespaces, links, addresses and routes. On failure the caller tears down; nothing is outside the namespaces. */
+/**
+ * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
+ * clean up.
+ */
 export async function buildNetwork(lab: Layout): Promise<void> {
   await connectHosts(lab, hostsOf(lab))
   const { wan, wan6, bgp, bgp6, layer2, layer2v6 } = lab.subnets
@@ -23,13 +26,17 @@ export async function buildNetwork(lab: Layout): Promise<void> {
   }
 }
 
-/** Creates a namespace for each host on one segment, and the link between client and router. */
+/**
+ * Creates a namespace for each host on one segment, and the link between client and router. @@throws {UserError} if a namespace
+ * or link cannot be created.
+ */
 export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise<void> {
   for (const host of hosts) {
-    // `ip` returns to the namespace in which it started. From a user namespace it may not return to the machine's.
+    // `ip` returns to the namespace in which it started, which a user namespace forbids for the machine's. So start it in a new
+    // one.
     const added = await run("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
-      throw new UserError(`cannot make the network namespace ${host.namespace}: ${firstLine(added.error)}`)
+      throw new UserError(`cannot create the network namespace ${host.namespace}: ${firstLine(added.error)}`)
   }
   await ipBatch(lab.switch.namespace, ["link add lan type bridge stp_state 0", "link set lan up", "link set lo up"])
   for (const host of hosts) if (host !== lab.switch) await plugIn(lab, host)
@@ -88,7 +95,7 @@ async function plugIn(lab: Layout, host: Host): Promise<void> {
 export async function sysctl(host: Host, values: Readonly<Record<string, number>>): Promise<void> {
   const script = Object.entries(values).map(([key, value]) => `echo ${value} > /proc/sys/${key.replaceAll(".", "/")}`)
   const ran = await run("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
-  if (ran.code !== 0) throw new UserError(`cannot set the network of ${host.name}: ${firstLine(ran.error)}`)
+  if (ran.code !== 0) throw new UserError(`cannot set the sysctls of ${host.name}: ${firstLine(ran.error)}`)
 }
 
 /** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */
@@ -126,7 +133,7 @@ export interface LabNetwork {
   /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
   readonly client: LabClient
-  /** Pulls the node's cable, or plugs it in again. */
+  /** Takes the node's link down, or brings it up again. */
   cutLink(node: Host, isCut: boolean): Promise<void>
   /** Drops gossip from and to the node, or lets it pass again. Other traffic is not affected. */
   cutGossip(node: Host, isCut: boolean): Promise<void>

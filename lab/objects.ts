@@ -66,7 +66,7 @@ const custom = (version: string, kind: string, name: string, spec: unknown): Kub
   spec,
 })
 
-/** A pool that every node announces by ARP and NDP. */
+/** Returns a pool and an L2Advertisement for all nodes. */
 export const layer2Pool = (name: string, addresses: readonly string[]): KubeObject[] => [
   custom("v1beta1", "IPAddressPool", name, { addresses }),
   custom("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),

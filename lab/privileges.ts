@@ -23,7 +23,7 @@ ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo
 /** Returns true after `restartInUserNamespace`. */
 export const isInUserNamespace = (): boolean => process.env[userNamespaceVariable] !== undefined
 
-/** Finds out by trying: containers and security modules forbid namespaces in ways that no setting shows. */
+/** Tests access by creating namespaces, because containers and security modules can forbid them in ways that no setting shows. */
 export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
   if (isInUserNamespace()) return { kind: "direct" }
   if (process.platform !== "linux") return { kind: "unavailable", advice: "run the lab on Linux" }
@@ -39,8 +39,8 @@ export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
 }
 
 /**
- * Replaces this process by the same command in a new user and mount namespace. It stays in the machine's network namespace,
- * so that a browser and kubectl reach the web page and the API server.
+ * Replaces this process by the same command in a new user and mount namespace. It stays in the machine's network namespace, so
+ * that a browser and kubectl reach the web page and the API server. @@throws {UserError} if the process cannot be replaced.
  */
 export function restartInUserNamespace(): never {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]

@@ -6,9 +6,9 @@ const main = fileURLToPath(new URL("../cli/main.ts", import.meta.url))
 
 /** A command that the lab supervises. */
 export interface Program {
-  /** Unique in the lab: `node-1`, `controller`. */
+  /** A name that is unique in the lab, such as `node-1` or `controller`. */
   readonly name: string
-  /** Network namespace to run in; absent: the machine's own. */
+  /** The network namespace to run in. Default: the machine's own. */
   readonly namespace?: string
   readonly command: string
   readonly args: readonly string[]

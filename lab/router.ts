@@ -53,7 +53,7 @@ ${[...bfd, ...neighbours].join("\n")}
 `
 }
 
-/** The router's BGP table as BIRD prints it; empty while BIRD does not answer. */
+/** Returns the router's BGP table, or an empty list if BIRD does not respond. */
 export async function routerRoutes(lab: Layout): Promise<readonly RouterRoute[]> {
   const { out } = await run("birdc", ["-s", control(lab), "show", "route"])
   return parseRoutes(out)
@@ -67,7 +67,7 @@ export async function kernelNextHops(lab: Layout, prefix: string): Promise<reado
   return routes.flatMap(({ gateway, nexthops = [] }) => gateway ?? nexthops.map((hop) => hop.gateway)).sort()
 }
 
-/** `birdc show route`: a prefix opens a group, indented `via` lines belong to it; a further path repeats without the prefix. */
+/** Parses `birdc show route`. A prefix starts a group, to which the indented `via` lines belong. Further paths omit the prefix. */
 export function parseRoutes(out: string): readonly RouterRoute[] {
   const routes = new Map<string, string[]>()
   let prefix: string | undefined

@@ -26,7 +26,7 @@ export interface SupervisionPolicy {
   readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly jitter: number }
 }
 
-/** permanent: always restarted. transient: after a crash only. temporary: never. */
+/** When a child is restarted: always (`permanent`), only after a crash (`transient`), or never (`temporary`). */
 export type Restart = "permanent" | "transient" | "temporary"
 
 /** Describes a child actor to its supervisor. */
@@ -96,7 +96,7 @@ export interface Context<Message> {
   ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
   /**
    * Starts a child and returns a reference that survives its restarts.
-   * @throws if the ID is in use.
+   * @throws {Error} if the ID is in use.
    */
   spawn<C, S, M>(child: ChildSpec<C, S, M, Message>): ActorRef<M>
   spawnThread<M>(thread: ThreadSpec<M, Message>): ActorRef<M>

@@ -345,7 +345,7 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof value === "object" && value !== null && "then" in value && typeof value.then === "function"
 }
 
-/** nact allows few characters in a name; ours may be `default/web` or an IPv6 address. One to one. */
+/** Escapes an ID such as `default/web` or an IPv6 address into the characters that nact allows. Distinct IDs stay distinct. */
 function nactName(id: string): string {
   return id.replace(/[^a-z0-9\-$_.+*'(),]/gi, (char) => `!${char.codePointAt(0)?.toString(16)}!`)
 }

@@ -4,6 +4,6 @@ export function describeThrown(error: unknown): string {
   try {
     return String(error)
   } catch {
-    return "something that cannot be printed"
+    return "unprintable value"
   }
 }

@@ -42,7 +42,7 @@ export interface SavedState<Header, Key, Value> {
 /** How often an owner sends `versionCheck()`. A lost update that no other update follows is repaired within this time. */
 export const versionCheckMs = 10_000
 
-/** The owner's side. Headers and values must not be changed after they were set. */
+/** A desired state, as kept by its owner. Headers and values must not be mutated after they are set. */
 export class DesiredState<Header, Key, Value> {
   readonly #origin: Pick<StateUpdate<Header, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
@@ -106,7 +106,7 @@ export class DesiredState<Header, Key, Value> {
   }
 }
 
-/** The recipient's side. */
+/** A recipient's copy of a desired state. */
 export class Replica<Header, Key, Value> {
   readonly #entries = new Map<Key, Value>()
   #header: Header | undefined
@@ -135,7 +135,7 @@ export class Replica<Header, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // One request covers all updates that are under way. If it is lost too, the next version check repeats it.
+      // One request covers all updates in flight. If it is lost too, the next version check repeats it.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined

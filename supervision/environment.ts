@@ -143,7 +143,7 @@ export interface TcpTarget extends Endpoint {
   /** The kernel drops segments with a lower TTL or hop limit (GTSM, RFC 5082). */
   readonly minimumTtl?: number
 }
-/** A master key tuple of TCP-AO (RFC 5925 §3.1): one for the whole connection. */
+/** A Master Key Tuple of TCP-AO (RFC 5925 §3.1). It is used for the whole connection. */
 export interface TcpAuthentication {
   /** The master key, at most 80 bytes in UTF-8. */
   readonly key: string
@@ -254,7 +254,7 @@ export interface PacketHandlers {
   frame(bytes: Uint8Array): void
   /** Called when all frames that had arrived are read. During a flood it is called after some hundred frames. */
   allRead?(): void
-  /** `ENETDOWN` while the link is down; `ENODEV` when the interface is gone and the socket with it. */
+  /** Reports `ENETDOWN` while the link is down, and `ENODEV` when the interface is deleted, which also closes the socket. */
   error(error: NetworkError): void
 }
 /** A socket for raw Ethernet frames on one interface. */

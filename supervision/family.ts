@@ -51,7 +51,7 @@ export class ChildSupervisor {
 
   /**
    * Adds a child and schedules its start.
-   * @throws if the ID is empty or in use, or if the parent is stopping.
+   * @throws {Error} if the ID is empty or in use, or if the parent is stopping.
    */
   add(spec: ResolvedChildSpec): ActorCell {
     const { location, kernel } = this.#owner

@@ -1,4 +1,4 @@
-/** One actor in a snapshot of the tree. Plain data: crosses threads, prints as JSON. */
+/** One actor in a snapshot of the tree. It is plain data, so it can cross threads and be printed as JSON. */
 export interface TreeNode {
   readonly path: string
   readonly kind: string

@@ -218,7 +218,8 @@ export class ActorRuntime {
         resolve(outcome)
       }
       const failed = (exit: Exit) => settle({ ok: false, error: { kind: "exit", exit } })
-      const abandon = () => failed({ path: to.path, uid: to.uid, reason: "gone", error: "the asker itself stopped" })
+      const abandon = () =>
+        failed({ path: to.path, uid: to.uid, reason: "gone", error: "the requesting actor stopped" })
       this.#asks.set(uid, (reply) => settle({ ok: true, value: reply as R }))
       pending.add(abandon)
       const cancelWatch = this.watch(to, failed, true)

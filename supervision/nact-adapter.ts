@@ -108,7 +108,7 @@ export class NactAdapter {
       query: (message, timeoutMs) => this.query(to, message, timeoutMs),
       stop: () => void this.#kernel.kill(to.path, "stopped"),
       assertNotStopped() {
-        throw new Error(`${to.path} can have no child from here: it is gone, or in another thread`)
+        throw new Error(`cannot spawn a child of ${to.path}, which has exited or runs in another thread`)
       },
     }
   }

@@ -31,7 +31,7 @@ export type SupervisorEffect =
   | { readonly kind: "forget"; readonly ids: readonly string[] }
   /** Starts the children in order, after all stops and the delay. */
   | { readonly kind: "start"; readonly ids: readonly string[]; readonly afterMs: number; readonly failures: number }
-  /** The supervisor itself crashes; its own supervisor decides. */
+  /** The supervisor crashes, and its own supervisor handles that. */
   | { readonly kind: "give-up"; readonly error: string }
 
 /**

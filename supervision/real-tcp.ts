@@ -59,13 +59,13 @@ function rejectUnsupportedOptions({
 }: TcpTarget): NetworkError | undefined {
   if ([md5Password, authentication, device, ttl, minimumTtl, unnumbered].every((option) => option === undefined))
     return undefined
-  return { code: "ENOTSUP", message: "options of TCP sockets cannot be set here" }
+  return { code: "ENOTSUP", message: "TCP socket options are not supported in this thread" }
 }
 
 const rejectUnsupportedListenOptions = ({ onlyIpv6, device, ttl }: TcpListenOptions): NetworkError | undefined =>
   onlyIpv6 === undefined && device === undefined && ttl === undefined
     ? undefined
-    : { code: "ENOTSUP", message: "options of TCP sockets cannot be set here" }
+    : { code: "ENOTSUP", message: "TCP socket options are not supported in this thread" }
 
 function fail({ message, code }: NetworkError): never {
   throw Object.assign(new Error(message), { code })

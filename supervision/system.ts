@@ -27,7 +27,7 @@ export interface SystemOptions {
 export interface System {
   /**
    * Starts a top-level actor at `/<id>`.
-   * @throws if the ID is in use.
+   * @throws {Error} if the ID is in use.
    */
   spawn<C, S, M>(child: ChildSpec<C, S, M>): ActorRef<M>
   send<M>(to: ActorRef<M>, message: M): void

@@ -36,9 +36,12 @@ const loadMs = 30_000
 /** The timeout for `terminate`. A worker in a system call does not exit immediately. */
 const terminateMs = 5_000
 const snapshotMs = 1_000
-/** A worker that hangs in a system call cannot be terminated, and keeps some 12 MiB. With this many, the next one waits. */
+/**
+ * A worker that hangs in a system call cannot be terminated, and keeps about 12 MiB. At this limit, a restart waits for one to
+ * exit.
+ */
 const maxHungWorkers = 2
-/** By module URL, the exits of workers that were given up. */
+/** The pending exits of hung workers, by module URL. */
 const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
@@ -153,7 +156,7 @@ class ThreadHost {
       kernel: this.#kernel,
       post: (batch) => worker.postMessage(batch, []),
       control: (message) => this.#onControl(message),
-      snapshot: () => Promise.reject(new Error("a thread does not ask for the tree above it")),
+      snapshot: () => Promise.reject(new Error("a thread cannot request the actor tree of its parent")),
     })
     this.link = link
     this.#kernel.threads.set(cell.location, link)
@@ -218,7 +221,7 @@ class ThreadHost {
       const exited = new Promise<void>((resolve) => worker.once("exit", () => resolve()))
       hungWorkers.set(this.#thread.url, hung.add(exited))
       void exited.then(() => hung.delete(exited))
-      this.#finish("thread does not end")
+      this.#finish("the thread did not exit")
     })
     if (this.#loaded) void worker.terminate()
     return true
@@ -281,7 +284,7 @@ class ThreadHost {
     this.#cancelTimer = timers.after(nextMs - nowMs, () => {
       this.#silentMs += everyMs
       if (this.#silentMs < this.#silentLimitMs) return this.#ping()
-      this.terminate(`silent for ${this.#silentMs} ms`)
+      this.terminate(`no reply to pings for ${this.#silentMs} ms`)
     })
   }
 

@@ -18,14 +18,14 @@ export interface ThreadOptions<Config> {
  * exception in the worker is a crash of that actor.
  *
  * It does not use Node's timers, because the thread may block in a system call.
- * @throws if it is called in the main thread.
+ * @throws {Error} if it is called in the main thread.
  */
 export function serveThread<Config, State, Message>(
   actor: Actor<NoInfer<Config>, State, Message>,
   options: ThreadOptions<Config>,
 ): void {
   const port = parentPort
-  if (isMainThread || port === null) throw new Error("serveThread belongs in a module that spawnThread starts")
+  if (isMainThread || port === null) throw new Error("serveThread must be called in a module that spawnThread starts")
   const startData = workerData as ThreadStartData
   const { thread, path, uid, uidBase, shutdownMs } = startData
   const config = startData.config as Config

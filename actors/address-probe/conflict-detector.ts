@@ -10,18 +10,18 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { compilePattern, decideInterfaceUse } from "../layer2/selection.ts"
 
 export interface ConflictDetectorConfig {
-  /** Regular expression in Go's syntax. No probe is sent on an interface whose name matches. */
+  /** Regular expression in Go's syntax. Interfaces whose name matches are not probed. */
   readonly excludeInterfaces?: string
 }
 
-/** Asks whether a host on this node's segments uses `address`. The reply takes at most about a second. */
+/** Requests a check whether a host on this node's segments uses `address`. The reply takes at most about a second. */
 export interface DetectConflict {
   readonly kind: "detect"
   readonly address: Ip
   readonly replyTo: ActorRef<AddressProbeResult>
 }
 
-/** Wait after each probe. It limits a node to three probes per second, because switches rate-limit ARP. */
+/** Delay after each probe. It limits a node to three probes per second, because switches rate-limit ARP. */
 const intervalMs = 340
 const maxInterfaces = 3
 

@@ -21,6 +21,7 @@ import { Reservations } from "../../decisions/allocation/reservations.ts"
 import { ProbeCoordinator } from "./probe-coordinator.ts"
 import type { RetentionSync } from "./retention-sync.ts"
 
+/** The allocator's settings, and the actors that it sends to. */
 export interface AllocatorConfig {
   readonly writer: ActorRef<WriterMessage>
   /** Absent: no history is recorded. */
@@ -28,9 +29,9 @@ export interface AllocatorConfig {
   /** Only Services of this class are managed. Empty selects Services without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
-  /** How long and where released addresses are retained. Absent: they are not. */
+  /** How long and where released addresses are retained. Absent if retention is off. */
   readonly retention?: { readonly durationMs: number; readonly store: ConfigMapStore }
-  /** The channel to the speakers for `troupe.dev/probe-before-assign`. Absent: addresses are not probed. */
+  /** The ConfigMap through which speakers get probe requests (`troupe.dev/probe-before-assign`). Absent if probes are off. */
   readonly probeStore?: ConfigMapStore
 }
 

@@ -122,7 +122,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "speaker-pods":
     case "service-reports":
     case "silent-nodes":
-      return // The allocator does not watch these.
+      return // The allocator does not watch these resources.
     default:
       return message satisfies never
   }

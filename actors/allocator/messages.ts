@@ -71,9 +71,9 @@ export interface ReconcileResult {
   /** `retry`: a pool was unavailable, and no decision was made. */
   readonly kind: "done" | "retry"
   readonly assignment: ServiceAssignment | undefined
-  /** No pool holds an address for this Service beyond `assignment`. */
+  /** True if no pool holds an address for this Service other than those in `assignment`. */
   readonly isCertain: boolean
-  /** The Service released an address, a port or a sharing key that other Services may wait for. */
+  /** The Service released an address, a port or a sharing key that other Services may be waiting for. */
   readonly hasReleasedAddress: boolean
   readonly verdict: AllocationVerdict | undefined
 }
@@ -122,6 +122,7 @@ export type AllocatorInternal =
 
 export type AllocatorContext = Context<AllocatorMessage | AllocatorInternal>
 
+/** The values of the allocator's metrics. */
 export interface AllocatorMetrics {
   /** Sorted by name. */
   readonly pools: readonly {

@@ -51,7 +51,7 @@ export class ProbeCoordinator {
     this.#context = context
   }
 
-  /** Takes a configuration in which at least one pool asks for probes. Until then this class makes no API request. */
+  /** Sets a configuration in which at least one pool enables probes. Before the first call, this class makes no API request. */
   configure(configuration: ConfigurationFacts): void {
     this.#configuration = configuration
     for (const node of this.#inconclusiveAtMs.keys())
@@ -65,18 +65,18 @@ export class ProbeCoordinator {
     this.#hasChanges = true // Clears the entries of the previous controller.
   }
 
-  /** Sets the address that a Service waits for, or with undefined ends its wait. */
+  /** Sets the address whose probe result a Service waits for. Undefined ends the wait. */
   setWaiting(key: ServiceKey, address: Ip | undefined): void {
     if (address === undefined) this.#waiting.delete(key)
     else this.#waiting.set(key, address)
   }
 
-  /** Returns true, once, if the Service's next decision need not wait for a probe. */
+  /** Returns true if the Service's probe has timed out, so that its next decision need not wait. Clears that flag. */
   takeTimeout(key: ServiceKey): boolean {
     return this.#timedOut.delete(key)
   }
 
-  /** Exempts an address that may be released now. Our own speaker could still answer a probe for it. */
+  /** Skips the probe for an address that is about to be released, because Troupe's own speaker could still answer it. */
   exempt(address: Ip): void {
     this.#setResult(address, { kind: "free" })
   }
@@ -129,7 +129,7 @@ export class ProbeCoordinator {
     await Promise.all([this.#watch?.stop(), this.#writing])
   }
 
-  /** Without a status no speaker could probe. All waiting Services then proceed, so that timeouts do not add up. */
+  /** Ends a probe. If no speaker could run it (no status), all waiting Services proceed, so that their timeouts do not add up. */
   #finish({ address }: AddressProbeRequest, status: ProbeStatus | undefined): FinishedProbe {
     this.#request = undefined
     this.#context.timers.cancel("probe")

@@ -62,7 +62,7 @@ export function reconcileNext(state: AllocatorState, context: AllocatorContext):
   if (state.phase === "adopting") {
     const [key] = state.adopting
     if (key !== undefined) return startReconcile(state, key, "adopt", context)
-    if ([...state.crashed.values()].includes("adopt")) return // Their addresses are not registered yet.
+    if ([...state.crashed.values()].includes("adopt")) return // The addresses of a Service whose actor crashed during adoption are not registered yet.
     state.phase = "serving"
     state.reservations.markAllChanged()
     // The retained addresses, which affect the order, may have been loaded after these Services were queued.
@@ -166,7 +166,7 @@ export function onReconciled(
   entry.last = { ...outcome, verdict: withoutSkippedPools(outcome.verdict) ?? entry.last?.verdict }
   if (entry.last.verdict?.decision.isWaitingForRelease) {
     state.waitingForRelease.add(key)
-    if (mayHaveChanged) enqueueService(state, key) // It missed a release during its reconcile.
+    if (mayHaveChanged) enqueueService(state, key) // An address was released during this reconcile, so the decision may be out of date.
   } else state.waitingForRelease.delete(key)
   // A failed adoption needs no retry, because the pool's restart triggers a resync.
   if (mode === "converge" && outcome.kind === "retry") {

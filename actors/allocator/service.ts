@@ -93,7 +93,7 @@ async function fetchPendingWrite(
     requestTimeoutMs,
   )
   // The future status is unknown without the writer. Crash, and retry after the restart.
-  if (!reply.ok) throw new Error("the writer does not answer")
+  if (!reply.ok) throw new Error("the status writer did not reply")
   const pendingWrite = reply.value
   if (pendingWrite === undefined || isWritePending(pendingWrite, facts)) return pendingWrite
   context.send(writer, { kind: "settled", key })

@@ -205,7 +205,12 @@ function onWriteCompleted(state: WriterState, key: ServiceKey, outcome: WriteOut
   if (outcome.kind === "written") context.log.info("updated service object", { event: "serviceUpdated", ...log })
   else if (outcome.kind === "failed")
     context.log.error("failed to update service", { op: "updateServiceStatus", ...log, error: outcome.message })
-  else context.log.debug("service changed meanwhile", { op: "updateServiceStatus", ...log, outcome: outcome.kind })
+  else
+    context.log.debug("the Service changed or was deleted before its status was written", {
+      op: "updateServiceStatus",
+      ...log,
+      outcome: outcome.kind,
+    })
 
   if (outcome.kind === "gone" && next === undefined) return forget(state, key, context)
   if (entry.settled && next === undefined) return forget(state, key, context)

@@ -213,7 +213,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (onServiceStarted(state, message.key, context)) scheduleFlush(state, context)
       return
     case "evaluate-due":
-      // Otherwise the first decision schedules the flush, behind the decisions that are already queued.
+      // If a decision was requested, its result schedules the flush, after the decisions that are already queued.
       if (!evaluateDue(state, context)) scheduleFlush(state, context)
       return
     case "decided":
@@ -226,7 +226,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       return
     case "drain":
       if (message.drained === drain.drained) return
-      context.log.info(message.drained ? "draining: this node hands over its addresses" : "no longer drained", {
+      context.log.info(message.drained ? "draining: this node hands over its addresses" : "drain ended", {
         event: message.drained ? "drain" : "undrain",
         node: config.nodeName,
       })
@@ -326,7 +326,7 @@ function logJoinBlocker(
   const missing = describeJoinBlocker(state)
   if (missing === undefined) return
   if (missing !== lastLogged)
-    log.warn(`not all speakers are joined yet: waiting for ${missing}`, { op: "memberDiscovery" })
+    log.warn(`this speaker has not joined all other speakers yet; waiting for ${missing}`, { op: "memberDiscovery" })
   timers.set("joining", joinWarningDelayMs, { kind: "joining-due", lastLogged: missing })
 }
 

@@ -27,7 +27,7 @@ export interface SpeakerConfiguration {
   readonly reported: ConfigurationCondition | undefined
   /** Counts configurations that were rejected because a Service would lose its pool. */
   readonly updateErrors: number
-  /** How long compiling takes. */
+  /** Processing times of configuration changes. */
   readonly meter: WorkMeter
 }
 
@@ -48,7 +48,7 @@ export type ConfigurationVerdict =
   | { readonly kind: "accepted"; readonly snapshot: Snapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly faults: readonly ValidationError[] }
-  /** Valid, but an announced Service would be without a pool: to be tried again when the announcements change. */
+  /** The resources are valid, but an announced Service would lose its pool. They are retried when the announcements change. */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
 /** Decides whether the resources become active on this node. Otherwise the previous configuration stays active. */

@@ -18,9 +18,9 @@ export interface DrainStatus {
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly fault?: IneligibleReason
   readonly services: readonly DrainedService[]
-  /** Prefixes that peers still have from this node, by peer. */
+  /** The number of prefixes that are still advertised, by peer. */
   readonly routes: Readonly<Record<string, number>>
-  /** Nothing is announced here any more. */
+  /** True if this node no longer announces anything. */
   readonly done: boolean
 }
 

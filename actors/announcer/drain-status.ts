@@ -18,7 +18,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersStatus, nowMs: number): DrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
-  // The view names speakers that ignore drains only during a drain, so they are looked up here.
+  // The view lists speakers without drain support only during a drain, so a prediction has to look them up here.
   const drains = findDrainedNodes({ ...drain, drained: true }, state.members, node)
   const services =
     view === undefined

@@ -36,7 +36,7 @@ export interface DrainState {
   readonly handOvers: { heard: number; unheard: number }
 }
 
-/** `waitingFor`, `handingOver` and `handOvers` are changed in place: ten thousand addresses may go at once. */
+/** Creates the drain state. Its collections and counters are mutated in place, because a drain may move 10,000 addresses. */
 export const initialDrainState = (): DrainState => ({
   drained: false,
   marked: false,
@@ -95,7 +95,7 @@ export function recordHandOverEnd({ handingOver, handOvers }: DrainState, { even
   else handOvers.heard++
 }
 
-/** Returns true while this node still answers for an address that another node leads. */
+/** Returns true while this node still answers for an address whose leader is another node. */
 export const isHandingOver = (
   { handingOver }: DrainState,
   { report }: Layer2Publication,

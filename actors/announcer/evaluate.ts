@@ -25,7 +25,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, unaware } = findDrainedNodes(drain, members, config.nodeName)
-  // Speakers that ignore drains matter only while there is a drain.
+  // Speakers without drain support are relevant only during a drain.
   const matters = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
   return omitUndefined({
     nodeName: config.nodeName,
@@ -84,7 +84,7 @@ export function renewView(state: AnnouncerState, context: Context<AnnouncerMessa
   state.view = view
   logElection(before?.election, view?.election, context)
   if (before === undefined || view === undefined) return decideAll(state, context)
-  // Even if no Service is affected, `spread` and the headers of the desired states may be.
+  // Evaluate even if no Service is affected, because `spread` and the headers of the desired states may have changed.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
@@ -101,7 +101,7 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
     const { decided, requested } = record
     if (decided?.announcement?.bgp !== undefined && decided.leader === undefined) pending.reports.add(key)
     if (change === undefined || pending.due.has(key)) continue
-    // A decision that is under way uses an older view, and its shortlist is not known yet.
+    // A pending decision uses an older view, and its shortlist of nodes is not known yet.
     if (
       decided === undefined ||
       requested !== undefined ||
@@ -117,8 +117,11 @@ function logElection(
   { log }: Context<AnnouncerMessage>,
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
-  if (now.kind === "on") return log.info("election policies are in force", { event: "electionPolicies" })
-  log.warn("election policies are off, MetalLB's hash decides", { event: "electionPolicies", reason: now.why })
+  if (now.kind === "on") return log.info("election policies are active", { event: "electionPolicies" })
+  log.warn("election policies are off; MetalLB's hash elects the leaders", {
+    event: "electionPolicies",
+    reason: now.why,
+  })
 }
 
 /** Queues all Services for a new decision. */
@@ -246,7 +249,7 @@ export function onServiceStarted(state: AnnouncerState, key: ServiceKey, context
   const record = state.facts.records.get(key)
   if (record === undefined) return false
   record.starts++
-  // The Service is queued, because `spread` has to place its address first.
+  // Queue the Service instead of deciding it now, because the policy `spread` has to place its address first.
   decideOne(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }

@@ -13,15 +13,15 @@ import type { YoungEndpoints } from "./young-endpoints.ts"
 
 /** The newest facts from the API server, and the newest decision for each Service. */
 export interface AnnouncerFacts {
-  /** Each Service that this speaker may announce, or still announces. The map is changed in place: it may hold ten thousand. */
+  /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
   readonly records: ServiceRecords
   /** Finds records by the addresses in their Service's status and in their last decision. */
   readonly byAddress: NameIndex<Ip>
   /** Finds records by the prefixes that they advertise. */
   readonly byPrefix: NameIndex<string>
-  /** Changed in place, too. */
+  /** The endpoints that elections use, by Service. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
-  /** The Services with endpoints that do not count yet. Changed in place. */
+  /** The Services with new endpoints that elections do not use yet. Mutated in place. */
   readonly young: Map<ServiceKey, YoungEndpoints>
   /**
    * The Services whose endpoints the current API actor has sent. All other endpoints are removed after its initial
@@ -33,7 +33,7 @@ export interface AnnouncerFacts {
   readonly synced: boolean
   /** The last reported state of the connection to the API server. */
   readonly connection: Omit<ApiMessage & { kind: "connection" }, "kind"> | undefined
-  /** Changes of a Service, its endpoints, a node or the configuration so far. Counted in place. */
+  /** The number of changes to Services, endpoints, nodes and the configuration. Mutated in place. */
   updates: number
 }
 

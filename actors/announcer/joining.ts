@@ -22,14 +22,14 @@ export function describeJoinBlocker({ config, facts, configuration, members }: J
   if (config.gossip === undefined) return undefined
   if (!facts.synced || speakerAddresses === undefined) {
     const { connected = true, reason } = facts.connection ?? {}
-    return connected ? "the API server to list everything" : `the API server: ${reason}`
+    return connected ? "the initial list from the API server" : `the API server: ${reason}`
   }
   if (configuration.snapshot === undefined) return "a valid configuration"
-  if (speakerAddresses.length === 0) return "the addresses of the speaker Pods, of which the API server knows none"
+  if (speakerAddresses.length === 0) return "the addresses of the speaker Pods (the API server lists none)"
   if (membership.heard === undefined) return "its own gossip thread to start"
   const joined = new Set(membership.heard.map(({ address }) => address))
   const silent = speakerAddresses.filter((address) => !joined.has(address))
   if (silent.length === 0) return undefined
   const more = silent.length > maxNamed ? [`${silent.length - maxNamed} more`] : []
-  return `an answer from ${[...silent.slice(0, maxNamed), ...more].join(", ")}`
+  return `a reply from ${[...silent.slice(0, maxNamed), ...more].join(", ")}`
 }

@@ -13,7 +13,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The desired state of the layer 2 thread, and its last report. */
 export interface Layer2Publication {
-  /** Until it is published, this holds the table of the previous announcer, by which the thread still answers. */
+  /** The address table. Until it is published, it holds the previous announcer's table, which the thread still uses. */
   readonly table: DesiredState<Layer2Header, Ip, Layer2Address>
   /** True if the thread started before there was a table. */
   readonly waits: boolean
@@ -32,7 +32,7 @@ export const initialLayer2Publication = (table: Layer2Publication["table"]): Lay
   yielded: new Map(),
 })
 
-/** How long a take-over or yield counts without a report that lists it. */
+/** How long a take-over or yield is remembered if no report of the layer 2 thread lists it. */
 const reportWithinMs = 1500
 
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
@@ -72,11 +72,11 @@ export function findOwnershipChanges({ report, taken, yielded }: Layer2Publicati
   }
 }
 
-/** The facts that table entries are made from, besides the previous entry. */
+/** The inputs of a table entry, besides the previous entry. */
 export interface TableFacts {
   readonly config: Pick<AnnouncerConfig, "wire">
   readonly facts: Pick<AnnouncerFacts, "records" | "byAddress">
-  /** Addresses that this node leads, and leaves to another node because of the witness. */
+  /** Addresses that this node leads but yields, because the witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The result of `listTakenAddresses`. */
   readonly taken: ReadonlySet<Ip>
@@ -86,7 +86,7 @@ export interface TableFacts {
 
 /**
  * Returns the table entry of an address, or undefined if this node has no role for it. A shared address stays until its last
- * Service goes, and is answered on the interfaces of all its Services.
+ * Service is removed, and is announced on the interfaces of all its Services.
  */
 export function buildTableEntry(
   ip: Ip,

@@ -125,8 +125,8 @@ export function livenessOf(
   { byName }: Pick<KnownMembers, "byName">,
 ): "on" | { readonly off: string } | undefined {
   if (config.wire === undefined) return undefined
-  if (config.gossip === undefined) return { off: "there is no gossip" }
-  if (!config.wire.liveness) return { off: "it is switched off" }
+  if (config.gossip === undefined) return { off: "gossip is disabled" }
+  if (!config.wire.liveness) return { off: "disabled on this speaker" }
   if (byName.size === 0) return { off: "gossip is starting" }
   const takesPart = ({ mark }: Member) => mark !== undefined && mark.deaf !== true
   const other = byName.values().find((member) => memberStateOf(member) === "alive" && !takesPart(member))

@@ -31,13 +31,13 @@ export type AnnouncerCommand =
   /** The actor has started or restarted, and needs its full state. */
   | { readonly kind: "peers-started" }
   | { readonly kind: "reports-started" }
-  /** The last valid configuration before the announcer crashed. It is in force if the present one is not valid. */
+  /** The last valid configuration before the announcer crashed. It stays active if the current one is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: Snapshot }
   /** The last table before the announcer crashed. A thread that starts before the first decisions gets this table. */
   | { readonly kind: "restore"; readonly saved: SavedState<Layer2Header, Ip, Layer2Address> | undefined }
-  /** Sets the drain by command. Sent again after a restart of the announcer. */
+  /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly drained: boolean }
-  /** `bgp` is the state of the sessions, which the reply includes. */
+  /** Requests a `DrainStatus`. `bgp` is the state of the sessions, which the reply includes. */
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: PeersStatus }
   /** Hands all addresses over before a shutdown. The BGP thread closes its sessions separately. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownPlan> }
@@ -52,7 +52,10 @@ export type AnnouncerCommand =
 
 /** Selects the Services of a status. The default is the first page of all Services. */
 export interface StatusQuery {
-  /** One Service. Its reasons name every node; on a page of a large cluster they name only the best-ranked ones. */
+  /**
+   * Selects one Service, with reasons for every node. Without it, the reasons in a large cluster cover only the best-ranked
+   * nodes.
+   */
   readonly service?: ServiceKey
   /** `announced` selects the Services that this node announces. */
   readonly services?: "none" | "announced" | "all"
@@ -120,7 +123,7 @@ interface ConfigurationStatus {
 }
 
 interface GossipStatus {
-  /** In a large ring only some members, those that are not alive first. */
+  /** The gossip members. A large ring is truncated, and members that are not alive come first. */
   readonly members: readonly Member[]
   /** How many members are left out, and how many of those are alive. Absent if all are listed. */
   readonly omitted?: { readonly members: number; readonly alive: number }
@@ -166,7 +169,7 @@ export interface SpeakerMetrics extends PeersStatus {
   readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "wire">
   readonly policies?: PoliciesStatus
   readonly witness?: WitnessStatus
-  /** Facts handled, one for each change of a Service, a node or the configuration. */
+  /** The number of handled changes to Services, nodes and the configuration. */
   readonly updates: number
   readonly updateErrors: number
   readonly configurationLoaded: boolean

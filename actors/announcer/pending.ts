@@ -6,7 +6,7 @@ import type { Ip } from "../../protocols/ip.ts"
 export interface PendingWork {
   /** Services to decide again. */
   readonly due: Set<ServiceKey>
-  /** An `evaluate-due` is on its way. */
+  /** True while an `evaluate-due` message is in the mailbox. */
   isEvaluating: boolean
   /** Addresses whose Services changed, so that their `SharedAddress` may be out of date. */
   readonly sharing: Set<Ip>
@@ -21,11 +21,11 @@ export interface PendingWork {
   readonly undecided: Set<ServiceKey>
   /** True if an input of the desired states changed since the last flush. */
   isDirty: boolean
-  /** A `flush` is on its way. */
+  /** True while a `flush` message is in the mailbox. */
   flushing: boolean
   /** The deadline for the next update to `../reports`. Undefined if none is due. */
   reportDeadlineMs: number | undefined
-  /** How long Services wait for their decisions, and how long those take. */
+  /** Queue and processing times of decisions. */
   readonly deciding: WorkMeter
 }
 

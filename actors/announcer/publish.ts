@@ -59,7 +59,7 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
   const { config, facts, layer2, pending, drain, witness, members } = state
   const { table } = layer2
   if (!table.isPublished) {
-    // The first table replaces that of the previous announcer, so it waits for elections that know who is alive.
+    // The first table replaces that of the previous announcer, so it waits until all elections have used a member list.
     if (view.speakers === "unknown" || facts.records.values().some(({ decided }) => decided?.isProvisional === true))
       return
     for (const ip of table.entries.keys()) pending.addresses.add(ip)

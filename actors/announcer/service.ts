@@ -20,7 +20,7 @@ export interface DecisionRequest {
   readonly announcement: Announcement | undefined
 }
 
-/** The facts that a decision was made from. */
+/** The inputs of a decision. */
 export type DecisionInput = ElectionInput
 
 /** A Service actor's reply to a request for a decision. */
@@ -29,11 +29,10 @@ export interface DecisionResult {
   readonly key: ServiceKey
   readonly outcome: ServiceOutcome
   readonly verdict: ServiceVerdict
-  /** The facts that the decision was made from. */
   readonly on: DecisionInput
 }
 
-/** The part of a decision that the announcer keeps. Reasons are computed again when they are asked for. */
+/** The part of a decision that the announcer keeps. Reasons are recomputed on request. */
 export interface ServiceOutcome {
   /** Empty if the Service has no valid address in a pool. */
   readonly ips: readonly Ip[]
@@ -49,7 +48,7 @@ export interface ServiceOutcome {
   readonly canHandOver: boolean
   /** This node withholds the Service in layer 2 because its speaker is stopping. */
   readonly isStopping: boolean
-  /** The decision was made before gossip had listed the living speakers. */
+  /** True if the decision was made before gossip had listed the live speakers. */
   readonly isProvisional: boolean
   readonly shortlist: Shortlist | undefined
 }
@@ -127,13 +126,13 @@ function outcomeOf(
   }
 }
 
-/** The reasons that election policies gave, for the log. */
+/** Describes the reasons that come from election policies, for the log. */
 const describePolicyReasons = ({ decision }: ServiceVerdict): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) => (isPolicyReason(reason) ? [describePolicy(reason)] : []))
     : []
 
-/** Describes the named interfaces that answer nothing because they are ports, unless their master is named too. */
+/** Returns a warning for each selected interface that is a bridge or bond port, unless its master is selected too. */
 function portWarnings(announcement: Announcement | undefined, { view }: DecisionInput): string[] {
   const names = announcement?.layer2?.interfaces ?? "all"
   if (names === "all") return []

@@ -74,7 +74,7 @@ function pageOf({ facts, view }: AnnouncerState, query: StatusQuery): Pick<Speak
     const { service, decided, shared, requested } = facts.records.get(key) ?? {}
     if (decided === undefined || (query.services === "announced" && decided.announcement === undefined)) continue
     if (bytes >= pageBytes) return { services, continue: key }
-    // Without a leader, the reasons of all nodes are needed to find the cause.
+    // If no node leads, list the reasons of all nodes, because they show the cause.
     const shortlist =
       only === undefined && requested === undefined && decided.leader !== undefined ? decided.shortlist : undefined
     const verdict = decideService(service, facts.endpoints.get(key), view, { shared, shortlist })

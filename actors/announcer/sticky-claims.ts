@@ -23,7 +23,7 @@ export const initialStickyClaims: StickyClaims = { claiming: undefined, mark: un
 
 /** An address with the policy `sticky` that this node answers for. */
 export interface HeldAddress {
-  /** This node would lead without any claim, if all nodes were alive. */
+  /** True if this node would also lead without any claim, with all nodes alive. */
   readonly usual: boolean
   /** True after a take-over from a failed leader. Such an address is claimed at once. */
   readonly taken: boolean
@@ -32,7 +32,7 @@ export interface HeldAddress {
 export interface ClaimState {
   /** Sorted by importance, because the node metadata drops claims that do not fit. */
   readonly claims: readonly MetaClaim[]
-  /** Since when each address is answered for without a break. */
+  /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /** The time at which the next claim is due, or infinity. */
   readonly dueMs: number
@@ -89,7 +89,7 @@ export interface ClaimFacts {
   readonly records: ServiceRecords
   readonly members: Pick<KnownMembers, "byName" | "membership">
   readonly layer2: Layer2Publication
-  /** Addresses that this node leads, and leaves to another node because of the witness. */
+  /** Addresses that this node leads but yields, because the witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
 
@@ -131,7 +131,7 @@ function findHeldAddresses(
     const { standing, announcement } = decided ?? {}
     const [ip] = standing?.ips ?? []
     if (standing?.sticky === undefined || ip === undefined) continue
-    // A lasting take-over must not renew the claim, or both sides of a cut segment would outbid each other for ever.
+    // Only a new take-over renews the claim. Otherwise both sides of a partitioned segment would raise their epochs forever.
     const taken = isJustTaken(ip)
     const leads = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (taken || leads) held.set(ip, { usual: standing.sticky.usual, taken })

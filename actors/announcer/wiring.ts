@@ -16,7 +16,7 @@ import type { DecisionResult } from "./service.ts"
 export interface AnnouncerConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "recordEvent" | "reportConfiguration">
-  /** Absent: no gossip, every node of the cluster may lead. */
+  /** Absent if gossip is off. Every node of the cluster is then a candidate. */
   readonly gossip?: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
   readonly peers: ActorRef<PeersCommand>
@@ -42,7 +42,7 @@ export type AnnouncerMessage = AnnouncerCommand | DecisionResult | Resync | Inte
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   | { readonly kind: "evaluate-due" }
-  /** Endpoints that did not count yet count now. */
+  /** The delay of a Service's new endpoints is over. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
   | { readonly kind: "flush" }
   | { readonly kind: "check-versions" }

@@ -8,7 +8,7 @@ import type { Layer2Publication } from "./layer2-table.ts"
 export interface WitnessExchange {
   readonly report: WitnessReport | undefined
   readonly lastSent: WitnessCommand | undefined
-  /** Addresses that this node leads, and leaves to another node with a newer claim. */
+  /** Addresses that this node leads but yields to a node with a newer claim. */
   readonly yielded: ReadonlySet<string>
   /** Since when each conflicting node has been alive in gossip, by address and node. */
   readonly reachedSince: ReadonlyMap<string, number>
@@ -33,7 +33,7 @@ export function withYielded(
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // A suspect may be cut off already.
+    // A suspect member may already be partitioned from this node.
     if (by.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, witness.reachedSince.get(pair) ?? nowMs)

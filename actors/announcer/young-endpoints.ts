@@ -2,24 +2,25 @@ import type { EndpointFacts } from "../../config/facts.ts"
 import { isEndpointReady, endpointNodes, servingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /*
- * kube-proxy learns of an endpoint when the speakers do, and needs up to a second for its rules, or more on a busy node. With
- * `externalTrafficPolicy: Local` the node drops requests until then. So the first endpoint on a node counts a little later if
- * other nodes can serve meanwhile. All speakers wait alike, so they agree on the leader.
+ * kube-proxy learns of an endpoint at the same time as the speakers, and needs up to a second to install its rules, or more on a
+ * busy node. With `externalTrafficPolicy: Local`, the node drops requests until then. Elections therefore ignore the first
+ * endpoint on a node for this time, if other nodes can serve the Service. All speakers apply the same delay, so they agree on the
+ * leader.
  */
 const delayMs = 3_000
 /** The delay if the other nodes have only terminating endpoints, which may stop serving soon. */
 const shortDelayMs = 1_000
 
-/** The endpoints of a Service of which some do not count yet. */
+/** The endpoints of a Service, some of which are too new to be used in elections. */
 export interface YoungEndpoints {
   readonly all: EndpointFacts
   /** When each waiting node got its first endpoint, on the monotonic clock. */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** When the next of them counts. */
+  /** When the next delay ends, on the monotonic clock. */
   readonly dueMs: number
 }
 
-/** Splits `all` into the endpoints that count now and those that wait. `young` is absent if all count. */
+/** Splits `all` into the endpoints that elections use now and those that are delayed. `young` is absent if none is delayed. */
 export function countEndpoints(
   all: EndpointFacts,
   before: { readonly counted: EndpointFacts | undefined; readonly young: YoungEndpoints | undefined },

@@ -45,7 +45,7 @@ interface Entry {
 
 export interface BfdState {
   readonly receiver: BfdReceiver
-  /** Undefined: the interfaces cannot be listed. */
+  /** Undefined if the interfaces cannot be listed. */
   readonly links: readonly NetworkInterface[] | undefined
   readonly stopWatching: Cancel | undefined
   readonly sessions: ReadonlyMap<string, Entry>
@@ -74,7 +74,7 @@ export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
   kind: "bfd",
   supervision: {
     strategy: "one_for_one",
-    // A session whose actor keeps crashing must not end the others. It is restarted for ever, at growing intervals.
+    // A session actor in a crash loop must not affect other sessions. It is restarted indefinitely, with back-off.
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 60_000 },
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },

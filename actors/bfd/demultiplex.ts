@@ -27,7 +27,7 @@ export const buildDemuxTable = <Owner>(targets: readonly DemuxEntry<Owner>[]): D
 
 export interface PacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> {
   readonly from: string
-  /** Name of the interface. Undefined: it is not known. */
+  /** The name of the receiving interface, or undefined if it is not known. */
   readonly interface: string | undefined
   /** The VRF of the socket that got the packet. */
   readonly vrf: string | undefined

@@ -52,7 +52,7 @@ export class EchoLink {
     return ok(made)
   }
 
-  /** False: the echo could not be sent, because the neighbour's MAC is not known yet or the link is down. */
+  /** Sends one Echo packet. Returns false if the neighbor's MAC is not known yet or the link is down. */
   send(sequence: number): boolean {
     const { own, sourcePort, discriminator } = this.place
     if (this.#neighbourMac === undefined || this.lost) return false

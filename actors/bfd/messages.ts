@@ -15,7 +15,7 @@ export interface BfdSessionId {
   readonly peer: string
   /** Source address. If absent, the kernel selects it. */
   readonly local?: string
-  /** Needed for link-local peers; not for multihop. */
+  /** Required for link-local peers. Leave it out for a multihop session. */
   readonly interface?: string
   /** The name of the VRF's device, to which the session's sockets are bound. Absent: the default VRF. */
   readonly vrf?: string
@@ -113,7 +113,7 @@ export interface BfdCounters {
    * two reports.
    */
   readonly pathLosses: number
-  /** Reports that changes of this session caused. */
+  /** The number of reports that changes of this session have caused. */
   readonly notifications: number
   readonly sendErrors: number
 }

@@ -24,7 +24,7 @@ import {
 export interface ReceivedControlPacket {
   readonly kind: "packet"
   readonly packet: Packet
-  /** The address of this node that the packet was sent to, and the interface through which it came. */
+  /** The destination address of the packet. `interfaceIndex` is the interface that received it. */
   readonly to: string
   readonly interfaceIndex: number
 }
@@ -40,8 +40,8 @@ export interface ReceiveSocketSpec {
 type Owner = ActorRef<ReceivedControlPacket>
 
 /**
- * The sockets on BFD's ports. A packet is decoded, and its session found, as soon as it is read. So it only waits in
- * the mailbox of that session.
+ * The sockets on BFD's ports. Each packet is decoded and matched to its session when it is read, so it passes through only that
+ * session's mailbox.
  */
 export class BfdReceiver {
   readonly dropped: Partial<Record<BfdDropReason, number>> = {}
@@ -67,7 +67,7 @@ export class BfdReceiver {
     this.#directory = buildDemuxTable(targets)
   }
 
-  /** Opens missing sockets and closes those that are no longer needed. Called again, it tries again what has failed. */
+  /** Opens missing sockets and closes those that are no longer needed. A later call retries those that failed to open. */
   listen(needed: readonly ReceiveSocketSpec[]): void {
     const byKey = new Map(needed.map((which) => [keyOf(which), which]))
     // The socket of the default VRF has to share its port if there are sockets for other VRFs.

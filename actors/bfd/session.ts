@@ -64,7 +64,7 @@ export interface BfdSessionActorState {
   readonly counters: BfdCounters
   /** The error that prevents the session from running. */
   readonly error?: string
-  /** The last error of sending, logged once. It is cleared when a packet leaves again. */
+  /** The last send error. It is logged once, and cleared by the next successful send. */
   readonly sendError?: string
   readonly echoError?: string
   /** A counter report is scheduled. */
@@ -76,8 +76,8 @@ const counterReportMs = 1000
 const reopenMs = 1000
 
 /**
- * One BFD session: sockets and timers for the state machine. It owns the socket that sends. Packets that arrive come
- * from the thread's receiver.
+ * Runs the state machine of one BFD session, with its timers and its sending socket. Received packets come from the thread's
+ * `BfdReceiver`.
  */
 export const bfdSessionActor: Actor<BfdSessionConfig, BfdSessionActorState, BfdSessionMessage> = {
   kind: "bfd-session",
@@ -208,7 +208,7 @@ function onControlPacket(
   return advance({ ...linked, counters }, { kind: "received", packet }, context)
 }
 
-/** Prepares echoes on the interface where the peer's packets arrive. Called again when they arrive on another. */
+/** Sets up Echo packets on the interface that receives the peer's packets. Called again if that interface changes. */
 function linkEchoes(
   state: BfdSessionActorState,
   to: string,

@@ -49,14 +49,16 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
     const [low, high] = bounds[field]
     const value = valueOf(profile, field)
     if (!Number.isInteger(value) || value < low || value > high) {
-      return err(`${field} ${value} of the BFD profile is not within ${low} to ${high}`)
+      return err(`${field} ${value} of the BFD profile must be between ${low} and ${high}`)
     }
   }
   const peer = parseIp(desired.peer)
   if (peer === undefined) return err(`BFD peer ${JSON.stringify(desired.peer)} is not an IP address`)
   const local = desired.local === undefined ? undefined : parseIp(desired.local)
   if (desired.local !== undefined && (local === undefined || familyOf(local) !== familyOf(peer))) {
-    return err(`local address ${JSON.stringify(desired.local)} of the BFD session does not fit the peer ${peer}`)
+    return err(
+      `local address ${JSON.stringify(desired.local)} of the BFD session is not an address in the family of peer ${peer}`,
+    )
   }
   if (isLinkLocal(peer) && desired.interface === undefined) return err(`link-local BFD peer ${peer} needs an interface`)
   const withoutEcho = checkEchoSupport(profile, multihop, peer)
@@ -80,7 +82,7 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
 
 function checkEchoSupport({ echoMode }: BfdProfile, multihop: boolean, peer: Ip): string | undefined {
   if (echoMode !== true) return undefined
-  if (multihop) return "echo mode does not exist on multihop sessions (RFC 5883)"
+  if (multihop) return "echo mode is not supported on multihop sessions (RFC 5883)"
   return familyOf(peer) === "ipv6" ? "echo mode is for IPv4 only" : undefined
 }
 

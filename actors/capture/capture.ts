@@ -84,7 +84,7 @@ export const framesActor: Actor<FramesConfig, FramesState, FramesMessage> = {
     }
     const known = captures.get(message.id)
     if (known === undefined && captures.size >= maxCaptures) {
-      const problem = `${maxCaptures} others capture here already`
+      const problem = `the limit of ${maxCaptures} concurrent captures on this node is reached`
       context.send(message.replyTo, { kind: "captured", frames: [], dropped: 0, interfaces: 0, problem })
       return state
     }
@@ -134,12 +134,12 @@ function startCapture(address: string, { gossip }: FramesConfig, { environment }
       },
     )
     if (opened?.ok === true) sockets.push(opened.value)
-    else problems.push(`${name}: ${opened?.error.message ?? "this system cannot capture"}`)
+    else problems.push(`${name}: ${opened?.error.message ?? "packet capture is not supported on this system"}`)
   }
   return Object.assign(capture, { problem: problems.length === 0 ? undefined : problems.join("; ") })
 }
 
-/** The interfaces whose subnet has the address. If there is none, all interfaces that are up. */
+/** Returns the interfaces whose subnet contains the address or, if there are none, all interfaces that are up. */
 function interfacesFor(address: string, interfaces: readonly NetworkInterface[]): readonly NetworkInterface[] {
   const ip = parseIp(address)
   const able = interfaces.filter(

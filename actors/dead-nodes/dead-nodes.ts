@@ -146,7 +146,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
       case "configuration":
       case "speaker-pods":
       case "service-reports":
-        return state // not watched here
+        return state // This actor does not watch these resources.
     }
     evaluate(state, nowMs, context)
     return state
@@ -307,8 +307,8 @@ const textOf = ({ reasons }: NodeVerdict): string => reasons.map(formatNodeReaso
 /** Records one Event for each dead node. A new leader does so too, because its predecessor may have died first. */
 function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
   const then = config.fence
-    ? "its Pods get no more requests"
-    : "its Pods get requests until Kubernetes finds out (--dead-node-endpoints=report)"
+    ? "its Pods no longer receive requests"
+    : "its Pods receive requests until Kubernetes marks the node NotReady (--dead-node-endpoints=report)"
   for (const [node, verdict] of dead) {
     if (nodesWithEvent.has(node)) continue
     nodesWithEvent.add(node)
@@ -331,7 +331,7 @@ function markAlive(state: DeadNodesState, node: string, verdict: NodeVerdict, co
   context.log.warn("a node that was declared dead has recovered", { event: "nodeAlive", node, reason })
   if (fenced.delete(node)) config.api.desiredPodReadiness(node, "as-they-are")
   if (!hasEvent) return
-  const message = `${reason}: its Pods get requests again`
+  const message = `${reason}; its Pods receive requests again`
   config.api.recordNodeEvent({ node, type: "Normal", reason: "NodeAlive", message, component })
 }
 

@@ -29,9 +29,9 @@ export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrTransla
     const neighbour = neighbourOf(peer)
     const reason =
       authentication !== undefined
-        ? `${apiGroup}/tcp-ao-secret: FRR has no TCP-AO`
+        ? `${apiGroup}/tcp-ao-secret: FRR does not support TCP-AO`
         : passive === true
-          ? `${apiGroup}/passive: FRR does not listen beside a speaker`
+          ? `${apiGroup}/passive: the FRR backends do not accept inbound connections`
           : validateFrrNeighbour(neighbour, peer.session)
     if (reason !== undefined) {
       leftOut.set(peer.name, reason)

@@ -89,7 +89,7 @@ function prefixesOf({ session, routes }: DesiredPeer): readonly string[] {
   return [...all].filter((prefix) => families.includes(familyOfPrefix(prefix)))
 }
 
-/** The routes of a peer that FRR announces already. */
+/** Returns the routes of a peer that FRR already advertises. */
 export const filterAnnouncedRoutes = ({ routes }: DesiredPeer, { announced }: FrrStatus): DesiredPeer["routes"] =>
   routes.map((group) => ({ ...group, prefixes: group.prefixes.filter((prefix) => announced.has(prefix)) }))
 

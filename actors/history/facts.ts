@@ -151,7 +151,7 @@ function serviceFact(whole: ServiceFacts): ServiceFacts {
   return { ...service, resourceVersion: "", annotations: only(annotations, isOurs) }
 }
 
-/** Keeps one endpoint of each node: a decision asks only whether the node has one, and whether one is ready. */
+/** Keeps one endpoint per node, because a decision reads only whether the node has an endpoint and whether one is ready. */
 function endpointFact({ key, endpoints }: EndpointFacts): EndpointFacts {
   const serving = endpoints.filter(canServe)
   const kinds = Map.groupBy(serving, ({ nodeName = "", addresses }) => `${nodeName} ${addresses.length > 0}`)

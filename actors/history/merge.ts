@@ -4,6 +4,7 @@ import type { History } from "./messages.ts"
 /** A history entry with its source. `by` is the speaker's node or the controller's Pod. */
 export type SourcedEntry = HistoryEntry & Pick<History, "component"> & { readonly by: string }
 
+/** One daemon's history, with the request times that are needed to estimate its clock offset. */
 export interface FetchedHistory {
   readonly history: Pick<History, "component" | "name" | "nowMs" | "entries">
   /** When the request was sent and the response received, in Unix milliseconds on the client's clock. */

@@ -87,6 +87,7 @@ export interface ReadHistory {
   readonly replyTo: ActorRef<HistoryPage>
 }
 
+/** The filter and position of a history query. */
 export interface HistoryQuery {
   /** Selects entries that mention one of these addresses, Services, nodes or peers. Empty selects all. */
   readonly about: readonly string[]
@@ -98,6 +99,7 @@ export interface HistoryQuery {
   readonly after?: string
 }
 
+/** One page of the result of a `HistoryQuery`. */
 export interface HistoryPage {
   /** JSON lines, oldest first. Each is a `HistoryEntry` or a `RecordedFact`. */
   readonly lines: readonly string[]

@@ -108,7 +108,7 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const on = facts.service(key)
   if (on === undefined) return undefined
-  // The Service was deleted: there is nothing to decide.
+  // The Service was deleted, so there is no decision to repeat.
   if (on === "gone") return entry
   const { service, hints = {}, exchanges } = on
   if (exchanges === undefined) return undefined

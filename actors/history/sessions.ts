@@ -13,7 +13,7 @@ export function sessionEntries(
     const earlier = known.get(session.name)
     known.delete(session.name)
     const [was, is] = [earlier?.state === "established", session.state === "established"]
-    const { sinceMs, lastError = "it is connecting again" } = session
+    const { sinceMs, lastError = "the session is reconnecting" } = session
     // The session may have flapped between the two reports.
     const wasLost = was && (!is || earlier?.sinceMs !== sinceMs)
     return [

@@ -30,7 +30,7 @@ export interface NodeWatchConfig {
 
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
 export interface NodeProbePorts {
-  /** The port of routine probes. It should be closed to other nodes, so that no program is disturbed. */
+  /** The port of routine probes. It should be closed to other nodes, so that the probes reach no program. */
   readonly quiet: number
   /** Additional ports for a suspected node: gossip and kubelet. */
   readonly others: readonly number[]
@@ -135,7 +135,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
       case "speaker-pods":
       case "service-reports":
       case "silent-nodes":
-        return state // not watched here
+        return state // This actor does not watch these resources.
     }
   },
 }

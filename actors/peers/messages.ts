@@ -25,6 +25,7 @@ export type PeersCommand =
   | BgpReport
   | BfdReport
 
+/** A thread that `/speaker` starts on demand for BGP peers. */
 export type BgpThread = "bgp" | "bfd"
 
 /** Updates the routes of this node, by prefix. */
@@ -33,7 +34,7 @@ export interface RoutesUpdate {
   readonly update: StateUpdate<BgpSettings, string, PrefixRoutes>
 }
 
-/** The facts that the sessions of this node are made from. */
+/** The inputs from which this node's BGP sessions are derived. */
 export interface BgpSettings {
   /** The BGPPeers of the active configuration. */
   readonly peers: readonly Peer[]

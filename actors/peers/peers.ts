@@ -232,7 +232,7 @@ const statusOf = ({ bgp, bfd }: PeersState): PeersStatus =>
     problem: bgp?.problem,
   })
 
-/** A session that goes up or down is written after the short delay, a connection attempt after the long one. */
+/** A change to or from Established is written after the short delay. Other state changes use the long one. */
 const shortWriteDelayMs = 1_000
 const longWriteDelayMs = 10_000
 

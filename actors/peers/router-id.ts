@@ -6,6 +6,6 @@ export function routerIdOf(nodeName: string): Ip {
   const sum = crc32(nodeName)
   const octets = Uint8Array.of(sum & 0xff, (sum >>> 8) & 0xff, (sum >>> 16) & 0xff, sum >>> 24)
   const ip = ipFromBytes(octets)
-  if (ip === undefined) throw new Error("four octets are an address")
+  if (ip === undefined) throw new Error("a 32-bit router ID is not a valid IPv4 address")
   return ip
 }

@@ -6,8 +6,10 @@ import type { BgpSettings } from "./messages.ts"
 import { routerIdOf } from "./router-id.ts"
 
 /**
- * The reader of password Secrets. `read-here`: this speaker. `read-there`: the BGP backend, by name. `only-there`: the
- * backend, and the Secrets are not in this namespace.
+ * Which component reads password Secrets.
+ * - `read-here`: this speaker.
+ * - `read-there`: the BGP backend, which gets the Secret's name.
+ * - `only-there`: the backend, and the Secrets are not in this namespace.
  */
 export type SecretAccess = "read-here" | "read-there" | "only-there"
 
@@ -21,7 +23,7 @@ export function desiredPeers(
     peers
       .filter(({ nodeSelectors }) => selectsAny(nodeSelectors, labels))
       .map((peer) => (secrets === "read-here" ? withText(peer) : withReference(peer)))
-      // A session whose password cannot be read stays closed: it must not begin without one.
+      // Skip a peer whose password cannot be read, so that its session never starts unauthenticated.
       .filter(({ passwordUnread }) => passwordUnread !== true)
       .map((peer) =>
         omitUndefined({

@@ -23,7 +23,7 @@ export interface ProbeContext {
 /** An interface of this node, and whether its speaker can announce there. */
 export interface ProbeLink extends NetworkInterface {
   readonly canAnnounce: boolean
-  /** The first rule that keeps the speaker from answering ARP or NDP here. */
+  /** The first rule that prevents the speaker from answering ARP or NDP on this interface. */
   readonly restriction?: ObservedInterface["restriction"]
 }
 

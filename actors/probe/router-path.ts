@@ -30,7 +30,7 @@ export function pathTo(
   if (!way.ok) return systemError(way.error)
   const link = links.find(({ index }) => index === way.value.interfaceIndex)
   const gateway = way.value.gateway === undefined ? undefined : parseIp(way.value.gateway)
-  if (link === undefined) return probeError("failed", "the interface to the peer is gone")
+  if (link === undefined) return probeError("failed", "the interface to the peer no longer exists")
   return succeed(omitUndefined({ link, peer, gateway }))
 }
 

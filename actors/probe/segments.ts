@@ -6,9 +6,10 @@ import { ownAddress } from "./resolver.ts"
 const maxLinks = 4
 
 /**
- * Selects the interfaces on which clients would resolve the address. That is the first interface in its subnet, if there is one.
- * Otherwise it is every interface that the L2Advertisement names; or the segment of the announcing node and every interface
- * without an address, such as a VLAN that only carries Service traffic. Interfaces have the same names on all nodes.
+ * Selects the interfaces on which clients would resolve the address. The first rule that matches applies:
+ * 1. The first interface in the address's subnet.
+ * 2. The interfaces that the L2Advertisement names. They are assumed to have the same names on all nodes.
+ * 3. The segment of the announcing node, and interfaces without an address, such as a VLAN for Service traffic.
  */
 export function linksFor(
   address: Ip,
@@ -29,7 +30,7 @@ export function linksFor(
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 
-/** The leader's own address in a subnet of that link. */
+/** Returns the leader's node address that is in a subnet of `link`, if there is one. */
 export const leaderOn = (
   link: Pick<ProbeLink, "addresses">,
   family: Family,

@@ -29,7 +29,7 @@ export function toAddressEvent(
     }
     case "conflict": {
       const { ip, mac } = event
-      const message = `${ip} is claimed on ${name} by ${mac}, which belongs to no speaker; node "${node}" has it with MAC ${own}`
+      const message = `${ip} is claimed on ${name} by ${mac}, which is not a speaker; node "${node}" announces it with MAC ${own}`
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {

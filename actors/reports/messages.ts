@@ -20,6 +20,7 @@ export interface ServicesUpdate {
   readonly update: StateUpdate<ServicesHeader, ServiceKey, ReportedService>
 }
 
+/** The part of a `ServicesUpdate` that belongs to no Service. */
 export interface ServicesHeader {
   /** Until the layer 2 thread has its table, no ServiceL2Status is changed: the thread may still use an older table. */
   readonly hasLayer2Table: boolean
@@ -28,15 +29,15 @@ export interface ServicesHeader {
 /** A Service, and how this node announces it. */
 export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"> {
   readonly ips: readonly string[]
-  /** Absent: this node does not announce it by layer 2. */
+  /** Absent if this node does not announce the Service by layer 2. */
   readonly layer2?: {
     readonly interfaces: "all" | readonly string[]
-    /** None of the selected interfaces is here: nothing is answered. */
+    /** True if none of the selected interfaces exists on this node, so that it answers no request. */
     readonly interfacesMissing: boolean
   }
   readonly bgp?: {
     readonly routes: readonly { readonly prefix: string }[]
-    /** How many nodes announce the Service, if only BGP does. Absent: a node also answers ARP or NDP for it. */
+    /** The number of nodes that advertise the Service by BGP. Absent if a node also answers ARP or NDP for it. */
     readonly aloneOn?: number
   }
 }

@@ -218,7 +218,7 @@ function checkFindings(before: ReportsState, context: Context<Message>): Reports
     ...noReplyFindings(services, neighbours),
     ...own.findings,
     ...state.withoutSession,
-    // A report has limited room, and all speakers should name the same Services.
+    // A report has a size limit. Sorting makes all speakers keep the same Services.
   ].sort((a, b) => Number(a.service > b.service) - Number(a.service < b.service))
   const reporting = { self: config.nodeName, nowMs, api: config.api, log: context.log }
   return scheduleCheck(

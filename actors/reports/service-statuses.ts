@@ -99,7 +99,7 @@ export class ServiceStatuses {
       const names = this.peersOf(service).map(({ name }) => name)
       return names.length === 0 ? undefined : names.sort()
     }
-    // If none of the selected interfaces exists, nothing is answered.
+    // If none of the selected interfaces exists, this node answers no request.
     if (service?.layer2 === undefined || service.layer2.interfacesMissing) return undefined
     return service.layer2.interfaces === "all" ? [] : service.layer2.interfaces.toSorted()
   }

@@ -11,7 +11,7 @@ export interface SessionOutages {
   /** Undefined before the first update. */
   readonly peers: PeerList | undefined
   readonly reports: readonly SessionReport[]
-  /** Since when each missing session has been missing, by the name of its BGPPeer. */
+  /** The time at which each session went down, by the name of its BGPPeer. */
   readonly missingSinceMs: ReadonlyMap<string, number>
 }
 
@@ -53,7 +53,7 @@ export function sessionFindings(
     if (bgp?.aloneOn === undefined) return []
     const carrying = peersOf(known)
     const present = conditions?.[reachable.type]
-    // If the Service already has the condition, another speaker has waited, so this one does not.
+    // If the Service already has the condition, the delay has passed on another speaker, so report at once.
     const hasCondition = present?.status === reachable.status && present.reason === "NoSession"
     const isLost = (peer: PeerList[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)

@@ -21,7 +21,7 @@ interface ObservedClaim {
 
 /** Describes a node that is dead in gossip and still announces, for the Event and the condition. */
 export const describeGossipSplit = (self: string, { ip, node, mac, interface: name, ownMac }: ObservedClaim): string =>
-  `split brain: gossip of node "${self}" (${ownMac}) calls "${node}" dead, which has ${ip} on ${name} with MAC ${mac}`
+  `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, but is dead in the gossip of node "${self}" (${ownMac})`
 
 /** Describes a conflict that the witness found, for the Event and the condition. */
 export const describeWitnessConflict = (
@@ -30,5 +30,5 @@ export const describeWitnessConflict = (
   { ip, node, macs, epoch, ownEpoch }: WitnessConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
-  return `split brain: ${own} and ${other} both announce ${ip}, by the witness; epochs ${ownEpoch} and ${epoch}`
+  return `split brain: the witness reports that ${own} and ${other} both announce ${ip} (epochs ${ownEpoch} and ${epoch})`
 }

@@ -30,7 +30,7 @@ export interface AdjRibOut {
   readonly lastRefresh: Map<Family, { readonly atMs: number; due: boolean }>
   readonly refused: readonly RefusedRoute[]
   readonly wanted: number
-  /** The whole set of routes that the peer has once `pending` is sent. */
+  /** The routes that the peer will have after `pending` is sent. */
   readonly aimed?: RibBaseline
   readonly whole?: RibBaseline
 }

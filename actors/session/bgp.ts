@@ -20,8 +20,8 @@ export interface BgpConfig {
   /** Back-off between connection attempts. Default: MetalLB's. */
   readonly retry?: ConnectBackoff
   /**
-   * On shutdown or drain, peers have this time to find other routes before this node withdraws its own (RFC 8326).
-   * Absent: 300 ms.
+   * On shutdown or drain, peers have this time to find other routes before this node withdraws its own (RFC 8326). Default: 300
+   * ms.
    */
   readonly drainMs?: number
 }
@@ -59,7 +59,7 @@ interface BgpState {
   readonly table: PeerTable
   readonly listeners: Listeners
   readonly advertisers: Advertisers
-  /** Absent: this thread does not change the kernel's routing. */
+  /** The actor that installs imported routes. Absent if this thread does not change the kernel's routing. */
   readonly kernel?: { readonly ref: ActorRef<KernelRoutesMessage>; readonly report?: KernelReport }
   readonly paths: BfdPathStates
   readonly subscribers: readonly ActorRef<BgpReport>[]
@@ -73,7 +73,7 @@ type BgpContext = Context<Message>
 const reportEveryMs = 100
 /** Beyond this limit, a new subscriber replaces the oldest one. */
 const subscriberLimit = 8
-/** A router needs a few milliseconds to change its routes. A Pod has two seconds to stop. */
+/** A router needs a few milliseconds to change its routes, and the Pod's grace period is two seconds. */
 const defaultDrainMs = 300
 const shutdownText = "speaker is shutting down"
 
@@ -82,8 +82,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
   kind: "bgp",
   supervision: {
     strategy: "one_for_one",
-    // A peer whose actor keeps crashing must not end the sessions of the others. It is restarted for ever, at growing
-    // intervals.
+    // A peer actor in a crash loop must not affect other sessions. It is restarted indefinitely, with back-off.
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 60_000 },
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },
@@ -284,7 +283,10 @@ function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down
   return replyIfShutDown(next, context)
 }
 
-/** A session that is not established counts too: the peer may still hold the routes of the previous one. */
+/**
+ * Returns true if graceful restart should keep the routes. The session need not be up: the peer may hold routes of an earlier
+ * one.
+ */
 const shouldRetainRoutes = ({ desired, report }: PeerEntry): boolean =>
   desired.session.gracefulRestart !== undefined && desired.drained !== true && report?.agreed?.gracefulRestart !== false
 
@@ -331,7 +333,7 @@ function publish(state: BgpState, context: BgpContext): BgpState {
   return { ...state, lastReportMs: context.environment.clock.monotonicMs() }
 }
 
-/** A peer is listed from its first report until it is no longer wanted. */
+/** Builds the report. It lists a peer from its first session report until the peer is removed. */
 function reportOf(state: BgpState): BgpReport {
   const sessions: SessionReport[] = []
   for (const { report, closing } of state.peers.values()) if (report !== undefined && !closing) sessions.push(report)

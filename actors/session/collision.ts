@@ -33,20 +33,20 @@ export function onInboundConnection(state: PeerState, incoming: InboundConnectio
   if (hasRestarted(state, session, context)) {
     const ended = dispatchEvent(
       state,
-      { kind: "tcp-closed", error: "the peer has restarted and connects again" },
+      { kind: "tcp-closed", error: "the peer has restarted and is reconnecting" },
       context,
     )
     return adopt(ended, ended.session ?? session, incoming, context)
   }
-  // RFC 4271 §6.8: a session that is established stays.
+  // An established session wins a collision (RFC 4271 §6.8).
   incoming.refuse(cease(ceaseSubcode.collision))
   return state
 }
 
 /**
- * RFC 4724 §5: a peer with graceful restart that connects again has lost the old connection. If this node refused it, the
- * peer would have no routes until the hold time is over. In the first seconds of a session it is no restart: both sides
- * have connected at the same time.
+ * Returns true if an inbound connection shows that a peer with graceful restart has lost the old one (RFC 4724 §5). Refusing it
+ * would leave the peer without routes until the hold timer expires. In the first seconds of a session, a second connection is an
+ * ordinary collision.
  */
 const hasRestarted = ({ sinceMs }: PeerState, { negotiated }: Session, { environment }: PeerContext): boolean =>
   negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= stableMs
@@ -107,7 +107,7 @@ function closeCollided(connection: BgpConnection | undefined): void {
   connection?.finish()
 }
 
-/** The second connection replaces the first, as if the first had never been there. */
+/** Resolves a collision in favor of the second connection, and closes the first. */
 function replaceFirst(state: PeerState, second: SecondSession, context: PeerContext): PeerState {
   const { session: before, second: _, ...rest } = state
   if (before === undefined) return state

@@ -17,10 +17,7 @@ import type { MessageCounters } from "./counters.ts"
 import type { InboundConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
 
-/**
- * One TCP connection to a peer. It turns bytes into events of the session, so that the mailbox only gets small
- * messages.
- */
+/** One TCP connection to a peer. It decodes bytes into session events, so that the mailbox gets only small messages. */
 export interface BgpConnection {
   /** Local address. Undefined until the connection is open. */
   readonly local: Ip | undefined
@@ -55,14 +52,14 @@ const maxPendingChunks = 4
 const lingerMs = 1_000
 
 /**
- * A peer that sends KEEPALIVEs and reads nothing would keep old routes for ever. So the connection ends when the socket's buffer
- * has been full for this time. RFC 9687 suggests it for its Send Hold Timer.
+ * The connection is closed if the socket's buffer stays full for this time, as RFC 9687 suggests for the Send Hold Timer.
+ * Otherwise a peer that sends KEEPALIVEs but never reads would keep stale routes forever.
  */
 const sendHoldMinutes = 8
 
 export interface ConnectionOptions {
   readonly counters: MessageCounters
-  /** False: only the number of UPDATEs matters, not their content. */
+  /** If false, the content of received UPDATEs is discarded, and they are only counted. */
   readonly keepUpdates: boolean
 }
 
@@ -188,7 +185,7 @@ function createConnection(
     const hasRoom = tcp.send(bytes)
     if (!hasRoom && !isClosed)
       cancelSendHold ??= environment.timers.after(sendHoldMinutes * 60_000, () =>
-        fail(`the peer has not read what was sent for ${sendHoldMinutes} minutes (Send Hold Timer Expired)`),
+        fail(`the peer has not read any data for ${sendHoldMinutes} minutes (Send Hold Timer Expired)`),
       )
     return hasRoom
   }
@@ -213,7 +210,7 @@ function createConnection(
       return localOf()
     },
     get localEnd() {
-      // Before the connection is open the system returns an invalid address, and Node would remember it.
+      // Before the connection is open, the kernel returns an invalid address, and Node would cache it.
       return open ? tcp.local : undefined
     },
     remoteEnd: tcp.remote,

@@ -39,9 +39,7 @@ export interface PeerImports {
 export interface PolicySources {
   readonly table: number
   readonly prefixes: readonly string[]
-  /**
-   * Other source addresses that use those routes, where the main table has only its default route for the destination.
-   */
+  /** Additional source addresses that use the imported routes, if the main table has only a default route for the destination. */
   readonly sources?: readonly string[]
 }
 
@@ -66,7 +64,7 @@ export const routeKey = ({ table, prefix, metric: m }: KernelRoute): string => `
 export const ruleKey = ({ from, table, priority, suppressPrefixLength }: KernelRule): string =>
   `${table} ${from} ${priority} ${suppressPrefixLength ?? ""}`
 
-/** For each prefix and table, the best route whose next hop can be reached (RFC 4271 §9.1.2, §9.1.2.1). */
+/** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
 export function planKernel(
   imports: readonly PeerImports[],
   announced: readonly PolicySources[],
@@ -109,7 +107,7 @@ const hopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} ${i
 const distinct = (hops: readonly NextHop[]): readonly NextHop[] =>
   [...new Map(hops.map((hop) => [hopKey(hop), hop])).values()].slice(0, maxNextHops)
 
-/** The fewest rules that cover these addresses and no others. */
+/** Returns the fewest policy rules that cover exactly these source addresses. */
 function planRules(announced: readonly PolicySources[]): Pick<KernelPlan, "rules" | "rulesLeft"> {
   const rules = new Map<string, KernelRule>()
   let rulesLeft = 0

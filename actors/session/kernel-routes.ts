@@ -36,7 +36,7 @@ export type KernelRoutesMessage =
 /** Changed in place. */
 interface KernelRoutesState {
   readonly config: KernelRoutesConfig
-  /** The routes and rules of Troupe that the kernel has, as far as is known. Undefined: they could not be read. */
+  /** Troupe's routes and rules as last known in the kernel. Undefined if they could not be read. */
   installed: { readonly routes: Map<string, KernelRoute>; readonly rules: Map<string, KernelRule> } | undefined
   desired: { readonly imports: readonly PeerImports[]; readonly announced: readonly PolicySources[] } | undefined
   plan: KernelPlan | undefined
@@ -142,7 +142,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   state.pending = [...diffKernelState(installed, plan)].reverse()
   if (plan.reasons !== undefined) recordError(state, plan.reasons, context.log)
   if (plan.rulesLeft > 0) {
-    const error = `${plan.rulesLeft} service addresses have no rule: there are at most ${maxRoutingRules}; announce aggregates`
+    const error = `${plan.rulesLeft} Service addresses have no routing rule because the limit is ${maxRoutingRules}; advertise aggregated prefixes`
     recordError(state, error, context.log)
   }
   applyBatch(state, context)

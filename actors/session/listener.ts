@@ -28,7 +28,7 @@ export interface ListenerNotice {
   readonly report: ListenerReport
 }
 
-/** A peer that may connect, and how its connection has to be signed. */
+/** A peer that may connect, with the key that must sign its connection. */
 export interface Admission {
   readonly name: string
   readonly address: string
@@ -38,7 +38,7 @@ export interface Admission {
 }
 
 export type ListenerMessage =
-  /** All peers that may connect, always the whole set. */
+  /** Sets the complete list of peers that may connect. */
   | { readonly kind: "admit"; readonly admissions: readonly Admission[] }
   | {
       readonly kind: "accepted"
@@ -57,14 +57,14 @@ interface ListenerState {
   readonly error?: string
   /** Allowed peers by address. */
   readonly admitted: ReadonlyMap<string, Admission>
-  /** Peers whose key the socket has. */
+  /** Addresses of the peers whose key is installed on the socket. */
   readonly keyed: ReadonlySet<string>
   readonly accepted: number
   readonly refused: number
   readonly refusalLoggedMs: number
 }
 
-/** Retry delay after a failure to listen. */
+/** "TTL security is not supported on this host" */
 const retryMs = 3_000
 const refusalEveryMs = 10_000
 /** With this TTL even the first packet passes TTL security of the peer (RFC 5082). */
@@ -169,14 +169,14 @@ function admit(
     const { address, key, name } = admission
     const other = admitted.get(address)
     if (other !== undefined) {
-      notify(admission, `peer ${other.name} waits for ${address} on the same port: connections cannot be told apart`)
+      notify(admission, `peer ${other.name} already listens for ${address} on the same port`)
       continue
     }
     const wanted = key.md5Password !== undefined || key.authentication !== undefined
     const set = wanted || state.keyed.has(address) ? listener?.setKey?.(address, key) : undefined
     if (set?.ok === true && wanted) keyed.add(address)
     const unsigned = listener !== undefined && wanted && set?.ok !== true
-    const error = set?.ok === false ? set.error.message : "connections cannot be signed here"
+    const error = set?.ok === false ? set.error.message : "TCP MD5 and TCP-AO are not supported on this host"
     notify(admission, unsigned ? `${name}: ${error}` : state.error)
     if (!unsigned) admitted.set(address, admission)
   }
@@ -191,7 +191,8 @@ function onAccept(
 ): ListenerState {
   const { address } = incoming.remote
   const admission = state.admitted.get(address)
-  if (admission === undefined) return refuse(state, incoming, "no BGPPeer of this node waits for this address", context)
+  if (admission === undefined)
+    return refuse(state, incoming, "no BGPPeer of this node accepts connections from this address", context)
   const { minimumTtl, ref } = admission
   const insecure = minimumTtl === undefined ? undefined : secure(minimumTtl)
   if (insecure !== undefined) return refuse(state, incoming, insecure, context)

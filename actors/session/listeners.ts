@@ -16,7 +16,7 @@ export type Listeners = ReadonlyMap<string, ListenerEntry>
 
 type DesiredListener = Pick<ListenerConfig, "id" | "at"> & { readonly admissions: Admission[] }
 
-/** One listening socket for each family, port and VRF that a peer may connect to; without such a peer there is none. */
+/** Returns one listener for each family, port and VRF on which a peer may connect. */
 function desiredListeners(
   peers: readonly DesiredPeer[],
   refOf: (name: string) => ActorRef<PeerMessage> | undefined,

@@ -52,4 +52,4 @@ export function logRefused(
 
 /** Logs that a peer exceeded its prefix limit. */
 export const logPrefixLimit = (log: Log, peer: DesiredPeer, maximum: number): void =>
-  log.warn("BGP peer announces more routes than are imported", { op: "import", ...keys(peer), maximum })
+  log.warn("BGP peer exceeded the prefix limit for imported routes", { op: "import", ...keys(peer), maximum })

@@ -9,7 +9,7 @@ import type { TcpAuthentication } from "../../supervision/environment.ts"
 /** Commands for a BGP backend. */
 export type BgpCommand =
   | PeersUpdate
-  /** Sets all peers with all their routes at once, where BGP runs without a speaker. A peer that is not listed is closed. */
+  /** Sets all peers and their routes in one message, for use without a speaker. A peer that is not listed is closed. */
   | { readonly kind: "peers"; readonly peers: readonly DesiredPeer[] }
   /** Sets the BFD state of all peers that use BFD. */
   | { readonly kind: "paths"; readonly paths: BfdPathStates }
@@ -25,6 +25,7 @@ export interface PeersUpdate {
   readonly update: StateUpdate<PeerList, string, PrefixRoutes>
 }
 
+/** The desired BGP sessions, without their routes. */
 export type PeerList = readonly Omit<DesiredPeer, "routes">[]
 
 /** The distinct routes that Services have for one prefix, in the order of the Services' keys. */
@@ -60,16 +61,16 @@ export interface BfdPathState {
 export interface SessionSettings extends Omit<PeerSession, "password" | "authentication"> {
   readonly password?: string
   readonly authentication?: TcpAuthentication
-  /** Dotted quad: the BGP identifier where there is neither `routerId` nor an IPv4 address. */
+  /** The BGP Identifier to use if there is neither a `routerId` nor an IPv4 address, as a dotted quad. */
   readonly fallbackRouterId?: string
 }
 
 /** Prefixes that share their path attributes. Grouping makes messages between threads much cheaper. */
 export interface RouteGroup {
   readonly localPref: number
-  /** Sorted, `65000:1`. */
+  /** Sorted communities, such as `65000:1`. */
   readonly communities: readonly string[]
-  /** MULTI_EXIT_DISC (RFC 4271 §5.1.4); absent: none. */
+  /** MULTI_EXIT_DISC (RFC 4271 §5.1.4). Not sent if absent. */
   readonly med?: number
   /** Number of times to prepend the local ASN. Ignored for iBGP. */
   readonly prepend?: number
@@ -99,18 +100,18 @@ export interface ImportReport {
   readonly rejected: Readonly<Record<Rejection, number>>
 }
 
-/** Imported routes and the rules that lead to them, as the kernel has them. */
+/** The imported routes and their policy rules, as installed in the kernel. */
 export interface KernelReport {
   readonly routes: number
   readonly rules: number
   /** Routes whose next hop this host cannot reach. */
   readonly unreachable: number
-  /** Changes that the kernel has refused and that are still wanted. */
+  /** The number of desired changes that the kernel has rejected. */
   readonly failed: number
   readonly error?: string
 }
 
-/** One listening socket for peers that connect to us. */
+/** One listening socket for inbound BGP connections. */
 export interface ListenerReport {
   readonly address: string
   readonly port: number
@@ -220,7 +221,7 @@ export interface NegotiatedReport {
   readonly peerASN: number
   /** Dotted quad. */
   readonly peerRouterId: string
-  /** 0: neither hold timer nor keepalives. */
+  /** Negotiated hold time. 0 disables the hold timer and KEEPALIVEs. */
   readonly holdSeconds: number
   /** Keepalive interval without jitter. 0 disables KEEPALIVEs. */
   readonly keepaliveSeconds: number
@@ -237,10 +238,10 @@ export interface NegotiatedReport {
 
 export interface LastNotification {
   readonly direction: "sent" | "received"
-  /** RFC 4271 §4.5. */
+  /** The error code (RFC 4271 §4.5). */
   readonly code: number
   readonly subcode: number
-  /** `Cease/Administrative Shutdown ("maintenance")` */
+  /** Human-readable form, such as `Cease/Administrative Shutdown ("maintenance")`. */
   readonly text: string
   /** Unix milliseconds. */
   readonly atMs: number

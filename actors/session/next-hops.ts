@@ -37,7 +37,7 @@ const names: Readonly<Record<Family, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
 function nextHopOf(family: Family, facts: Facts): NextHop {
   if (!facts.families.includes(family)) return { kind: "unwanted" }
   if (!facts.negotiated.families.includes(family)) {
-    return { kind: "unreachable", reasons: `the peer does not speak ${names[family]} unicast` }
+    return { kind: "unreachable", reasons: `the peer does not support ${names[family]} unicast` }
   }
   return family === "ipv4" ? ipv4Hop(facts) : ipv6Hop(facts)
 }
@@ -50,7 +50,7 @@ function ipv4Hop(facts: Facts): NextHop {
   if (own !== undefined && !isLinkLocal(local)) return { kind: "reachable", nextHop: own }
   if (negotiated.extendedNextHop) return ipv6Hop(facts)
   const reasons =
-    "no IPv4 address on the interface for the next hop, and the peer takes no IPv6 one for IPv4 routes (RFC 8950)"
+    "the interface has no IPv4 address for the next hop, and the peer does not accept an IPv6 next hop (RFC 8950)"
   return own === undefined ? { kind: "unreachable", reasons } : { kind: "reachable", nextHop: own }
 }
 

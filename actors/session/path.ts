@@ -15,8 +15,9 @@ export function eventsForBfdChange(
   if (before === undefined || session === undefined) return []
   if (now.losses > before.losses) return [bfdDownEvent(session)]
   if (!now.up || before.up) return []
-  // An attempt to connect that began while the path was down may still wait for a long time. So it is made again now.
-  if (session.state === "connect") return [{ kind: "tcp-closed", error: "tried before BFD was up" }, tryNow]
+  // A connection attempt that started while the path was down may take long to time out, so restart it.
+  if (session.state === "connect")
+    return [{ kind: "tcp-closed", error: "the attempt started before BFD was up" }, tryNow]
   return session.state === "idle" || session.state === "active" ? [tryNow] : []
 }
 

@@ -30,7 +30,7 @@ export function stepSession(state: PeerState, event: Event, context: PeerContext
 function stopForPrefixLimit(family: Family, state: PeerState, context: PeerContext): PeerState {
   const maximum = state.importing?.settings.maximum ?? 0
   const ended = stepSession(state, { kind: "stop", notification: maxPrefixesNotification(family, maximum) }, context)
-  const lastError = `the peer announces more than the ${maximum} routes to be imported; the session stays down until its settings change`
+  const lastError = `the peer exceeded the import limit of ${maximum} routes; the session stays down until its settings change`
   return { ...ended, lastError }
 }
 
@@ -112,10 +112,7 @@ function onStateChanged(
   return endImports(rest, context)
 }
 
-/**
- * Many routers refuse connections for a while after a NOTIFICATION. The error then still names that NOTIFICATION, which
- * is the cause.
- */
+/** Records the last error. It also names an earlier NOTIFICATION, because many routers refuse connections for a while after one. */
 function withLastError(state: PeerState, why: SessionDownReason | undefined): PeerState {
   if (why === undefined) return state
   const text = describeDownReason(why)

@@ -13,7 +13,7 @@ const debounceMs = 20
 /** Delay before a ROUTE-REFRESH. It limits the requests to a flapping peer. */
 const refreshDelayMs = 2_000
 
-/** Stores the routes of an UPDATE. Returns the family that has too many, if the session has to end for it. */
+/** Stores the routes of an UPDATE. Returns the family that exceeds its prefix limit, if that must end the session. */
 export function importUpdate(state: PeerState, update: ReceivedUpdate, context: PeerContext): Family | undefined {
   const { importing, desired } = state
   if (importing === undefined || desired === undefined) return undefined

@@ -34,9 +34,9 @@ export interface PeerConfig {
 /** Messages from a peer actor to its parent. */
 export type PeerNotice =
   | { readonly kind: "session"; readonly report: SessionReport }
-  /** After `close`: nothing is open any more. */
+  /** The reply to `close`, sent when all connections are closed. */
   | { readonly kind: "closed"; readonly name: string }
-  /** All routes taken from the peer. Absent: none. */
+  /** All routes imported from the peer. `imports` is absent if there are none. */
   | { readonly kind: "imports"; readonly name: string; readonly imports?: PeerImports }
 
 export type PeerCommand =
@@ -53,9 +53,9 @@ export type PeerCommand =
 export type PeerMessage =
   | PeerCommand
   | SecondTimerMessage
-  /** The peer has connected to us. */
+  /** The peer has opened a connection to this node. */
   | { readonly kind: "incoming"; readonly incoming: InboundConnection }
-  /** Whether the peer can connect to this node. `error`: why it cannot. */
+  /** The state of the listener for this peer. `error` is set if the peer cannot connect. */
   | { readonly kind: "listening"; readonly error?: string }
   | { readonly kind: "timer"; readonly timer: Timer }
   | { readonly kind: "received"; readonly connection: number; readonly events: readonly Event[] }
@@ -67,12 +67,12 @@ export type PeerMessage =
   | { readonly kind: "next-hops" }
   /** Performs a route refresh that the rate limit delayed. */
   | { readonly kind: "route-refresh"; readonly family: Family }
-  /** The time for `close` with `drainMs` is over. */
+  /** The GRACEFUL_SHUTDOWN period of a `close` has ended. */
   | { readonly kind: "drained-out"; readonly notification: Notification }
   | { readonly kind: "graceful-shutdown-over" }
   /** The imported routes have changed. */
   | { readonly kind: "publish-imports" }
-  /** Routes of the peer that were left out may fit now. */
+  /** Requests a route refresh, because routes that exceeded the prefix limit may fit now. */
   | { readonly kind: "request-refresh" }
 
 export interface PeerState {
@@ -88,14 +88,14 @@ export interface PeerState {
   readonly byPeer?: boolean
   /** A colliding connection, until the collision is resolved. */
   readonly second?: SecondSession
-  /** All open connections, including those that only wait for their last message to leave. */
+  /** All open connections, including those that are only flushing their last message. */
   readonly open: ReadonlyMap<number, BgpConnection>
   readonly connections: number
   readonly ribOut?: AdjRibOut
   readonly importing?: ImportState
   /** Counts routes that were refused, over all sessions with this peer. Changed in place. */
   readonly rejected: RejectionCounts
-  /** Withdrawn soon; sent with GRACEFUL_SHUTDOWN first (RFC 8326 §4). */
+  /** Routes that are advertised with GRACEFUL_SHUTDOWN before they are withdrawn (RFC 8326 §4). */
   readonly gracefulShutdownRoutes?: readonly RouteGroup[]
   readonly closing: boolean
   readonly sinceMs: number

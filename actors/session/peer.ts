@@ -136,7 +136,9 @@ function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): P
   return dispatchEvent(fresh, { kind: "start" }, context)
 }
 
-/** A peer with another address is another router. The old router must not keep the routes and wait for this node to come back. */
+/**
+ * Selects the Cease subcode. If the peer's address changed, the old router must drop the routes instead of waiting for a restart.
+ */
 const ceaseSubcodeFor = (before: DesiredPeer | undefined, { session }: DesiredPeer): number =>
   before === undefined || isSameRouter(before.session, session)
     ? ceaseSubcode.otherConfigurationChange

@@ -57,7 +57,7 @@ export function buildSessionReport({ name, desired, ribOut, session, counters, .
     lostMs: input.lostMs,
     passwordChangedMs: input.passwordChangedMs,
     lastError: input.lastError,
-    // Before anything is announced, a prefix that is in several groups is counted several times.
+    // Before the first advertisement, a prefix is counted once for each group that contains it.
     prefixesWanted: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: input.updatesSent,
@@ -123,7 +123,7 @@ function agreedIn(session: Session | undefined): Pick<SessionReport, "agreed"> {
   }
 }
 
-/** The NOTIFICATION behind a change of state, if there was one. */
+/** Returns the NOTIFICATION that caused a change of state, if any. */
 export function notificationIn(
   why: SessionDownReason | undefined,
   atMs: number,

@@ -30,7 +30,7 @@ export const buildRouteContext = (
   }),
 })
 
-/** RFC 8326 §3. */
+/** The GRACEFUL_SHUTDOWN community (RFC 8326 §3). */
 const gracefulShutdown = "65535:0"
 
 /** Gives routes the lowest preference: LOCAL_PREF 0 for iBGP, and the GRACEFUL_SHUTDOWN community for eBGP. */
@@ -40,7 +40,7 @@ export const gracefulShutdownRoutes = (group: RouteGroup): RouteGroup => ({
   communities: [...new Set([...group.communities, gracefulShutdown])],
 })
 
-/** The routes that were announced before and are no longer wanted, with GRACEFUL_SHUTDOWN. */
+/** Returns the advertised routes that are no longer desired, marked with GRACEFUL_SHUTDOWN. */
 export function findDrainingRoutes(
   before: readonly RouteGroup[],
   wanted: readonly RouteGroup[],

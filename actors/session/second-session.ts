@@ -10,8 +10,8 @@ import type { Context } from "../../supervision/actor.ts"
 import type { BgpConnection } from "./connection.ts"
 
 /**
- * The session over a connection that the peer has opened while this node was connecting, too. It exists until RFC 4271
- * §6.8 decides which of the two sessions stays (`protocols/bgp/collision.ts`).
+ * The session on an inbound connection that arrived while this node was also connecting. It exists until the collision is
+ * resolved (RFC 4271 §6.8, `protocols/bgp/collision.ts`).
  */
 export interface SecondSession {
   readonly session: Session
@@ -48,10 +48,7 @@ export function stepSecondSession(
   return isClosed ? undefined : { session, connection: number }
 }
 
-/**
- * Returns true if the second session is over. It does not connect again, and announces no route before it is the only
- * session.
- */
+/** Performs an effect. Returns true if the second session has ended. That session never reconnects or advertises routes. */
 function perform(effect: Effect, connection: BgpConnection | undefined, context: Context<SecondTimerMessage>): boolean {
   switch (effect.kind) {
     case "send":

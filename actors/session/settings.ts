@@ -11,7 +11,7 @@ export type ConnectBackoff = SessionConfig["retry"]
 /** MetalLB's connect back-off: 0, 1, 2, 4 … 120 seconds. */
 export const defaultRetry: ConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
 
-/** After failures, a passive session refuses its peer for this time at most. */
+/** The maximum time for which a passive session refuses its peer after a failure. */
 const maxPassiveIdleMs = 8_000
 
 export interface ResolvedBgpSession {
@@ -37,7 +37,7 @@ export function resolveBgpSession(
       myASN,
       peerASN,
       holdSeconds,
-      // A passive session does not connect by itself. So its peer is not refused for long.
+      // A passive session depends on the peer's attempts, so its back-off is short.
       retry: passive
         ? { firstMs: retry.firstMs, maxMs: Math.min(retry.maxMs, maxPassiveIdleMs) }
         : connectMs === undefined

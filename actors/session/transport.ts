@@ -18,18 +18,18 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
   const { address, port, sourceAddress, interface: device, vrf, password, authentication, ttlSecurityHops } = settings
   const unnumbered = isUnnumbered(settings)
   const family = familyIn(address)
-  if (!unnumbered && family === undefined) return err(`peer address "${address}" is no address`)
+  if (!unnumbered && family === undefined) return err(`peer address "${address}" is not an IP address`)
   if (!unnumbered && isLinkLocal(address) && device === undefined) {
-    return err(`peer address ${address} is link-local, and no interface is given for it`)
+    return err(`link-local peer address ${address} needs an interface`)
   }
   if (sourceAddress !== undefined && familyIn(sourceAddress) !== (family ?? "ipv6")) {
-    return err(`source address "${sourceAddress}" is not of the family of peer ${address}`)
+    return err(`source address "${sourceAddress}" is not in the address family of peer ${address}`)
   }
   if (password !== undefined && network.tcpMd5 !== true) {
-    return err("a TCP MD5 password (RFC 2385) is configured, but TCP MD5 signatures are not available here")
+    return err("a TCP MD5 password (RFC 2385) is configured, but TCP MD5 signatures are not supported on this host")
   }
   if (password !== undefined && new TextEncoder().encode(password).length > maxPasswordOctets) {
-    return err(`the password has more than ${maxPasswordOctets} octets, which TCP MD5 does not take on Linux`)
+    return err(`the password exceeds Linux's limit of ${maxPasswordOctets} octets for TCP MD5`)
   }
   if (password !== undefined && authentication !== undefined) {
     return err("a TCP MD5 password (RFC 2385) and a TCP-AO key (RFC 5925) are configured: use only one of them")
@@ -40,20 +40,22 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
     )
   }
   if (authentication !== undefined && new TextEncoder().encode(authentication.key).length > maxPasswordOctets) {
-    return err(`the TCP-AO key has more than ${maxPasswordOctets} octets, which Linux does not take`)
+    return err(`the TCP-AO key exceeds Linux's limit of ${maxPasswordOctets} octets`)
   }
   if (ttlSecurityHops !== undefined && !(ttlSecurityHops >= 1 && ttlSecurityHops < maxTtl)) {
-    return err(`TTL security within ${ttlSecurityHops} hops means nothing; 1 to ${maxTtl - 1} do`)
+    return err(`TTL security needs 1 to ${maxTtl - 1} hops, got ${ttlSecurityHops}`)
   }
   if (settings.listenPort !== undefined && unnumbered) {
     return err("an unnumbered peer cannot use a listen port, because inbound connections are matched by address")
   }
   if (settings.passive === true && settings.listenPort === undefined) {
-    return err("the session is passive, and there is no port to wait on")
+    return err("a passive session needs a listen port")
   }
   const bound = device ?? vrf
   if ((bound !== undefined || ttlSecurityHops !== undefined) && network.tcpRouting !== true) {
-    return err("an interface, a VRF or TTL security is configured, but options of TCP sockets are not available here")
+    return err(
+      "an interface, a VRF or TTL security is configured, but this host does not support the TCP socket options",
+    )
   }
   return ok(
     omitUndefined({
@@ -64,7 +66,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
       sourceAddress,
       md5Password: password,
       authentication,
-      // If there is an interface, it is in its VRF already.
+      // An interface takes precedence over the VRF, because it already belongs to one.
       device: bound,
       ttl: ttlSecurityHops === undefined ? undefined : maxTtl,
       minimumTtl: ttlSecurityHops === undefined ? undefined : minimumTtlForHops(ttlSecurityHops),

@@ -76,7 +76,10 @@ export function updateManagedFields(old: KubeObject, now: KubeObject, write: Fie
   return encode(managers)
 }
 
-/** Server-side apply. Throws 409 with one cause per field that another manager owns with another value. */
+/**
+ * Performs a server-side apply.
+ * @throws {ApiError} 409 with one cause for each field that another manager owns with a different value.
+ */
 export function serverSideApply(live: KubeObject, applied: KubeObject, write: FieldWrite, force: boolean): KubeObject {
   const managers = decode(live.metadata.managedFields)
   const key = keyOf(write.manager, "Apply", write)

@@ -3,7 +3,7 @@ import { copy, get, isObject, type JsonObject, set } from "../object.ts"
 import { fieldSchema, itemStep, shapeOf, valueStep } from "../schema/shape.ts"
 import type { FieldSet } from "./set.ts"
 
-/** The live value with the applied configuration on top: maps and keyed lists merge, everything else is replaced. */
+/** Merges the applied configuration into the live value. Maps and keyed lists are merged, and other values are replaced. */
 export function mergeApplied(schema: Schema | undefined, live: unknown, applied: unknown): unknown {
   if (live === undefined || live === null) return copy(applied)
   const shape = shapeOf(schema, applied)

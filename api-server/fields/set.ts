@@ -1,8 +1,8 @@
 import { type JsonObject, isObject, set } from "../object.ts"
 
 /**
- * A set of field paths, as `metadata.managedFields[].fieldsV1` writes it: a trie whose steps are `f:name` (a field),
- * `k:{"port":80}` (a list item by key), `v:"text"` (an item of a set). A node is a member, or has members below, or both.
+ * A set of field paths, as in `metadata.managedFields[].fieldsV1`. It is a trie whose steps are `f:name` (a field),
+ * `k:{"port":80}` (a list item by key) or `v:"text"` (an item of a set). A node can be a member and have children.
  */
 export class FieldSet {
   member = false
@@ -44,7 +44,7 @@ export class FieldSet {
     }
   }
 
-  /** Members of this that are not members of `other`. */
+  /** Returns the members of this set that are not in `other`. */
   difference(other: FieldSet | undefined): FieldSet {
     const result = new FieldSet()
     result.member = this.member && other?.member !== true

@@ -13,7 +13,7 @@ export class ServiceAllocator {
 
   /**
    * The first network determines the primary IP family.
-   * @throws if a network is not a valid CIDR.
+   * @throws {Error} if a network is not a valid CIDR.
    */
   constructor(networks: readonly string[], ports: readonly [number, number]) {
     this.#networks = networks.map((text) => {
@@ -53,7 +53,7 @@ export class ServiceAllocator {
     return this.#addresses.has(parseIp(address) ?? address)
   }
 
-  /** Whether the address is in one of the networks. */
+  /** Returns true if the address is in one of the Service networks. */
   covers(address: string): boolean {
     const ip = parseIp(address)
     return ip !== undefined && this.#networks.some((network) => prefixContains(network, ip))
@@ -63,7 +63,7 @@ export class ServiceAllocator {
     return this.#nodePorts.has(`${protocol}/${port}`)
   }
 
-  /** A free address of the family; undefined when there is none. */
+  /** Returns a free address of the family, or undefined if there is none. */
   address(family: "IPv4" | "IPv6"): string | undefined {
     const wanted: Family = family === "IPv4" ? "ipv4" : "ipv6"
     const network = this.#networks.find((candidate) => candidate.family === wanted)

@@ -2,7 +2,7 @@ import { ageOf } from "../duration.ts"
 import { display, at, isObject, type KubeObject, listAt, textAt } from "../object.ts"
 import type { TableColumn } from "./kind.ts"
 
-// The columns of `kubectl get`, per kind, as a real server fills them.
+// The columns of `kubectl get` for each kind, as kube-apiserver fills them.
 
 export type Cell = TableColumn["cell"]
 export const column = (name: string, cell: Cell, type = "string", priority = 0): TableColumn => ({

@@ -4,13 +4,13 @@ import { metadataSchema } from "../schema/shape.ts"
 import type { ServedKind } from "./kind.ts"
 import { preserveSpecOrStatus } from "./rules.ts"
 
-/** Turns an object of one version of a resource into another version; `apiVersion` is set by the caller. */
+/** Converts an object to another version of its resource. The caller sets `apiVersion`. */
 export type Conversion = (object: KubeObject, toVersion: string) => KubeObject
 
 const verbs = ["delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"]
 const text: Schema = { type: "string" }
 
-/** One Kind per served version. Objects are kept in the storage version. */
+/** Returns one `ServedKind` for each served version of a CRD. Objects are stored in the storage version. */
 export function customKinds(definition: ResourceDefinition, convert: Conversion | undefined): ServedKind[] {
   const { group, versions } = definition.spec
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
@@ -70,7 +70,9 @@ function customKind(
   }
 }
 
-/** The status endpoint of a custom resource changes nothing but the status, not even labels. */
+/**
+ * Restores the part that the request may not change. A write to a custom resource's status changes nothing else, not even labels.
+ */
 function keepOtherHalves(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
   if (subresource !== "status" || old === undefined) {
     preserveSpecOrStatus(object, old, subresource)

@@ -2,7 +2,7 @@ import { type StatusCause, type KubeObject, textAt } from "../object.ts"
 import { invalidValue } from "../status.ts"
 import type { KindRules } from "./kind.ts"
 
-// Events are stored in their v1 form; `events.k8s.io/v1` is another spelling of the same object.
+// Events are stored as core v1. `events.k8s.io/v1` serves the same objects with other field names.
 
 const names: readonly (readonly [v1: string, events: string])[] = [
   ["involvedObject", "regarding"],

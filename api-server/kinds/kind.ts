@@ -1,7 +1,7 @@
 import type { PrinterColumn, Schema } from "../definition.ts"
 import type { StatusCause, JsonObject, KubeObject } from "../object.ts"
 
-/** One served resource in one version. Versions of a resource share `storageKey` and so their objects. */
+/** One served version of a resource. All versions share `storageKey`, and therefore their objects. */
 export interface ServedKind {
   readonly group: string
   readonly version: string
@@ -30,24 +30,24 @@ export interface ServedKind {
 
 /** Kind-specific behavior, like a REST strategy in kube-apiserver. Common rules are in `resources.ts`. */
 export interface KindRules {
-  /** Static defaults, before field ownership is computed. Changes the object. */
+  /** Applies static defaults in place, before field ownership is computed. */
   readonly defaults?: (object: KubeObject) => void
   /** Sets server-controlled fields in place, before validation. `old` is set for updates. */
   readonly prepare?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => void
   readonly validate?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => readonly StatusCause[]
   /** Allocates addresses and ports in place, after validation. */
   readonly allocate?: (object: KubeObject, old: KubeObject | undefined) => readonly StatusCause[]
-  /** Whether `metadata.generation` is kept for this kind: on change of anything but metadata and status. */
+  /** If true, `metadata.generation` increases when anything except metadata and status changes. */
   readonly generation?: boolean
   /** The format of object names. Default: `subdomain`. */
   readonly names?: "subdomain" | "label" | "rfc1035" | "path"
   /** PUT of an absent object creates it. */
   readonly createOnUpdate?: boolean
-  /** PUT without resourceVersion is refused. */
+  /** Rejects a PUT without a resourceVersion. */
   readonly versionedUpdate?: boolean
   /** DELETE answers with the object instead of a Status. */
   readonly deleteReturnsObject?: boolean
-  /** The main resource keeps the old status. */
+  /** Writes to the main resource keep the old status. */
   readonly statusSubresource?: boolean
   /** Fields usable in fieldSelector beside metadata.name and metadata.namespace. */
   readonly selectable?: Readonly<Record<string, (object: KubeObject) => string>>

@@ -1,8 +1,8 @@
 import type { Schema } from "../definition.ts"
 import { metadataSchema } from "../schema/shape.ts"
 
-// The built-in kinds that are checked, merged and owned field by field. `nullable` marks what is a pointer in the real
-// types: such a field keeps its zero value, the others lose it.
+// Schemas of the built-in kinds that are validated, merged and owned field by field. `nullable` marks a field that is a pointer
+// in Go. Such a field keeps its zero value, which is dropped from other fields.
 
 const text: Schema = { type: "string" }
 const integer: Schema = { type: "integer" }

@@ -20,7 +20,7 @@ const portText = "must be between 1 and 65535, inclusive"
 const isPort = (value: unknown): boolean =>
   typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= 65_535
 
-/** The rules on a Service that matter to a load balancer, with the texts of a real API server. */
+/** Validates the Service fields that matter to a load balancer, with kube-apiserver's messages. */
 export function validateService(
   service: KubeObject,
   old: KubeObject | undefined,

@@ -323,7 +323,7 @@ function nodePorts(
   for (const [i, port] of portsOf(service).entries()) {
     if (port["nodePort"] !== undefined || !hasNodePorts(service)) continue
     const protocol = textAt(port, "protocol")
-    // One port with two protocols has one node port, where both are free.
+    // Ports that differ only in their protocol share one node port.
     const twin = portsOf(service).find((other) => other["port"] === port["port"] && other["nodePort"] !== undefined)
     const shared = typeof twin?.["nodePort"] === "number" ? twin["nodePort"] : undefined
     const usable = shared !== undefined && !mine.has(`${protocol}/${shared}`) && !allocator.portTaken(shared, protocol)

@@ -59,7 +59,7 @@ function perform(document: unknown, operation: JsonObject): unknown {
   }
 }
 
-// The real server hides the cause in the same way.
+// Returns a generic error. kube-apiserver hides the cause in the same way.
 function refused(): ApiError {
   return new ApiError(422, "Invalid", "the server rejected our request due to an error in our request", {})
 }

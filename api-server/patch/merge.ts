@@ -1,6 +1,6 @@
 import { copy, get, isObject, type JsonObject, set } from "../object.ts"
 
-/** JSON merge patch (RFC 7386): null removes, objects merge, everything else replaces. */
+/** Applies a JSON merge patch (RFC 7386). Null removes a field, objects are merged, and other values are replaced. */
 export function mergePatch(target: unknown, patch: unknown): unknown {
   if (!isObject(patch)) return copy(patch)
   const result: JsonObject = isObject(target) ? copy(target) : {}

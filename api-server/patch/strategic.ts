@@ -4,8 +4,8 @@ import { copy, display, equal, get, isObject, type JsonObject, set } from "../ob
 import { fieldSchema } from "../schema/shape.ts"
 import { badRequest } from "../status.ts"
 
-// Strategic merge patch: a merge patch that knows which lists are sets of things with a key. The key comes from the
-// schema where the kind has one, otherwise from the field's name, which means the same thing in every built-in kind.
+// Strategic merge patch, which merges list items by a key. The key comes from the kind's schema or, without one, from the field's
+// name, which has the same meaning in all built-in kinds.
 
 const keysByField: Readonly<Record<string, string>> = {
   conditions: "type",
@@ -45,6 +45,10 @@ function listRule(schema: Schema | undefined, field: string, parent: Schema | un
   return key === undefined ? { merge: setFields.has(field) } : { key, merge: true }
 }
 
+/**
+ * Applies a strategic merge patch.
+ * @throws {ApiError} if the patch is malformed.
+ */
 export function strategicMergePatch(schema: Schema | undefined, target: unknown, patch: unknown): unknown {
   if (!isObject(patch)) throw badRequest("error decoding patch: the patch is not an object")
   return mergeMaps(schema, isObject(target) ? target : {}, patch)
@@ -127,7 +131,10 @@ function mergeLists(
   return inPatchOrder(result, added, patch, (item) => (isObject(item) ? get(item, key) : undefined))
 }
 
-/** Items that the patch names come in its order; the others stay where they are, and new ones follow their neighbour. */
+/**
+ * Orders the merged items. Those in the patch follow its order, the others keep their position, and new ones follow their
+ * neighbor.
+ */
 function inPatchOrder(
   kept: readonly unknown[],
   added: readonly unknown[],

@@ -18,7 +18,9 @@ const environment = new Environment({ unlistedVariablesAreDyn: true, homogeneous
 type Compiled = { readonly run: ParseResult; readonly transition: boolean } | { readonly error: string }
 const compiled = new Map<string, Compiled>()
 
-/** Runs the schema's `x-kubernetes-validations`, also below. Rules that name `oldSelf` run only against an old value. */
+/**
+ * Evaluates the `x-kubernetes-validations` of a schema, recursively. Rules that use `oldSelf` run only if there is an old value.
+ */
 export function checkRules(schema: Schema | undefined, value: unknown, old: unknown, path: string): StatusCause[] {
   const causes: StatusCause[] = []
   visit(schema, value, old, path, causes)
@@ -101,7 +103,7 @@ function compile(text: string): Compiled {
   return program
 }
 
-/** CEL integers are 64 bits wide, and a JSON number without a fraction is one. */
+/** Converts JSON to CEL values. A number without a fraction becomes a 64-bit integer. */
 function toCel(value: unknown): unknown {
   if (typeof value === "number") return Number.isInteger(value) ? BigInt(value) : value
   if (Array.isArray(value)) return value.map(toCel)

@@ -2,7 +2,7 @@ import type { Schema } from "../definition.ts"
 import { get, isObject, type JsonObject, set } from "../object.ts"
 import { fieldSchema } from "./shape.ts"
 
-/** The value without fields its schema does not know; their paths are added to `unknown`. */
+/** Returns the value without the fields that its schema does not declare, and adds their paths to `unknown`. */
 export function prune(schema: Schema | undefined, value: unknown, path: string, unknown: string[]): unknown {
   if (schema === undefined) return value
   if (Array.isArray(value)) {
@@ -25,7 +25,7 @@ function embedded(schema: Schema, key: string): boolean {
   return schema["x-kubernetes-embedded-resource"] === true && ["apiVersion", "kind", "metadata"].includes(key)
 }
 
-/** Fills in defaults in place. A null where none is allowed counts as absent when there is a default. */
+/** Applies defaults in place. A null in a non-nullable field is replaced by the default, if there is one. */
 export function fillDefaults(schema: Schema | undefined, value: unknown): void {
   if (schema === undefined) return
   if (Array.isArray(value)) {

@@ -2,7 +2,7 @@ import { stringifyExactJson } from "../../common/exact-json.ts"
 import type { Schema } from "../definition.ts"
 import { get, isObject, type JsonObject } from "../object.ts"
 
-/** The schema of one field of an object, whether declared or covered by `additionalProperties`. */
+/** Returns the schema of an object's field, from `properties` or `additionalProperties`. */
 export function fieldSchema(schema: Schema | undefined, field: string): Schema | undefined {
   const { properties, additionalProperties } = schema ?? {}
   if (properties !== undefined && Object.hasOwn(properties, field)) return properties[field]
@@ -11,7 +11,7 @@ export function fieldSchema(schema: Schema | undefined, field: string): Schema |
 
 export type Shape = "map" | "set" | "keyed-list" | "atomic"
 
-/** How two versions of a value are merged and owned: field by field, item by item, or as one. */
+/** Returns how a value is merged and owned: field by field, item by item, or atomically. */
 export function shapeOf(schema: Schema | undefined, value: unknown): Shape {
   if (isObject(value)) return schema?.["x-kubernetes-map-type"] === "atomic" ? "atomic" : "map"
   if (!Array.isArray(value)) return "atomic"
@@ -20,7 +20,7 @@ export function shapeOf(schema: Schema | undefined, value: unknown): Shape {
   return type === "map" && value.every(isObject) ? "keyed-list" : "atomic"
 }
 
-/** The path step of a list item: `k:{"port":80,"protocol":"TCP"}`; absent keys count with their default. */
+/** Returns the path step of a list item, such as `k:{"port":80,"protocol":"TCP"}`. A missing key uses its default. */
 export function itemStep(schema: Schema | undefined, item: JsonObject): string {
   const keys: JsonObject = {}
   for (const key of [...(schema?.["x-kubernetes-list-map-keys"] ?? [])].sort()) {
@@ -37,7 +37,7 @@ export function valueStep(value: unknown): string {
 const text: Schema = { type: "string" }
 const texts: Schema = { type: "object", additionalProperties: text }
 
-/** ObjectMeta, as far as it is merged, owned or checked field by field. */
+/** The fields of ObjectMeta that are merged, owned or validated individually. */
 export const metadataSchema: Schema = {
   type: "object",
   properties: {

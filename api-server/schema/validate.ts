@@ -47,7 +47,7 @@ export function typeName(value: unknown): string {
   return typeof value
 }
 
-/** Whether the value has the JSON type that the schema names; true where it names none. */
+/** Returns true if the value has the schema's type, or if the schema has no type. */
 export function typeFits(schema: Schema, value: unknown): boolean {
   const type = typeName(value)
   if (schema["x-kubernetes-int-or-string"] === true) return type === "integer" || type === "string"

@@ -3,7 +3,7 @@
  * answer, it probes up to 32, to tell a dead node from a network partition. `actors/node-watch/` sends the probes.
  */
 export interface NodeWatch {
-  /** The other nodes, beginning with the one after our own. */
+  /** The other nodes in name order, starting after this node. */
   readonly others: readonly string[]
   /** When each node last answered. Silence counts only after a first answer, because a firewall may drop all probes. */
   readonly answeredMs: ReadonlyMap<string, number>
@@ -49,7 +49,10 @@ const perNodeMs = 250
 /** Probe interval for a node that answers heartbeats. */
 const withHeartbeatsEveryMs = 5_000
 const whileSilentMs = 1_000
-/** Rounds follow quickly for as long as an etcd election can delay reports: a late report counts only when it is repeated. */
+/**
+ * After a node goes silent, rounds repeat quickly for as long as an etcd election can delay reports. The controller accepts a
+ * late report only when it is repeated.
+ */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** Kubernetes has noticed the failure by then, so probing slows down. */
 const longSilentMs = 60_000
@@ -84,7 +87,7 @@ export function withNodes(
   const still = new Set(others)
   const kept = (times: ReadonlyMap<string, number>, by: ReadonlySet<string>) =>
     new Map([...times].filter(([name]) => by.has(name)))
-  // A new node has to answer once: only then does its silence tell a cut network from a dead node.
+  // Probe new nodes at once. A node's silence is evidence only after it has answered once.
   const isNew = others.slice(0, maxProbed).some((name) => !watch.others.includes(name))
   const probedAllMs = isNew ? Number.NEGATIVE_INFINITY : watch.probedAllMs
   return {
@@ -146,7 +149,7 @@ export function applyProbeResults(
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
   if (!thorough || heldUp) {
-    // Only a thorough round that ended in time is reported. If a node is newly silent, the speaker begins such a round at once.
+    // Only a thorough round that ended in time is reported, so a newly silent node starts one at once.
     const isNews = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: isNews ? immediateRound(watch) : nextProbeRound(watch, nowMs) }
   }

@@ -8,7 +8,7 @@ export interface Broadcast {
   readonly order: number
   /** This node's leave message. The leave completes when it has been sent. */
   readonly farewell: boolean
-  /** It declares another node suspect or dead. */
+  /** True if the message declares another node suspect or dead. */
   readonly accuses: boolean
 }
 
@@ -24,8 +24,8 @@ export interface BroadcastBatch {
 }
 
 /**
- * Takes the broadcasts that fit into a packet: first those sent least often, of these the longest, then the newest.
- * None is twice in a packet.
+ * Takes the broadcasts that fit into a packet, each at most once. They are ordered by fewest transmissions, then longest, then
+ * newest.
  */
 export function takeBroadcasts(queue: readonly Broadcast[], budgetBytes: number, limit: number): BroadcastBatch {
   const ordered = [...queue].sort(

@@ -25,7 +25,7 @@ export function onAlive(context: StepContext, message: Alive, { bootstrap = fals
   const isSelf = message.node === draft.name
   if (isSelf && draft.leaving !== "no") return
   const { addr, vsn = new Uint8Array() } = message
-  // Fewer than six bytes crash memberlist 0.5.1, none at all poison every later sync there: never pass them on.
+  // Never forward an invalid version list. A short one crashes memberlist 0.5.1, and an empty one breaks its later push/pulls.
   if (vsn.length !== versionBytes.length) return rejectMessage(context, "bad-versions", message.node)
   if (addr === undefined || addressText(addr) === "") return rejectMessage(context, "bad-address", message.node)
   if ((message.meta?.length ?? 0) > limits.metaBytes) return rejectMessage(context, "meta-too-long", message.node)
@@ -36,8 +36,7 @@ export function onAlive(context: StepContext, message: Alive, { bootstrap = fals
   const known = draft.nodes.get(message.node) ?? admit(context, message, addr, port, vsn)
   if (!known) return rejectMessage(context, "table-full", message.node)
   const moved = !sameBytes(known.addr, addr) || known.port !== port
-  // A node that has left may come back at another address. If it has not left, a node with its name at another address
-  // is another node.
+  // Only a node that has left may change its address. Otherwise another node is using the same name.
   if (moved && known.state !== "left") {
     context.effects.push({ kind: "member-event", event: "conflict", node: { ...known, addr, port } })
     return
@@ -99,7 +98,7 @@ function isPlausible(context: StepContext, message: Alive | Suspect | Dead, vouc
     return false
   }
   if (incarnation <= maxAcceptedIncarnation(draft, node, draft.nodes.get(node), vouched, nowMs)) return true
-  const detail = `${node} is said to be ${message.kind} at incarnation ${incarnation}, which it cannot have reached`
+  const detail = `${message.kind} message for ${node} has the implausible incarnation ${incarnation}`
   context.effects.push({ kind: "refused", what: "incarnation-too-high", detail, node })
   return false
 }
@@ -242,7 +241,9 @@ function beginSuspicion(context: StepContext, message: Suspect): void {
   setTimer(context, `suspicion/${message.node}`, afterMs)
 }
 
-/** Returns whether the accuser is a new one. */
+/**
+ * Records a confirmation of a suspicion. Returns false if it has no effect, for example from a member that already confirmed it.
+ */
 function confirm(context: StepContext, message: Suspect): boolean {
   const { suspicions } = context.draft
   const suspicion = suspicions.get(message.node)
@@ -275,7 +276,7 @@ export function onSuspicionTimeout(context: StepContext, name: string): void {
   onDead(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
 }
 
-/** Forgets nodes that have been dead, or have left, for a long time. */
+/** Removes nodes that have been dead or gone for a long time. */
 export function reapDeadNodes(context: StepContext): void {
   const { draft, nowMs } = context
   const { gossipToTheDeadMs } = draft.settings

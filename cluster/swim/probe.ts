@@ -34,9 +34,7 @@ export function probeTick(context: StepContext): void {
   else probeNext(context)
 }
 
-/**
- * Probes the next node in the order. At its end, nodes that are dead for long are forgotten, and the order is shuffled.
- */
+/** Probes the next node. At the end of a round, removes long-dead nodes and shuffles the probe order. */
 function probeNext(context: StepContext): void {
   const { draft } = context
   let considered = 0
@@ -177,7 +175,7 @@ export function onIndirectPing(context: StepContext, request: IndirectPing, from
   draft.relays.set(seqNo, { requester, requesterSeqNo: request.seqNo, nack, deadlineMs: nowMs + probeTimeoutMs })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
   sendWithGossip(context, to, { kind: "ping", node, seqNo, ...pingSource(context) })
-  // The requester's own deadline is about as long from now: a nack after the whole timeout would come too late.
+  // Send the nack early, because the requester's own deadline expires at about the full timeout.
   setTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
@@ -186,13 +184,13 @@ export function relayTimer(context: StepContext, seqNo: number): void {
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   if (!relay.nack) return void draft.relays.delete(seqNo)
-  // The third node has not answered yet. If it does so later, the answer is still passed on.
+  // The target has not replied yet. A later ack is still forwarded.
   sendWithGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
   draft.relays.set(seqNo, { ...relay, nack: false })
   setTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
 }
 
-/** The address that the sender names, or else the one that the datagram came from. */
+/** Returns the source address in the ping or, if it has none, that of the datagram. */
 function replyTo({ sourceAddr, sourcePort }: Ping | IndirectPing, from: Endpoint): Endpoint {
   const address = addressText(sourceAddr ?? new Uint8Array())
   return address === "" || sourcePort === 0 ? from : { address, port: sourcePort }

@@ -1,6 +1,6 @@
 /** memberlist's configuration, with units added to the names. */
 export interface Settings {
-  /** One member is probed every so often. */
+  /** The interval between probes. Each probe checks one member. */
   readonly probeIntervalMs: number
   /** Timeout of the direct ping, after which indirect pings are sent. */
   readonly probeTimeoutMs: number
@@ -10,7 +10,7 @@ export interface Settings {
   /** Suspicion lasts suspicionMult · max(1, log₁₀ N) · probeInterval, or up to suspicionMaxTimeoutMult times that. */
   readonly suspicionMult: number
   readonly suspicionMaxTimeoutMult: number
-  /** The health score is below this; probes take (score + 1) intervals. */
+  /** The exclusive upper bound of the health score. A probe takes (score + 1) intervals. */
   readonly awarenessMaxMultiplier: number
   readonly gossipIntervalMs: number
   readonly gossipNodes: number
@@ -18,15 +18,15 @@ export interface Settings {
   readonly gossipToTheDeadMs: number
   /** A message is sent retransmitMult · ⌈log₁₀(N + 1)⌉ times. */
   readonly retransmitMult: number
-  /** 0: never. */
+  /** The interval of periodic push/pulls. 0 disables them. */
   readonly pushPullIntervalMs: number
   readonly tcpTimeoutMs: number
-  /** The size a sender plans its packets for. */
+  /** The target size of outgoing packets. */
   readonly udpBufferBytes: number
   readonly enableCompression: boolean
-  /** With a key: refuse what is not encrypted. */
+  /** Rejects unencrypted messages if a key is set. */
   readonly gossipVerifyIncoming: boolean
-  /** With a key: encrypt. */
+  /** Encrypts outgoing messages if a key is set. */
   readonly gossipVerifyOutgoing: boolean
 }
 
@@ -52,7 +52,7 @@ const lan: Settings = {
   gossipVerifyOutgoing: true,
 }
 
-/** MetalLB uses `lan`, or `wan` with `--ml-wan-config`. `local` is memberlist's own for one machine. */
+/** memberlist's profiles. MetalLB uses `lan`, or `wan` with `--ml-wan-config`. `local` is for a single machine. */
 export const profiles: Readonly<Record<ProfileName, Settings>> = {
   lan,
   wan: {

@@ -16,7 +16,7 @@ export interface IpEndpoint extends Endpoint {
   readonly address: Ip
 }
 
-/** The machine draws its random numbers from here. */
+/** The state machine's source of random numbers. */
 export interface Random {
   /** Uniform in 0 … 2³²−1. */
   u32(): number
@@ -40,13 +40,11 @@ export interface Suspicion {
   readonly minMs: number
   readonly maxMs: number
   readonly dueMs: number
-  /** Confirmations that bring it down to its minimum; 0: it lasts the minimum anyway. */
+  /** The number of confirmations that reduce the timeout to its minimum. With 0, the timeout is the minimum from the start. */
   readonly k: number
   /** The member that raised the suspicion, then those that confirmed it. */
   readonly accusers: readonly string[]
-  /**
-   * The `changedMs` of the suspected node at that time. If its entry has changed since, the suspicion no longer holds.
-   */
+  /** The node's `changedMs` when the suspicion began. If its entry has changed since, the suspicion is obsolete. */
   readonly changedMs: number
 }
 
@@ -94,12 +92,12 @@ export interface MachineConfig {
 
 export interface State extends MachineConfig {
   readonly nodes: ReadonlyMap<string, Node>
-  /** The order of probing. */
+  /** Member names in probe order. */
   readonly ring: readonly string[]
   readonly ringIndex: number
   readonly incarnation: number
   readonly seqNo: number
-  /** 0 is healthy. */
+  /** The local health score (Lifeguard). 0 is healthy. */
   readonly score: number
   /** `away`: the node has left temporarily to reset its incarnation. */
   readonly leaving: "no" | "under way" | "done" | "away"
@@ -114,7 +112,7 @@ export interface State extends MachineConfig {
   readonly gossiping: boolean
   readonly probe: Probe | undefined
   readonly nextProbeMs: number
-  /** The time for a probe came while the one before was still under way. So the next one follows at once. */
+  /** True if a probe became due while the previous one was running. The next one then starts at once. */
   readonly probeOwed: boolean
   readonly relays: ReadonlyMap<number, Relay>
   /** The IDs of pending verifications, by ping sequence number. */
@@ -133,16 +131,16 @@ export type Event =
   | { readonly kind: "packet"; readonly messages: readonly PacketMessage[]; readonly from: Endpoint }
   /** A request on an inbound stream. */
   | { readonly kind: "request"; readonly exchange: string; readonly message: StreamMessage }
-  /** The end of a stream that an `open` effect asked for. */
+  /** The result of a stream that an `open` effect started. */
   | { readonly kind: "reply"; readonly exchange: string; readonly message: StreamMessage }
   | { readonly kind: "no-reply"; readonly exchange: string; readonly reason: string }
   | { readonly kind: "timer"; readonly timer: string }
   | { readonly kind: "peers"; readonly peers: readonly Endpoint[] }
   /** Replaces this node's metadata. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
-  /** To exchange tables with that node. */
+  /** Starts a push/pull with the node. */
   | { readonly kind: "sync"; readonly node: string }
-  /** Whether that node answers now; the answer is an effect with the same id. */
+  /** Checks whether the node responds. The result is an effect with the same `id`. */
   | {
       readonly kind: "verify"
       readonly id: string
@@ -164,9 +162,9 @@ export type GossipRejection =
   | "relays-full"
   | "incompatible-versions"
   | "unexpected-message"
-  /** No node reaches this number by itself: see `incarnations.ts`. */
+  /** The incarnation is higher than the node can have reached. See `incarnations.ts`. */
   | "incarnation-too-high"
-  /** This node has used up its incarnations: it has to leave and begin at 1. */
+  /** This node's incarnation has reached the maximum. It has to leave and rejoin at 1. */
   | "incarnations-used-up"
 
 export type Effect =
@@ -184,7 +182,7 @@ export type Effect =
   | { readonly kind: "set-timer"; readonly timer: string; readonly afterMs: number }
   | { readonly kind: "cancel-timer"; readonly timer: string }
   | { readonly kind: "member-event"; readonly event: "join" | "leave" | "update" | "conflict"; readonly node: Node }
-  /** The list of members is not what it was. */
+  /** The member list has changed. */
   | { readonly kind: "members-changed" }
   /** A join was attempted with every missing peer. */
   | {
@@ -196,7 +194,7 @@ export type Effect =
   | { readonly kind: "refused"; readonly what: GossipRejection; readonly detail: string; readonly node?: string }
   | { readonly kind: "late-success"; readonly node: string }
   | { readonly kind: "verified"; readonly id: string; readonly outcome: "alive" | "silent" | "unknown" }
-  /** The good-bye was sent. `complete`: false if the time was not enough for all of it. */
+  /** The leave message was sent. `complete` is false if the timeout expired before its last retransmission. */
   | { readonly kind: "left"; readonly complete: boolean }
 
 export const machineLimits = {
@@ -255,7 +253,7 @@ export const endpointOf = (node: Pick<Node, "addr" | "port">): Endpoint => ({
   address: addressText(node.addr),
   port: node.port,
 })
-/** Alive or suspect: still a member. */
+/** Returns true if the node is alive or suspect. */
 export const isMember = (node: Node): boolean => node.state === "alive" || node.state === "suspect"
 
 /** A token bucket that limits how fast a node's incarnation may rise. */

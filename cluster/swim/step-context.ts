@@ -116,7 +116,7 @@ export function endLeave(context: StepContext, complete: boolean): void {
   context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", complete })
 }
 
-/** Up to `count` of the candidates, none twice. */
+/** Picks up to `count` distinct candidates at random. */
 export function pickRandom<T>(candidates: readonly T[], count: number, random: Random): T[] {
   const rest = [...candidates]
   shuffle(rest, random, count)

@@ -86,7 +86,7 @@ function start(context: StepContext): void {
   draft.nextProbeMs = nowMs + probeIntervalMs
   setTimer(context, "probe", probeIntervalMs)
   draft.nextGossipMs = nowMs + gossipIntervalMs
-  // A random part keeps nodes that started together from syncing together.
+  // Jitter keeps nodes that started together from synchronizing at the same time.
   if (pushPullIntervalMs > 0) setTimer(context, "push-pull", pushPullIntervalMs * (1 + random.u32() / 2 ** 32))
 }
 
@@ -115,7 +115,7 @@ function onMessage(context: StepContext, message: PacketMessage, from: Endpoint)
     case "dead":
       return onDead(context, message)
     case "user":
-      return // for applications on top of memberlist; MetalLB has none
+      return // These messages are for applications on top of memberlist. MetalLB sends none.
     default:
       return unreachable(message)
   }
@@ -143,10 +143,7 @@ function onTimer(context: StepContext, timer: string): void {
   timers[name]?.(context, timer.slice(name.length + 1))
 }
 
-/**
- * Sets the timer for waiting broadcasts, at memberlist's interval. While there are none, there is no timer: it would wake
- * the node up for nothing.
- */
+/** Sets the gossip timer if broadcasts are queued. Without any, no timer runs, which saves wake-ups. */
 function scheduleGossip(context: StepContext): void {
   const { draft, nowMs } = context
   if (draft.gossiping || draft.queue.length === 0) return
@@ -157,7 +154,7 @@ function scheduleGossip(context: StepContext): void {
   setTimer(context, "gossip", draft.nextGossipMs - nowMs)
 }
 
-/** Sends waiting broadcasts to a few random nodes, also to those that died lately. Nodes that have left get none. */
+/** Sends queued broadcasts to a few random nodes, including recently dead ones, but not those that have left. */
 function gossip(context: StepContext): void {
   const { draft, nowMs, random } = context
   const { gossipIntervalMs, gossipNodes, gossipToTheDeadMs } = draft.settings

@@ -15,7 +15,7 @@ export function syncTick(context: StepContext): void {
   if (partner) exchangeTables(context, partner)
 }
 
-/** Exchanges tables with that node now. */
+/** Starts a push/pull with the node now. */
 export function syncWith(context: StepContext, name: string): void {
   const node = context.draft.nodes.get(name)
   if (node && isMember(node) && name !== context.draft.name) exchangeTables(context, node)
@@ -55,7 +55,7 @@ const ownTable = (context: StepContext, join: boolean): PushPull => ({
 /** Handles a request on an inbound stream. */
 export function onStreamRequest(context: StepContext, exchange: string, message: StreamMessage): void {
   if (message.kind === "push-pull") {
-    // The answer is the table of this node before it takes in the other one.
+    // Reply with this node's state from before the merge.
     context.effects.push({ kind: "answer", exchange, message: ownTable(context, message.join) })
     const error = takeTable(context, message.nodes)
     if (error) rejectMessage(context, "incompatible-versions", error)
@@ -86,8 +86,8 @@ export function onStreamReply(
   let error: string | undefined
   if (result.kind === "push-pull") error = takeTable(context, result.nodes, purpose.peer)
   else if (result.kind === "nothing") error = result.reason
-  else if (result.kind === "error") error = `the other side says: ${result.error}`
-  else error = `answered with ${result.kind}`
+  else if (result.kind === "error") error = `remote error: ${result.error}`
+  else error = `unexpected reply ${result.kind}`
   if (purpose.kind === "join") onJoinResult(context, purpose.peer, error)
   else if (error && result.kind !== "nothing") rejectMessage(context, "incompatible-versions", error)
 }
@@ -190,7 +190,7 @@ function advanceRound(context: StepContext, round: JoinRound): void {
   setTimer(context, "join", delayMs)
 }
 
-/** Peers at whose address there is no member. */
+/** Returns the expected peers that are not members. */
 function missing(context: StepContext): Endpoint[] {
   const { nodes, peers, advertise } = context.draft
   const taken = new Set([...nodes.values()].filter(isMember).map((node) => key(endpointOf(node))))

@@ -50,7 +50,7 @@ export function onVerifyAck(context: StepContext, seqNo: number): boolean {
   return true
 }
 
-/** The time is nearly over. An answer may still wait in the socket of this node. */
+/** Starts the last `readMs` of the timeout, because an ack may still be in the socket buffer. */
 export function verifyTimer(context: StepContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setTimer(context, `unverified/${seqNo}`, readMs)
 }

@@ -13,8 +13,8 @@ const overlapMs = (a: WitnessClaim, b: WitnessClaim): number =>
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
- * The newer claim comes first. If both have the same epoch (the store has lost its data), the first by name does. So
- * both nodes come to the same result.
+ * Returns true if the first claim wins: by the higher epoch, or by node name on a tie, which occurs after the store has lost its
+ * data. Both nodes compute the same result.
  */
 export const outranksClaim = (
   a: Pick<WitnessClaim, "epoch" | "node">,

@@ -9,10 +9,11 @@ export interface WitnessStore {
   readonly where: string
   /** Returns one response per request, in order. Rejects if the store fails. */
   exchange(by: Claimant, questions: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]>
-  /** Ends the connection; nothing waits for it. */
+  /** Closes the connection without waiting. */
   close(): void
 }
 
+/** The node on whose behalf addresses are claimed. */
 export interface Claimant {
   readonly node: string
   /** The MACs with which the node announces. */
@@ -21,15 +22,20 @@ export interface Claimant {
   readonly ttlMs: number
 }
 
+/** One operation on one address at the witness. */
 export interface WitnessRequest {
   readonly ip: string
-  /** claim: announced here; `epoch` is the one it was claimed with before. watch: announced elsewhere. */
+  /**
+   * `claim`: this node announces the address, and `epoch` is that of its previous claim. `watch`: it only reads the claims of
+   * others.
+   */
   readonly what:
     | { readonly kind: "claim"; readonly epoch?: number }
     | { readonly kind: "watch" }
     | { readonly kind: "release" }
 }
 
+/** The claims on one address after a request. */
 export interface WitnessResponse {
   /** This node's claim. Set in the response to a claim. */
   readonly own?: WitnessClaim
@@ -37,6 +43,7 @@ export interface WitnessResponse {
   readonly others: readonly WitnessClaim[]
 }
 
+/** A node's claim to an address. Times are in milliseconds on the store's clock. */
 export interface WitnessClaim {
   readonly node: string
   readonly macs: readonly string[]
@@ -47,17 +54,14 @@ export interface WitnessClaim {
 
 /** Messages to the witness actor. */
 export type WitnessCommand =
-  /**
-   * The addresses that this node answers for, and those that it has given up because of the witness. Always the whole
-   * set.
-   */
+  /** Sets all addresses that this node announces, and all that it has yielded because of the witness. */
   | {
       readonly kind: "announced"
       readonly macs: readonly string[]
       readonly claim: readonly string[]
       readonly watch: readonly string[]
     }
-  /** Replaces the one before. */
+  /** Subscribes to reports. Replaces the previous subscriber. */
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<WitnessReport> }
 
 /** The witness's state. Sent on subscription and after each change. */
@@ -66,30 +70,28 @@ export interface WitnessReport {
   readonly where: string
   /** Whether the store is reachable. Undefined before the first exchange. */
   readonly up: boolean | undefined
-  /** Addresses claimed here. */
+  /** The number of addresses that this node claims. */
   readonly claims: number
-  /** Addresses beyond the limit, which are not claimed. */
+  /** The number of addresses that are not claimed because they exceed the limit. */
   readonly unclaimed: number
-  /**
-   * Addresses that this node and another one have both announced for a while. If this node only watches: addresses that
-   * another one announces.
-   */
+  /** Addresses that another node has claimed for some time while this node claims or watches them. */
   readonly conflicts: readonly WitnessConflict[]
   readonly counts: WitnessCounts
 }
 
+/** Another node's claim to an address that this node claims or watches. */
 export interface WitnessConflict {
   readonly ip: string
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
-  /** Absent where this node watches. */
+  /** The epoch of this node's claim. Absent if it only watches the address. */
   readonly ownEpoch?: number
 }
 
 export interface WitnessCounts {
   /** Number of failed exchanges. */
   readonly failures: number
-  /** Times that two nodes were seen to announce one address. */
+  /** The number of detected split brains. */
   readonly splits: number
 }

@@ -18,15 +18,15 @@ export interface WitnessConfig {
   readonly settings?: Partial<WitnessSettings>
 }
 
-/** Milliseconds. */
+/** The timing of exchanges with the witness, in milliseconds. */
 export interface WitnessSettings {
   /** How often claims are renewed. */
   readonly everyMs: number
   /** How long a claim lasts without renewal. */
   readonly ttlMs: number
-  /** The longest time for an exchange. A later answer is ignored. */
+  /** The timeout of an exchange. A later response is ignored. */
   readonly withinMs: number
-  /** The pause doubles with each failure in a row, up to this. */
+  /** The maximum back-off. The delay doubles with each consecutive failure. */
   readonly mostPauseMs: number
 }
 
@@ -47,10 +47,10 @@ interface WitnessState {
   readonly announced: Announced
   /** The epoch of each address that this node claims. */
   readonly epochs: ReadonlyMap<string, number>
-  /** Addresses that were claimed, and are not announced any more. */
+  /** Addresses whose claims must be released, because this node no longer announces them. */
   readonly released: ReadonlySet<string>
   readonly underWay: { readonly exchange: number; readonly requests: readonly WitnessRequest[] } | undefined
-  /** Something has changed during the present exchange, so another one follows at once. */
+  /** True if the addresses changed during the current exchange, so that another follows at once. */
   readonly again: boolean
   readonly exchanges: number
   readonly failuresInARow: number
@@ -102,13 +102,13 @@ export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = 
   },
 }
 
-/** Addresses that are not announced any more are released. One that is announced again is not. */
+/** Queues the release of claimed addresses that are no longer announced, and cancels it for those that are announced again. */
 function release(state: WitnessState): WitnessState {
   const { epochs, announced } = state
   const claimed = new Set(announced.claim)
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // Claims end by themselves after a few seconds. So there is a limit to what is released.
+  // The queue can be truncated, because claims expire after a few seconds anyway.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
@@ -143,7 +143,7 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
   return { ...state, exchanges: number, underWay: { exchange: number, requests }, again: false }
 }
 
-/** Either an exchange has taken too long, or the next one is due. */
+/** Times out the running exchange, or starts the next one. */
 function onTimer(state: WitnessState, context: Self): WitnessState {
   if (state.underWay === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${state.settings.withinMs} ms`, context)
@@ -170,10 +170,11 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
     const { node, macs, epoch } = rival
     conflicts.push({ ip, node, macs, epoch, ...(own !== undefined && { ownEpoch: own.epoch }) })
   }
-  if (state.up === false) context.log.info("the witness answers again", { op: "witness", witness: config.store.where })
+  if (state.up === false)
+    context.log.info("the witness is reachable again", { op: "witness", witness: config.store.where })
   const fresh = conflicts.filter(({ ip, ownEpoch }) => ownEpoch !== undefined && !isKnown(state.conflicts, ip))
   for (const { ip, node, macs, epoch, ownEpoch } of fresh) {
-    context.log.error("split brain: another node announces an address of this node, by the witness", {
+    context.log.error("split brain: the witness reports that another node announces an address of this node", {
       event: "splitBrain",
       ip,
       node,
@@ -193,7 +194,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
 const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
-/** Nothing is withdrawn when the store does not answer. The claims of others hold until they would have ended. */
+/** Handles a failed exchange. No address is withdrawn, and known conflicts are kept until their claims would have expired. */
 function onFailure(state: WitnessState, why: string, context: Self): WitnessState {
   const { settings, config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
@@ -202,7 +203,7 @@ function onFailure(state: WitnessState, why: string, context: Self): WitnessStat
   context.timers.set("due", pauseMs * jitter, { kind: "due" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.where, error: why }
-    context.log.warn("the witness does not answer; announcing goes on without it", fields)
+    context.log.warn("the witness is unreachable; announcements continue without it", fields)
   }
   const gone = failuresInARow * settings.everyMs >= settings.ttlMs
   const counts = { ...state.counts, failures: state.counts.failures + 1 }

@@ -1,6 +1,6 @@
 import type { Flag } from "./parse.ts"
 
-/** MetalLB's flags, by the same names and with the same defaults, so that its manifests start our daemons. */
+/** MetalLB's flags, with the same names and defaults, so that its manifests can start Troupe's daemons. */
 const shared: readonly Flag[] = [
   {
     name: "kubeconfig",
@@ -35,7 +35,7 @@ const shared: readonly Flag[] = [
     kind: "text",
     default: "",
     env: "METALLB_POD_NAME",
-    help: "name of the Pod this runs in: it owns the status objects that are written",
+    help: "name of this Pod, which owns the status objects that the daemon writes",
   },
   {
     name: "debug-socket",
@@ -53,19 +53,19 @@ const shared: readonly Flag[] = [
     name: "history-entries",
     kind: "number",
     default: "10000",
-    help: "how many entries are kept in memory for `troupe history`, some 400 bytes each; 0: none",
+    help: "number of entries kept in memory for `troupe history`, about 400 bytes each; 0 turns the history off",
   },
   {
     name: "history-dir",
     kind: "text",
     default: "",
-    help: "directory of files that hold the same entries and outlive the process, some 8 MB; empty: none",
+    help: "directory in which the history is saved across restarts, about 8 MB; empty: not saved",
   },
   {
     name: "exit-with-stdin",
     kind: "boolean",
     default: "false",
-    help: "stop when standard input ends, so as not to outlive the process that started this one",
+    help: "exit when standard input closes, for example because the parent process has ended",
   },
   {
     name: "pprof-bind-address",
@@ -101,7 +101,7 @@ export const controllerFlags: readonly Flag[] = [
     kind: "text",
     default: "",
     env: "METALLB_ML_SECRET_NAME",
-    help: "name of the memberlist Secret, made when it is missing; empty: none is made",
+    help: "name of the memberlist Secret, which is created if it is missing; empty: none is created",
   },
   {
     name: "deployment",
@@ -138,7 +138,7 @@ export const controllerFlags: readonly Flag[] = [
     name: "dead-node-endpoints",
     kind: "text",
     default: "report",
-    help: "action for a dead node: report records an Event; fence also takes its Pods out of all Services at once, which Kubernetes does some 40 s later. MetalLB has no such flag",
+    help: "action for a dead node: report records an Event; fence also removes its Pods from all Services at once, about 40 s before Kubernetes would. MetalLB has no such flag",
   },
   {
     name: "dead-node-after",
@@ -156,19 +156,19 @@ export const controllerFlags: readonly Flag[] = [
     name: "webhook-mode",
     kind: "text",
     default: "enabled",
-    help: "enabled, disabled, or onlywebhook: no addresses are assigned",
+    help: "enabled, disabled, or onlywebhook (serve webhooks but assign no addresses)",
   },
   {
     name: "webhook-secret",
     kind: "text",
     default: "metallb-webhook-cert",
-    help: "Secret with the webhook certificates; made when it is missing",
+    help: "Secret with the webhook certificates; created if it is missing",
   },
   {
     name: "webhook-http2",
     kind: "boolean",
     default: "false",
-    help: "HTTP/2 on the webhook port",
+    help: "enable HTTP/2 on the webhook port",
   },
   {
     name: "webhook-port",
@@ -214,14 +214,14 @@ export const speakerFlags: readonly Flag[] = [
     kind: "text",
     default: "",
     env: "METALLB_ML_LABELS",
-    help: "labels that find the speaker Pods; empty: no gossip",
+    help: "label selector of the speaker Pods; empty: no gossip",
   },
   {
     name: "ml-secret-key-path",
     kind: "text",
     default: "",
     env: "METALLB_ML_SECRET_KEY_PATH",
-    help: "directory with the file secretkey, the gossip key, as the memberlist Secret is mounted; empty: not encrypted",
+    help: "directory where the memberlist Secret is mounted, with the gossip key in the file secretkey; empty: gossip is not encrypted",
   },
   {
     name: "ml-secret-name",
@@ -241,7 +241,7 @@ export const speakerFlags: readonly Flag[] = [
     name: "layer2-conflicts",
     kind: "text",
     default: "defend",
-    help: "when another host claims a service address: defend (RFC 5227 §2.4 c, at most every 10 s) or cease (b)",
+    help: "action when another host claims a Service address: defend it at most every 10 s (RFC 5227 §2.4 c), or cease to announce it",
   },
   {
     name: "layer2-repeat-seconds",
@@ -249,7 +249,7 @@ export const speakerFlags: readonly Flag[] = [
     kind: "number",
     default: "0",
     env: "METALLB_GRATUITOUS_ARP_INTERVAL",
-    help: "announce each address again this often (gratuitous ARP, unsolicited NA); 0: when it is new on an interface",
+    help: "interval at which each address is announced again by gratuitous ARP or unsolicited NA; 0: only when it is new on an interface",
   },
   {
     name: "layer2-max-packets-per-second",
@@ -261,13 +261,13 @@ export const speakerFlags: readonly Flag[] = [
     name: "layer2-promiscuous",
     kind: "text",
     default: "",
-    help: "interfaces, by a regular expression over their names, that receive every frame: for Wi-Fi that loses ARP broadcasts",
+    help: "regular expression of interfaces to put into promiscuous mode, for Wi-Fi that loses ARP broadcasts",
   },
   {
     name: "layer2-allmulti",
     kind: "text",
     default: "",
-    help: "interfaces, by a regular expression over their names, that receive every multicast group: for cards that lose NDP's",
+    help: "regular expression of interfaces to put into all-multicast mode, for network cards that lose NDP multicasts",
   },
   {
     name: "witness",
@@ -286,7 +286,7 @@ export const speakerFlags: readonly Flag[] = [
     name: "witness-ca-file",
     kind: "text",
     default: "",
-    help: "file with the certificates that a rediss:// witness is checked against, in PEM; empty: those that Node trusts",
+    help: "PEM file with the CA certificates for a rediss:// witness; empty: Node's default CAs",
   },
   {
     name: "witness-prefix",
@@ -317,19 +317,19 @@ export const speakerFlags: readonly Flag[] = [
     kind: "text",
     default: "",
     env: "METALLB_BGP_DEBOUNCE_TIMEOUT",
-    help: "with METALLB_BGP_TYPE=frr: changes within so many milliseconds are one reload of FRR; empty: 100",
+    help: "with METALLB_BGP_TYPE=frr: changes within this many milliseconds cause one reload of FRR; empty: 100",
   },
   {
     name: "frrk8s-namespace",
     kind: "text",
     default: "",
     env: "FRRK8S_NAMESPACE",
-    help: "with METALLB_BGP_TYPE=frr-k8s: the namespace in which frr-k8s reads FRRConfigurations; empty: that of the speaker. Otherwise the FRRConfiguration of this node is removed there",
+    help: "with METALLB_BGP_TYPE=frr-k8s: the namespace in which frr-k8s reads FRRConfigurations; empty: the speaker's. With other backends, this node's FRRConfiguration is deleted from that namespace",
   },
   {
     name: "frrk8s-secret-passthrough",
     kind: "boolean",
     default: "false",
-    help: "frr-k8s in another namespace reads the Secrets of passwords there by itself; otherwise the speaker writes the passwords into the FRRConfiguration",
+    help: "pass references to password Secrets to frr-k8s, which reads them in its own namespace; otherwise the speaker writes the passwords into the FRRConfiguration",
   },
 ]

@@ -75,7 +75,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
     if (textOf(wanted) === written?.text) {
       cancelWrite?.()
       cancelWrite = undefined
-      return log.debug("FRR has this configuration", { action: "ignore config", reason: "same config" })
+      return log.debug("FRR already has this configuration", { action: "ignore config", reason: "same config" })
     }
     cancelWrite ??= time.after(debounceMs, write)
   }
@@ -91,7 +91,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
     const signalled = stored.ok ? signalReloader(files.pid) : stored
     if (!signalled.ok) {
       const cause = stored.ok ? "reload" : "writeConfig"
-      if (problem !== signalled.error) log.error("FRR is not reloaded", { op: "reload", cause, error: signalled.error })
+      if (problem !== signalled.error) log.error("cannot reload FRR", { op: "reload", cause, error: signalled.error })
       problem = signalled.error
       cancelRetry = time.after(writeRetryMs, write)
       return publish()
@@ -124,8 +124,8 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
     }
     const reason = readText(files.lastError)?.trim()
     const cause = { op: "reload-validate", cause: "frr reload failed", status: "failure" }
-    log.error("FRR refuses the configuration", { ...cause, error: "reload failure" })
-    problem = `FRR refuses the configuration, and goes on with the last good one${reason ? `: ${reason.slice(-1000)}` : ""}`
+    log.error("FRR rejected the configuration", { ...cause, error: "reload failure" })
+    problem = `FRR rejected the configuration and keeps the last valid one${reason ? `: ${reason.slice(-1000)}` : ""}`
     written = undefined
     cancelRetry = time.after(reloadRetryMs, write)
     publish()

@@ -23,12 +23,13 @@ export const reloaderFiles = (directory: string): ReloaderFiles => ({
 /** Sends SIGHUP to the reloader, after checking that its PID was not reused by another program. */
 export function signalReloader(pidFile: string, processes = "/proc"): Result<void, string> {
   const text = readText(pidFile)
-  if (text === undefined) return err(`the reloader is not there: no file ${pidFile}`)
+  if (text === undefined) return err(`the FRR reloader is not running: ${pidFile} does not exist`)
   if (!/^[1-9]\d{0,9}\s*$/.test(text)) return err(`${pidFile} does not contain a PID`)
   const pid = Number(text)
   const command = readText(`${processes}/${pid}/cmdline`)
-  if (command === undefined) return err(`the reloader is gone: there is no process ${pid}`)
-  if (!command.includes("frr-reloader")) return err(`the reloader is gone: process ${pid} is another program`)
+  if (command === undefined) return err(`the FRR reloader is not running: there is no process ${pid}`)
+  if (!command.includes("frr-reloader"))
+    return err(`the FRR reloader is not running: process ${pid} is another program`)
   try {
     process.kill(pid, "SIGHUP")
     return ok(undefined)

@@ -3,7 +3,7 @@ import path from "node:path"
 import { err, ok, type Result } from "../../common/result.ts"
 
 const timeoutMs = 5_000
-/** A thousand neighbours are some 5 MB. */
+/** The output for a thousand neighbors takes about 5 MB. */
 const maxResponseBytes = 64 * 1024 * 1024
 
 export type FrrDaemon = "watchfrr" | "zebra" | "bgpd" | "bfdd" | "staticd"
@@ -31,7 +31,7 @@ export function queryFrr(directory: string, daemon: FrrDaemon, command: string):
     socket.on("data", (data) => {
       parts.push(data)
       length += data.length
-      if (length > maxResponseBytes) return end(err(`${at} answers with more than ${maxResponseBytes} octets`))
+      if (length > maxResponseBytes) return end(err(`the response of ${at} exceeds ${maxResponseBytes} octets`))
       const tail = Buffer.concat(parts.slice(-4)).subarray(-4)
       if (tail.length < 4 || tail.readUIntBE(0, 3) !== 0) return
       const text = Buffer.concat(parts).subarray(0, -4).toString()

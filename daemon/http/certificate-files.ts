@@ -23,7 +23,7 @@ export function readCertificateFiles(directory: string): Result<KeyPair, string>
     createSecureContext({ cert, key })
   } catch (error) {
     const reason = error instanceof Error ? error.message : "unknown error"
-    return err(`${directory} holds no certificate with its key: ${reason}`)
+    return err(`${directory} has no valid certificate and key: ${reason}`)
   }
   return ok({ cert, key: new SecretText(key) })
 }

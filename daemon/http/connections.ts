@@ -1,16 +1,16 @@
 import type { Socket } from "node:net"
 
 export interface ConnectionLimits {
-  /** All connections of a port together. */
+  /** Maximum number of connections on one port. */
   readonly total: number
-  /** Connections from one address. */
+  /** Maximum number of connections from one address. */
   readonly perSource: number
 }
 
 interface Connection {
   readonly socket: Socket
   readonly source: string
-  /** Requests that arrived in full and are being answered. */
+  /** The number of complete requests that are being handled. */
   answering: number
 }
 

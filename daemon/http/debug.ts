@@ -16,7 +16,7 @@ export const killHandler =
   async ({ method, path, query }) => {
     if (path !== "/debug/actors/kill") return undefined
     if (method !== "POST") return text("use POST", 405)
-    if (!allowed) return text("killing actors is not allowed here: it is for tests and the lab", 403)
+    if (!allowed) return text("killing actors needs the debug socket and --debug-kill", 403)
     const target = query.get("path") ?? ""
     const killed = await system.kill(target, "killed by request")
     return killed ? text(`killed ${target}`) : text(`no actor at ${JSON.stringify(target)}`, 404)

@@ -51,7 +51,7 @@ export async function openMetrics({
   const server = served.value
   const renewed = (pair: KeyPair) => {
     server.use(pair)
-    port.log.info("a new certificate for /metrics", { op: "certificates", directory: certDirectory })
+    port.log.info("loaded a new certificate for /metrics", { op: "certificates", directory: certDirectory })
   }
   const followed =
     certDirectory === ""

@@ -102,7 +102,7 @@ class RetryingPort implements HttpPort {
       return
     }
     if (opened.error !== this.#lastLoggedError)
-      this.#log.error(`the ${this.#name} port is closed: ${opened.error}; it is tried again`, {
+      this.#log.error(`cannot open the ${this.#name} port: ${opened.error}; retrying`, {
         op: "ports",
         port: this.#name,
       })

@@ -36,7 +36,7 @@ export async function startProfiling(): Promise<Profiling> {
     if (path === "/debug/pprof/heap") return binary(await heapProfile(session))
     if (path !== "/debug/pprof/profile") return undefined
     const seconds = Number(query.get("seconds") ?? "30")
-    if (!(seconds > 0 && seconds <= maxSeconds)) return text(`seconds: give 1 to ${maxSeconds}`, 400)
+    if (!(seconds > 0 && seconds <= maxSeconds)) return text(`seconds must be 1 to ${maxSeconds}`, 400)
     if (busy) return text("Could not enable CPU profiling: cpu profiling already in use", 500)
     busy = true
     try {

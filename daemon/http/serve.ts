@@ -44,7 +44,7 @@ export interface HttpServer {
   readonly port: number
   /**
    * Replaces the TLS certificate for new connections.
-   * @throws if the key does not match the certificate.
+   * @throws {Error} if the key does not match the certificate.
    */
   readonly use: (pair: KeyPair) => void
   /** Counts dropped connections and requests by reason. */
@@ -182,9 +182,9 @@ function refusedByHead(
 ): HandlerResponse | undefined {
   const early = rules?.refuse?.(head)
   if (early !== undefined || !hasBody(request)) return early
-  if (rules === undefined) return text("this port takes no bodies", 413)
+  if (rules === undefined) return text("this port does not accept request bodies", 413)
   const length = request.headers["content-length"]
-  if (length === undefined) return text("the length of the body is missing", 411)
+  if (length === undefined) return text("the Content-Length header is missing", 411)
   return Number(length) > rules.limitBytes ? text("the body is too large", 413) : undefined
 }
 
@@ -192,7 +192,7 @@ function refusedByHead(
 function send(response: http.ServerResponse, answer: HandlerResponse, unread?: http.IncomingMessage): void {
   const { status, type, headers, body, bytes } = answer
   const closing = unread !== undefined && hasBody(unread)
-  // HTTP/2 has no such header.
+  // HTTP/2 has no Connection header.
   if (closing && unread.httpVersionMajor === 1) response.setHeader("connection", "close")
   response.writeHead(status, { "content-type": type ?? "text/plain; charset=utf-8", ...headers })
   response.end(bytes ?? body)

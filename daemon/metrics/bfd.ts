@@ -26,7 +26,7 @@ export function bfdMetrics(to: Exporter, sessions: readonly BfdSessionCounters[]
     ["echo_packet_output", "echoPacketOutput", "Number of sent BFD echo packets"],
     ["session_up_events", "sessionUpEvents", "Number of BFD session up events"],
     ["session_down_events", "sessionDownEvents", "Number of BFD session down events"],
-    ["zebra_notifications", "notifications", "Number of changes of BFD sessions that were reported"],
+    ["zebra_notifications", "notifications", "Number of reported BFD session changes"],
   ] as const
   for (const [name, key, help] of counters)
     to.counter(

@@ -24,7 +24,7 @@ export function bgpMetrics(to: Exporter, sessions: readonly SessionReport[]): vo
   )
   to.gauge(
     "metallb_bgp_received_prefixes_total",
-    "Number of prefixes currently taken from the peer, where they are imported",
+    "Number of prefixes currently imported from the peer",
     labels,
     samples((group) => {
       const taken = group.flatMap(({ imported }) => (imported === undefined ? [] : [imported.accepted]))

@@ -18,7 +18,7 @@ export function probeMetrics(to: Exporter, samples: Samples): void {
 export function realtimeMetrics(to: Exporter, samples: Samples): void {
   to.counter(
     "troupe_realtime_stepdowns_total",
-    "Times a thread used so much of a processor that it lost its real-time priority for a while",
+    "Times that a thread temporarily lost its real-time priority because it used too much CPU",
     ["thread"],
     samples,
   )

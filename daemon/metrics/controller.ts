@@ -95,13 +95,13 @@ export function controllerMetrics(
   )
   to.gauge(
     "troupe_services",
-    "Services by what the controller decided about them",
+    "Number of Services, by allocation state",
     ["state"],
     Object.entries(services).map(([state, count]) => [[state], count]),
   )
   to.gauge(
     "troupe_assigned_address",
-    "1 for each address that a Service has; metallb_speaker_announced says which of them a node announces",
+    "1 for each address that is assigned to a Service; metallb_speaker_announced shows which node announces it",
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
   )

@@ -9,6 +9,7 @@ export async function scrape(fill: (to: Exporter) => Promise<void> | void): Prom
   return (await import("./prometheus-text.ts")).metricsText(fill)
 }
 
+/** Exports the Kubernetes Events by outcome. */
 export function eventMetrics(to: Exporter, counts: EventCounts): void {
   to.counter(
     "troupe_events_total",
@@ -59,7 +60,7 @@ export function clientMetrics(
 export function commonMetrics(to: Exporter, system: System, cluster: Pick<Cluster, "server" | "counters">): void {
   const { actors, messages, restarts } = system.counters()
   const plain = (value: number): Samples => [[[], value]]
-  to.gauge("troupe_actors", "Actors that live in this process, across its threads", [], plain(actors))
+  to.gauge("troupe_actors", "Running actors in all threads of this process", [], plain(actors))
   to.counter("troupe_messages_total", "Messages that actors have handled", [], plain(messages))
   to.counter("troupe_actor_restarts_total", "Actors that were restarted after a crash", [], plain(restarts))
   const letters = Object.entries(system.deadLetters())

@@ -92,11 +92,11 @@ function policyMetrics(to: Exporter, { state, claims }: PoliciesStatus): void {
   const on = Number(state === "on")
   to.gauge(
     "troupe_layer2_election_policies",
-    "1 while election policies are in force, 0 while they are off",
+    "1 while election policies are active, 0 while they are off",
     [],
     [[[], on]],
   )
-  to.gauge("troupe_layer2_sticky_claims", "Addresses that this node keeps by the policy sticky", [], [[[], claims]])
+  to.gauge("troupe_layer2_sticky_claims", "Addresses that this node claims under the sticky policy", [], [[[], claims]])
 }
 
 /** Exports the metrics of layer 2 failure detection. */
@@ -107,15 +107,15 @@ function wireMetrics(
 ): void {
   to.counter(
     "troupe_layer2_takeovers_total",
-    "Addresses taken over from a silent leader before gossip knew, by the evidence",
+    "Addresses taken over from a failed leader before gossip detected the failure, by reason",
     ["reason"],
     Object.entries(counts.takeovers).map(([reason, count]) => [[reason], count]),
   )
   const counters = [
     ["yields", "Addresses yielded to a higher-ranked speaker"],
-    ["contests", "Claims of other members for addresses of this node"],
-    ["conflicts", "Claims of hosts outside the cluster for addresses of this node"],
-    ["splits", "Times that gossip called a member dead which had an address on the wire"],
+    ["contests", "Times that another speaker announced an address of this node"],
+    ["conflicts", "Times that a host outside the cluster announced an address of this node"],
+    ["splits", "Times that a member announced an address while it was dead in gossip"],
     ["pauses", "Times that the layer 2 thread was stalled and reset its suspicions"],
     ["probesSent", "Heartbeat pings sent to other speakers"],
     ["probesMissed", "Heartbeat pings that were repeated because no ack arrived in time"],
@@ -132,7 +132,7 @@ function wireMetrics(
   for (const [key, help] of counters) to.counter(names[key], help, [], plain(counts[key]))
   to.gauge(
     "troupe_layer2_taken_addresses",
-    "Addresses answered for in place of a silent leader",
+    "Addresses that this node announces in place of a failed leader",
     [],
     plain(taken.length),
   )

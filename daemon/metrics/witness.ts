@@ -9,19 +9,15 @@ export function witnessMetrics(to: Exporter, witness: WitnessStatus | undefined)
     to.gauge(`troupe_witness_${name}`, help, [], [[[], value]])
   const counter = (name: string, help: string, value: number) =>
     to.counter(`troupe_witness_${name}`, help, [], [[[], value]])
-  gauge("up", "1 if the witness answers, 0 if it does not", Number(up === true))
+  gauge("up", "1 if the witness is reachable, 0 if it is not", Number(up === true))
   gauge("claims", "Addresses that this node claims at the witness", claims)
-  gauge("unclaimed", "Addresses beyond the limit of claims", unclaimed)
+  gauge("unclaimed", "Addresses that are not claimed because they exceed the limit", unclaimed)
   gauge(
     "conflicts",
-    "Addresses that another node announces as well, by the witness",
+    "Addresses of this node that another node also claims at the witness",
     conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined).length,
   )
-  gauge("left_addresses", "Addresses left to a node with a newer claim", left.length)
-  counter(
-    "split_brains_total",
-    "Times that the witness showed another node that announced an address of this one",
-    counts.splits,
-  )
+  gauge("left_addresses", "Addresses yielded to a node with a newer claim", left.length)
+  counter("split_brains_total", "Split brains that the witness detected for addresses of this node", counts.splits)
   counter("failures_total", "Failed requests to the witness", counts.failures)
 }

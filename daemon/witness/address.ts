@@ -27,7 +27,7 @@ export function parseWitness(
   text: string,
   { prefix, password, ca }: { readonly prefix: string; readonly password?: string; readonly ca?: string },
 ): Result<WitnessAddress, string> {
-  if (!/^[!-~]{0,64}$/.test(prefix)) return err("witness-prefix must be at most 64 printable characters without blanks")
+  if (!/^[!-~]{0,64}$/.test(prefix)) return err("witness-prefix must be at most 64 printable characters without spaces")
   if (!URL.canParse(text)) return err(`witness must be ${example}`)
   const url = new URL(text)
   const secret = password ?? decoded(url.password)

@@ -20,7 +20,7 @@ export function openWitness(
   const chosen = flags.text("witness-split")
   const onSplit = splitBrainActions.find((choice) => choice === chosen)
   if (onSplit === undefined) {
-    throw new UserError(`witness-split: ${JSON.stringify(chosen)} is none of ${splitBrainActions.join(", ")}`)
+    throw new UserError(`--witness-split must be one of ${splitBrainActions.join(", ")}, got ${JSON.stringify(chosen)}`)
   }
   if (text === "") return undefined
   const prefix = flags.text("witness-prefix")

@@ -33,7 +33,7 @@ export async function redisStore({ where, prefix, ...connection }: WitnessAddres
     disableClientInfo: true,
     protocol: 2,
     retryStrategy: (times: number) => Math.min(reconnectMs.max, reconnectMs.first * 2 ** Math.min(10, times - 1)),
-    // A master that has become a replica takes no writes: another connection may find the new master.
+    // A primary that has become a replica rejects writes. A new connection may reach the new primary.
     reconnectOnError: ({ message }: Error) => message.startsWith("READONLY"),
   } satisfies RedisOptions
   const redis: Redis = new Redis(options)

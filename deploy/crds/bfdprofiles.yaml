@@ -33,7 +33,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Settings for BFD sessions (RFC 5880), named by BGPPeers.
+          description: Settings for BFD sessions (RFC 5880). BGPPeers refer to a profile by name.
           properties:
             apiVersion:
               type: string

@@ -72,7 +72,7 @@ spec:
                   description: The node whose speaker has the session.
                 peer:
                   type: string
-                  description: Address of the peer, or the interface of one without an address.
+                  description: Address of the peer, or the interface of an unnumbered peer.
                 vrf:
                   type: string
                   description: The VRF in which the session runs, if any.
@@ -82,7 +82,7 @@ spec:
                 establishedSince:
                   type: string
                   format: date-time
-                  description: Since when the session is up; absent while it is not.
+                  description: The time at which the session was established. Absent while it is down.
                 lastError:
                   type: string
                   description: Why the session is not up, or why it last went down.

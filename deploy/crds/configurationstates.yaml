@@ -68,7 +68,7 @@ spec:
                       message:
                         type: string
                         maxLength: 32768
-                        description: The error in words; empty when there is none.
+                        description: The error message. Empty if there is no error.
                       observedGeneration:
                         type: integer
                         format: int64
@@ -94,7 +94,7 @@ spec:
                         description: Name of the condition.
                 errorSummary:
                   type: string
-                  description: Messages of the failing conditions, one a line. Empty when valid.
+                  description: Messages of the failing conditions, one per line. Empty if the configuration is valid.
                 result:
                   enum:
                     - Valid

@@ -45,11 +45,11 @@ spec:
               description: Unused.
             status:
               type: object
-              description: To whom the node announces the Service.
+              description: The BGP peers to which the node announces the Service.
               properties:
                 node:
                   type: string
-                  description: The node that announces.
+                  description: The announcing node.
                   x-kubernetes-validations:
                     - message: Value is immutable
                       rule: self == oldSelf

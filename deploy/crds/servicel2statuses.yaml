@@ -49,7 +49,7 @@ spec:
               properties:
                 interfaces:
                   type: array
-                  description: "Interfaces that answer for the address. Empty: all of the node's."
+                  description: Interfaces that answer for the address. Empty means all interfaces of the node.
                   items:
                     type: object
                     properties:
@@ -58,7 +58,7 @@ spec:
                         description: Name of the interface.
                 node:
                   type: string
-                  description: The node that announces.
+                  description: The announcing node.
                   x-kubernetes-validations:
                     - message: Value is immutable
                       rule: self == oldSelf

@@ -32,7 +32,7 @@ export function applyDashboardVariables(
 export function dashboard(): Dashboard {
   const made = new DashboardBuilder("Troupe")
     .uid("troupe")
-    .description("Which node announces which address, how full the pools are, and how BGP sessions stand")
+    .description("Announced addresses, pool usage and BGP session states")
     .tags(["kubernetes", "load balancer"])
     .refresh("30s")
     .time({ from: "now-6h", to: "now" })

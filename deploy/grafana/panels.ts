@@ -12,7 +12,7 @@ export interface PanelSpec {
   readonly title: string
   /** The panel's description in Grafana. */
   readonly about: string
-  /** `now`: one number for each series. `table`: one line for each series. `graph`: over time. */
+  /** The panel type: one number per series (`now`), one row per series (`table`), or a time series (`graph`). */
   readonly shows: "now" | "table" | "graph"
   readonly queries: readonly PanelQuery[]
   /** Grafana's name of the unit. */
@@ -61,7 +61,8 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Addresses that no node announces",
-        about: "Clients do not reach these addresses. Healthy: 0. `troupe explain service NAMESPACE/NAME` says why.",
+        about:
+          "Clients cannot reach these addresses. Healthy: 0. `troupe explain service NAMESPACE/NAME` shows the reason.",
         shows: "now",
         queries: one(
           "count by () (troupe_assigned_address unless on (ip) metallb_speaker_announced) or 0 * count by () (troupe_services)",
@@ -123,12 +124,12 @@ export const rows: readonly DashboardRow[] = [
     panels: [
       {
         title: "Take-overs",
-        about: "Addresses that a node took over because the node before it did not answer any more.",
+        about: "Addresses that a node took over because their previous leader stopped responding.",
         shows: "graph",
         queries: one("sum by (reason) (increase(troupe_layer2_takeovers_total[5m]))", "{{reason}}"),
       },
       {
-        title: "Other hosts that claim our addresses, and split brains",
+        title: "Address conflicts and split brains",
         about: "Healthy: 0. The Events addressConflict and splitBrain name the hosts.",
         shows: "graph",
         queries: [
@@ -148,14 +149,14 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "ARP and NDP requests, top 10 addresses",
-        about: "How often hosts ask for an address. Includes one reachability check a second for each node.",
+        about: "ARP and NDP requests per address. Includes one reachability check per second for each node.",
         shows: "graph",
         queries: one("topk(10, sum by (ip) (rate(metallb_layer2_requests_received[5m])))", "{{ip}}"),
         unit: "reqps",
       },
       {
         title: "ARP and NDP frames dropped",
-        about: "Frames that no honest host sends: malformed, or in the name of this node.",
+        about: "Frames that are malformed, or that use this node's MAC as their source.",
         shows: "graph",
         queries: one("sum by (reason) (rate(troupe_layer2_frames_dropped_total[5m]))", "{{reason}}"),
         unit: "pps",
@@ -166,7 +167,7 @@ export const rows: readonly DashboardRow[] = [
     title: "BGP",
     panels: [
       {
-        title: "Prefixes that a router lacks",
+        title: "Prefixes not sent to a router",
         about: "Healthy: 0. `troupe status bgp PEER --routes` names each prefix that was not sent, with the reason.",
         shows: "graph",
         queries: one(
@@ -176,19 +177,19 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "UPDATE messages sent",
-        about: "Many at rest: a Service or its endpoints change all the time.",
+        about: "A high rate without changes by users means that a Service or its endpoints are flapping.",
         shows: "graph",
         queries: one("rate(metallb_bgp_updates_total[5m])", "{{instance}} → {{peer}}"),
         unit: "mps",
       },
       {
         title: "Sessions lost, per hour",
-        about: "`troupe status bgp PEER` shows the last error in words.",
+        about: "`troupe status bgp PEER` shows the last error.",
         shows: "graph",
         queries: one("increase(troupe_bgp_session_downs_total[1h])", "{{instance}} → {{peer}}"),
       },
       {
-        title: "Routes taken from routers",
+        title: "Routes imported from routers",
         about: `Only with the annotation ${apiGroup}/import-prefixes on a BGPPeer.`,
         shows: "graph",
         queries: one("sum by (instance) (troupe_kernel_routes)", "{{instance}}"),
@@ -199,8 +200,8 @@ export const rows: readonly DashboardRow[] = [
     title: "Controller",
     panels: [
       {
-        title: "From a change to the decision, 99 % within",
-        about: "How long a changed Service waits until the controller looks at it.",
+        title: "Work queue latency, 99th percentile",
+        about: "How long a changed Service waits until the controller reconciles it.",
         shows: "graph",
         queries: one(
           "histogram_quantile(0.99, sum by (le, name) (rate(workqueue_queue_duration_seconds_bucket[5m])))",
@@ -210,7 +211,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Decisions",
-        about: "How many objects the controller looked at, by result.",
+        about: "Reconciles by result.",
         shows: "graph",
         queries: one(
           "sum by (controller, result) (rate(controller_runtime_reconcile_total[5m]))",
@@ -219,8 +220,8 @@ export const rows: readonly DashboardRow[] = [
         unit: "ops",
       },
       {
-        title: "Answers of the API server",
-        about: "By HTTP status. 409 is normal now and then; 403 means that a role lacks a right.",
+        title: "API server responses",
+        about: "By HTTP status. An occasional 409 is normal. 403 means that a role lacks a permission.",
         shows: "graph",
         queries: one("sum by (code) (rate(rest_client_requests_total[5m]))", "{{code}}"),
         unit: "reqps",
@@ -257,8 +258,8 @@ export const rows: readonly DashboardRow[] = [
         unit: "percentunit",
       },
       {
-        title: "Delay of the event loop, 99 %",
-        about: "How late the main thread is. Packets have threads of their own and do not wait for it.",
+        title: "Event loop lag, 99th percentile",
+        about: "The lag of the main thread. Packets are handled in other threads and are not delayed by it.",
         shows: "graph",
         queries: one(
           "nodejs_eventloop_lag_p99_seconds * on (instance) group by (instance) (troupe_actors)",
@@ -267,14 +268,14 @@ export const rows: readonly DashboardRow[] = [
         unit: "s",
       },
       {
-        title: "Crashed parts, per hour",
+        title: "Actor restarts, per hour",
         about: "Actors that crashed and were restarted. Healthy: 0. The log of the Pod has the error.",
         shows: "graph",
         queries: one("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
       },
       {
-        title: "Speakers without CPU, per 10 minutes",
-        about: "How often a speaker stood still because its node was overloaded.",
+        title: "Speaker stalls, per 10 minutes",
+        about: "How often a speaker was stalled, usually because its node was overloaded.",
         shows: "graph",
         queries: one("increase(troupe_layer2_pauses_total[10m])", "{{instance}}"),
       },

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { Command } from "commander"
 import { buildImage, imageName, platforms } from "./image.ts"
 
-// npm run image
+// The entry point of `npm run image`.
 const { platform, output } = new Command("npm run image --")
   .description(`Build the image ${imageName()} as an OCI archive`)
   .option("--platform <list>", "comma-separated target platforms", platforms.map(nameOf).join(","))

@@ -53,7 +53,7 @@ export async function debianFiles(architecture: Architecture): Promise<LayerFile
   return files
 }
 
-/** `/lib` and `/usr/lib` are one directory. */
+/** Strips `/usr`, because `/lib` and `/usr/lib` are the same directory. */
 const withoutUsr = (file: string): string => file.replace(/^\.\/(usr\/)?/, "")
 
 const contentOf = (deb: string): Buffer =>
@@ -98,7 +98,7 @@ function aptFor(architecture: Architecture): { readonly download: (name: string)
         fs.writeFileSync(answer, apt(lists, "download", "--print-uris", name))
       }
       const listed = /^'[^']+' (\S+) \d+ SHA256:([0-9a-f]{64})/m.exec(fs.readFileSync(answer, "utf8"))
-      if (!listed?.[1]) throw new Error(`apt knows no package ${name} for ${architecture}`)
+      if (!listed?.[1]) throw new Error(`apt has no package ${name} for ${architecture}`)
       const file = path.join(directory, listed[1])
       const intact = () => fs.existsSync(file) && digestOf("sha256", fs.readFileSync(file)) === listed[2]
       if (!intact()) apt(directory, "download", name)

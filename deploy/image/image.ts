@@ -10,6 +10,7 @@ import { placeholderRepository } from "./repository.ts"
 
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
 
+/** The platforms for which the image can be built. */
 export const platforms: readonly Platform[] = [
   { os: "linux", architecture: "amd64" },
   { os: "linux", architecture: "arm64" },
@@ -57,7 +58,7 @@ export async function buildImage(
  */
 const capabilities = { netBindService: 10, netAdmin: 12, netRaw: 13, sysNice: 23 }
 
-/** Node and the libraries that it needs: the layer that seldom changes. */
+/** Returns the layer with Node and its libraries, which seldom changes. */
 async function runtime({ architecture }: Platform): Promise<LayerFile[]> {
   const node = await npmFiles(project, `node-linux-${nodeArchitecture[architecture]}`, ["bin/node", "LICENSE"])
   const text = (path: string, content: string): LayerFile => ({ path, content: Buffer.from(content) })

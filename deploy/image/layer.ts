@@ -15,7 +15,7 @@ export type LayerFile =
 
 /**
  * Builds a reproducible tar archive: sorted by name, owned by root, dated 1970.
- * @throws if two files have the same path.
+ * @throws {Error} if two files have the same path.
  */
 export async function layerTar(files: readonly LayerFile[]): Promise<Buffer> {
   const entries = new Map<string, LayerFile>()
@@ -54,8 +54,8 @@ export async function layerTar(files: readonly LayerFile[]): Promise<Buffer> {
 }
 
 /**
- * The extended attribute `security.capability`, version 2 (capabilities(7), linux/capability.h). Permitted, but not
- * effective: with the effective bit the program could not start in a container that does not allow all of them.
+ * Encodes the extended attribute `security.capability`, version 2 (capabilities(7)). The capabilities are permitted but not
+ * effective, because the effective bit would prevent the start in a container that lacks one of them.
  */
 function encodeFileCapabilities(capabilities: readonly number[]): Buffer {
   const bytes = Buffer.alloc(20)

@@ -11,7 +11,7 @@ interface Lockfile {
 
 /**
  * Downloads files of a locked npm package. Unlike `npm ci`, it works for packages of other platforms.
- * @throws if the package is not in the lockfile or its checksum differs.
+ * @throws {Error} if the package is not in the lockfile or its checksum differs.
  */
 export async function npmFiles(project: string, name: string, wanted: readonly string[]): Promise<Map<string, Buffer>> {
   const lock = JSON.parse(fs.readFileSync(path.join(project, "package-lock.json"), "utf8")) as Lockfile
@@ -32,7 +32,7 @@ export async function npmFiles(project: string, name: string, wanted: readonly s
 
 /**
  * Extracts the named files from a tar archive and follows symbolic links.
- * @throws if a file is missing.
+ * @throws {Error} if a file is missing.
  */
 export async function extractFromTar(
   archive: Uint8Array,

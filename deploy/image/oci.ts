@@ -11,6 +11,7 @@ export interface Platform {
   readonly architecture: "amd64" | "arm64"
 }
 
+/** The layers and configuration of the image for one platform. */
 export interface PlatformImage {
   readonly platform: Platform
   /** Uncompressed tar archives with a description, base layer first. */
@@ -61,7 +62,7 @@ export async function writeArchive(file: string, name: string, images: readonly 
   })
   const index = json(media.index, { schemaVersion: 2, mediaType: media.index, manifests })
   const tag = name.slice(name.lastIndexOf(":") + 1)
-  // containerd names the image by the first, other tools tag it by the second.
+  // containerd reads the image name from the first annotation. Other tools read the tag from the second.
   const annotations = { "io.containerd.image.name": name, "org.opencontainers.image.ref.name": tag }
 
   const pack = tar.pack()

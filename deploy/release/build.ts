@@ -9,12 +9,12 @@ import { isQualifiedRepository, placeholderRepository } from "../image/repositor
 import { chartArchive, commandArchive, manifests, packageOf } from "./files.ts"
 import { billOfMaterials } from "./sbom.ts"
 
-// npm run release
+// The entry point of `npm run release`.
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
 const { version } = packageOf(project)
 const command = new Command("npm run release --")
   .description(`Build all files of release ${version}`)
-  .option("--output <directory>", "where to write them; other files there are kept", "dist")
+  .option("--output <directory>", "output directory; other files in it are kept", "dist")
   .option("--repository <name>", "image repository for the chart and the manifests", placeholderRepository)
   .showHelpAfterError()
   .parse()

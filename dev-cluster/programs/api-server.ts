@@ -52,13 +52,13 @@ const authority = "certificates/apiserver.crt"
 /**
  * Starts etcd and a dual-stack kube-apiserver with RBAC on loopback. There is no controller manager, and so no garbage
  * collection.
- * @throws if the API server does not become ready.
+ * @throws {Error} if the API server does not become ready.
  */
 export async function startKubeApiServer(found: ApiServerBinaries): Promise<KubeApiServer> {
   const server = await found.kubeApiServer()
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-kube-"))
   const children: ChildProcess[] = []
-  // A test run that is cut short leaves nothing running.
+  // Stop the processes even if the test run is interrupted.
   const atExit = () => {
     for (const child of children) child.kill("SIGKILL")
   }

@@ -8,7 +8,7 @@ const policyFile = "audit-policy.json"
 const logFile = "audit.log"
 const accountPrefix = `system:serviceaccount:${systemNamespace}:`
 
-/** Writes the policy into the API server's directory, and gives the arguments that the server needs. */
+/** Writes the audit policy into the API server's directory, and returns the flags that enable it. */
 export function auditArguments(directory: string): readonly string[] {
   const users = ["controller", "speaker"].map((account) => `${accountPrefix}${account}`)
   const policy = {
@@ -27,7 +27,7 @@ export function auditedCalls(directory: string): readonly ApiCall[] {
   for (const line of readFileSync(path.join(directory, logFile), "utf8").split("\n").filter(Boolean)) {
     const event = objectAt(JSON.parse(line))
     const target = objectAt(event, "objectRef")
-    // Paths such as /version are no resource, and open to every account.
+    // Skip non-resource paths such as /version, which every account may read.
     if (textOf(target["resource"]) === "") continue
     const subresource = textOf(target["subresource"])
     const verb = textOf(event["verb"])

@@ -3,8 +3,8 @@ import path from "node:path"
 import { buildIfMain, cheapFlags, goPrograms } from "./go-build.ts"
 
 /**
- * The programs of Kubernetes and Helm, built from their Go modules once a machine and kept in a cache:
- * `node bin/with-node.mjs dev-cluster/programs/build.ts` builds them and prints the directory they are in.
+ * Builds Kubernetes and Helm from their Go modules, once per machine, into a cache. `node bin/with-node.mjs
+ * dev-cluster/programs/build.ts` builds them and prints their directory.
  */
 
 const kubernetes = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet"] as const

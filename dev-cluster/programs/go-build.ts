@@ -54,7 +54,7 @@ export function goPrograms(module: GoModule): GoPrograms {
     if (version.status !== 0) return `needs Go ${major}.${minor}`
     const [, haveMajor = "0", haveMinor = "0"] = /^go(\d+)\.(\d+)/.exec(version.stdout) ?? []
     const enough = Number(haveMajor) * 1000 + Number(haveMinor) >= Number(major) * 1000 + Number(minor)
-    return enough ? undefined : `needs Go ${major}.${minor}, here is ${version.stdout.trim()}`
+    return enough ? undefined : `needs Go ${major}.${minor}, found ${version.stdout.trim()}`
   }
 
   /** Concurrent builds are safe, because the result is renamed into place. */

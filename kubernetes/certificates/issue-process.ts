@@ -4,7 +4,7 @@ import type { KeyPair } from "./certificates.ts"
 import { issueCertificates, issueSelfSigned, issueServerCertificate } from "./issue.ts"
 import type { IssuedCertificates, CertificateOrder, PlainPair } from "./order.ts"
 
-// Reads one order from standard input, writes the certificates to standard output, and exits.
+// Reads one certificate request from standard input, writes the certificates to standard output, and exits.
 const order = JSON.parse(await text(process.stdin)) as CertificateOrder
 const plain = ({ cert, key }: KeyPair): PlainPair => ({ cert, key: key.reveal() })
 

@@ -23,7 +23,7 @@ export interface IssuedCertificates {
 
 /**
  * Issues a CA and a server certificate for `dnsName` in a child process.
- * @throws if that process fails.
+ * @throws {Error} if that process fails.
  */
 export async function orderCertificates(dnsName: string, nowMs: number): Promise<Certificates> {
   const { ca, server } = await runIssuer({ kind: "ca-and-server", dnsName, nowMs })
@@ -33,7 +33,7 @@ export async function orderCertificates(dnsName: string, nowMs: number): Promise
 
 /**
  * Issues a server certificate from an existing CA in a child process.
- * @throws if that process fails.
+ * @throws {Error} if that process fails.
  */
 export async function orderServerCertificate(ca: KeyPair, dnsName: string, nowMs: number): Promise<KeyPair> {
   const plain = { cert: ca.cert, key: ca.key.reveal() }
@@ -42,7 +42,7 @@ export async function orderServerCertificate(ca: KeyPair, dnsName: string, nowMs
 
 /**
  * Issues a self-signed certificate in a child process.
- * @throws if that process fails.
+ * @throws {Error} if that process fails.
  */
 export async function orderSelfSigned(nowMs: number): Promise<KeyPair> {
   return secret((await runIssuer({ kind: "self-signed", nowMs })).server)
@@ -61,7 +61,7 @@ async function runIssuer(order: CertificateOrder): Promise<IssuedCertificates> {
     child.once("error", reject)
     child.once("close", resolve)
   })
-  // The order can contain a key, and arguments are visible to all local users.
+  // The request goes to standard input, because it can contain a key and arguments are visible to all local users.
   child.stdin.on("error", () => undefined)
   child.stdin.end(JSON.stringify(order))
   const [answer, code] = await Promise.all([text(child.stdout), ended])

@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto"
 import { dayMs, type SecretFile } from "./certificates.ts"
 
-/** PEM files by name; empty counts as missing. */
+/** PEM files by name. An empty file counts as missing. */
 export type Pems = Readonly<Partial<Record<SecretFile, string>>>
 
 /** Which certificates must be renewed. */
@@ -21,7 +21,7 @@ export type CertificateReason =
     }
   /** The private key is that of another certificate. */
   | { readonly kind: "wrong-key"; readonly file: CertificateFile }
-  /** `unusable-ca-key`: it is no RSA key, so the new server certificate cannot be signed with it. */
+  /** `unusable-ca-key`: the CA key is not RSA, so it cannot sign a new server certificate. */
   | { readonly kind: "no-ca" | "not-signed-by-ca" | "not-for-servers" | "unusable-ca-key" }
   | { readonly kind: "wrong-name"; readonly dnsName: string }
 
@@ -40,7 +40,7 @@ export function certificateVerdict(pems: Pems, dnsName: string, nowMs: number): 
   const server = read(pems, "tls.crt", "tls.key", nowMs)
   const reasons = [...server.reasons]
   if (server.certificate !== undefined) {
-    // The name in the subject does not count any more (RFC 9525 §2).
+    // Ignore the subject's Common Name (RFC 9525 §2).
     if (server.certificate.checkHost(dnsName, { subject: "never" }) === undefined)
       reasons.push({ kind: "wrong-name", dnsName })
     if (!server.certificate.keyUsage?.includes(serverUse)) reasons.push({ kind: "not-for-servers" })

@@ -22,6 +22,7 @@ export type AccessOptions = {
   | { readonly user: string; readonly audience: string }
 )
 
+/** Authorizes HTTP requests by their bearer token. */
 export interface AccessCheck {
   /** Checks the value of an `Authorization` header, which may be empty. */
   check(authorization: string): Promise<AccessResult>
@@ -38,7 +39,7 @@ export interface AccessCounts {
 }
 
 const allowedMs = 60_000
-// A role that was just granted should not have to wait long.
+// Denials expire sooner, so that a newly granted role takes effect quickly.
 const refusedMs = 10_000
 const maxEntries = 1000
 const maxInFlight = 8
@@ -72,7 +73,7 @@ export function createAccessCheck({ cluster, time = realTime, ...rule }: AccessO
     if (isNew && newcomers >= maxInFlight) {
       counts.refusedAsBusy++
       const reason = `${maxInFlight} token reviews are already in progress`
-      return { kind: "unavailable", text: "Authentication failed: too many at once", reason }
+      return { kind: "unavailable", text: "Authentication failed: too many concurrent requests", reason }
     }
     counts.reviews++
     if (isNew) newcomers++

@@ -8,10 +8,10 @@ export function authenticationFailure(config: KubeConfig, thrown: unknown): stri
   if (command !== undefined) {
     const plugin = `the credential plugin "${command}" of user "${user?.name}"`
     if (code === "ENOENT") return `${plugin} is not installed`
-    if (code === "EACCES") return `${plugin} may not be run`
+    if (code === "EACCES") return `${plugin} is not executable`
     // The parser's message would quote the plugin's output, including the token.
     if (thrown instanceof SyntaxError || thrown instanceof TypeError) return `${plugin} printed no ExecCredential`
-    return `${plugin} failed: ${firstLine(message) || "it said nothing"}`
+    return `${plugin} failed: ${firstLine(message) || "no error output"}`
   }
   if (path !== undefined) return `${path} named by the kubeconfig cannot be read (${code})`
   if (/HTTP protocol is not allowed/.test(message)) return "the kubeconfig's server is plain HTTP"

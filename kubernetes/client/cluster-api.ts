@@ -81,7 +81,7 @@ export interface KubernetesClusterApi extends ClusterApi {
   writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>
   /** Creates the frr-k8s backend of one node. Call it at most once. */
   frrK8s(at: { readonly namespace: string; readonly nodeName: string }): FrrHost
-  /** Ends every watch; resolves when none is open. */
+  /** Stops all watches, and resolves when they are closed. */
   stop(): Promise<void>
 }
 
@@ -162,7 +162,7 @@ export function kubernetesClusterApi(
       feed(endpointSlices, (object) => {
         const facts = sliceFacts(object)
         if (facts === undefined)
-          log.error(`EndpointSlice ${keyOf(object)} has no label kubernetes.io/service-name; it is left out`)
+          log.error(`EndpointSlice ${keyOf(object)} has no label kubernetes.io/service-name and is ignored`)
         return facts
       }),
       isSpeaker ? started.service : undefined,

@@ -147,7 +147,7 @@ async function readText(response: Readable): Promise<string> {
   let size = 0
   for await (const chunk of response as AsyncIterable<Buffer>) {
     size += chunk.length
-    if (size > maxBodyBytes) throw new Error(`the answer is larger than ${maxBodyBytes} bytes`)
+    if (size > maxBodyBytes) throw new Error(`the response is larger than ${maxBodyBytes} bytes`)
     parts.push(decoder.decode(chunk, { stream: true }))
   }
   return parts.join("") + decoder.decode()

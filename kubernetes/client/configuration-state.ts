@@ -108,7 +108,7 @@ export function createConfigurationStateWriter({
     return send({ verb: "patch", path: `${path}/${name}`, resource, contentType: mergePatch, body: { metadata } })
   }
 
-  /** Server-side apply: conditions of other reporters in the same list stay theirs. */
+  /** Writes the conditions by server-side apply, which leaves those of other reporters unchanged. */
   async function applyConditions(
     { name, desired, send }: Round,
     object: JsonObject,

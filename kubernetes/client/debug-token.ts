@@ -5,6 +5,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
 import { objectAt, textOf } from "./json.ts"
 
+/** The audience of tokens for capture and probes. Only speakers accept it. */
 export const debugAudience = `${apiGroup}/debug`
 
 /** Requests a token for the namespace's `default` ServiceAccount. It is valid for ten minutes, the minimum of Kubernetes. */

@@ -5,7 +5,7 @@ import type { ClientTls } from "./exchange.ts"
 import { pause, type Time } from "./time.ts"
 
 const timeoutMs = 30_000
-/** Pauses between attempts while no SYN is answered. kube-proxy picks an API server for each, also a dead one. */
+/** Delays between attempts while no SYN is answered. kube-proxy picks an API server for each attempt, and may pick a dead one. */
 const synRetriesMs = [100, 100, 100, 100, 200]
 /** Pauses between attempts while no TLS handshake is complete. A TCP proxy accepts connections for a dead backend. */
 const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
@@ -25,7 +25,7 @@ export async function dial(server: URL, options: ClientTls, time: Time, signal: 
       host,
       port: Number(server.port || 443),
       ALPNProtocols: ["h2", "http/1.1"],
-      // An address is no server name (RFC 6066 §3).
+      // SNI does not allow IP addresses (RFC 6066 §3).
       ...(isIP(host) === 0 && { servername: host }),
       ...options,
     })

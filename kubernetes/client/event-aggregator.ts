@@ -67,7 +67,7 @@ export function createEventAggregator(time: Time, record: (event: NodeEvent) => 
     if (first?.gatherOn === undefined) return
     const { type, reason, component, key, message, gatherOn: node } = first
     const others = count === 1 ? "1 more Service" : `${count} more Services`
-    record({ node, type, reason, component, message: `${others} without an Event of their own, as ${key}: ${message}` })
+    record({ node, type, reason, component, message: `${others} had a similar Event, for example ${key}: ${message}` })
   }
 
   return {

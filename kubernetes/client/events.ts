@@ -18,6 +18,7 @@ export interface EventRecorder {
   stop(): Promise<void>
 }
 
+/** The numbers of Kubernetes Events, by outcome. */
 export interface EventCounts {
   readonly written: number
   /** Held back by a Service's token bucket. */
@@ -170,7 +171,7 @@ export function createEventRecorder(cluster: Cluster, time: Time): EventRecorder
           continue
         }
         if (error.reason === "AlreadyExists" && !work.known.created) {
-          // An earlier attempt has made the Event, and the answer was lost.
+          // An earlier attempt created the Event, but its response was lost.
           work.known.created = true
           continue
         }
@@ -233,7 +234,7 @@ function eventObject(event: ObjectEvent, known: EventSeries, count: number, last
   }
 }
 
-/** Moves the entry to the end and drops the one that was used least recently when there are too many. */
+/** Stores an entry as the most recently used, and evicts the least recently used one if the map is full. */
 function remember<V>(map: Map<string, V>, key: string, value: V): void {
   map.delete(key)
   map.set(key, value)

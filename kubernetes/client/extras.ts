@@ -33,7 +33,7 @@ export function watchBgpExtras({
         return
       }
       if (text !== undefined && text.trim() !== "")
-        log.warn(`ConfigMap ${key} is configuration for FRR: it does nothing here`, { op: "setConfig" })
+        log.warn(`ConfigMap ${key} is ignored, because this speaker does not use FRR`, { op: "setConfig" })
     },
   })
   return feed

@@ -66,25 +66,25 @@ export function startFeed<T>({ cluster, collection, keep, log, time }: FeedOptio
         if (warned) return
         warned = true
         const install = comesWith === undefined ? "apply deploy/crds" : `install ${comesWith}`
-        log.warn(`the cluster has no ${kind} (${apiVersion}): ${install}; until then there are none`, {
+        log.warn(`the cluster has no CRD for ${kind} (${apiVersion}); ${install}`, {
           resource,
         })
       },
       unwatchable(reason) {
         if (unwatchable) return
         unwatchable = true
-        log.warn(`may not watch ${resource}; reading the list once a minute instead`, { reason })
+        log.warn(`watching ${resource} is forbidden; listing them once a minute instead`, { reason })
       },
       connected() {
         if (connection.kind === "connected") return
-        if (connection.kind === "lost") log.info(`following ${resource} again`)
+        if (connection.kind === "lost") log.info(`watching ${resource} again`)
         connection = { kind: "connected" }
         each((listener) => listener.connection?.())
       },
       disconnected(reason) {
         if (connection.kind === "lost" && connection.reason === reason) return
         connection = { kind: "lost", reason }
-        log.warn(`cannot follow ${resource}; using cached state`, { reason })
+        log.warn(`cannot watch ${resource}; using cached state`, { reason })
         each((listener) => listener.connection?.())
       },
     },

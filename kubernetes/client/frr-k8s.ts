@@ -85,7 +85,7 @@ export function frrK8sHost({
       return settled(true)
     }
     if (present !== undefined || !isMissing(written.error)) return refused(written.error)
-    const missing = `the cluster has no ${kind} (${apiVersion}) in namespace ${namespace}: install frr-k8s, or let the speaker speak BGP itself (METALLB_BGP_TYPE=native)`
+    const missing = `the cluster has no ${kind} (${apiVersion}) in namespace ${namespace}: install frr-k8s, or use the native BGP backend (METALLB_BGP_TYPE=native)`
     if (refusal !== missing) {
       refusal = missing
       publish()
@@ -101,7 +101,7 @@ export function frrK8sHost({
 
   function refused(error: ApiFailure): ReconcileResult {
     if (error.kind === "refused" && error.status !== 409) {
-      refusal = `the API server refuses ${kind} ${namespace}/${name}: ${error.message}`
+      refusal = `the API server rejected ${kind} ${namespace}/${name}: ${error.message}`
       publish()
     }
     return toReconcileResult(error)
@@ -132,7 +132,7 @@ export function frrK8sHost({
     // Find the conflicting objects first, so that only one Event is recorded.
     if (refusal === undefined && problem !== undefined && conflicts?.of !== problem) return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
-    const named = others.length === 0 ? "" : `; other settings are in FRRConfiguration ${others.join(", ")}`
+    const named = others.length === 0 ? "" : `; it conflicts with FRRConfiguration ${others.join(", ")}`
     const seen: FrrStatus = {
       sessions: new Map(watching?.sessions.values.values().map(({ id, session }) => [id, session])),
       announced: node?.announced ?? new Set(),
@@ -201,9 +201,9 @@ function nodeStateIn(object: JsonObject): NodeState {
   const [conversion, reload] = [failed(lastConversionResult), failed(lastReloadResult)]
   const problem =
     conversion !== undefined
-      ? `frr-k8s cannot use the FRRConfigurations of this node, and FRR goes on with the last good ones: ${conversion}`
+      ? `frr-k8s cannot use the FRRConfigurations of this node, and FRR keeps the last valid ones: ${conversion}`
       : reload !== undefined
-        ? `FRR has refused its configuration: ${reload}`
+        ? `FRR rejected its configuration: ${reload}`
         : undefined
   const networks = textOf(runningConfig).matchAll(/^ +network (\S+)$/gm)
   return omitUndefined({
@@ -217,11 +217,11 @@ interface SessionState {
   readonly session: FrrSession
 }
 
-/** frr-k8s writes an IPv6 address with all its digits and `-` for `:`, so that it fits into a label. */
+/** Parses a BGPSessionState of frr-k8s. Its label has an IPv6 address in full, with `-` in place of `:`. */
 function sessionIn(object: JsonObject): SessionState | undefined {
   const { peer, vrf, bgpStatus, bfdStatus } = objectAt(object, "status")
   const name = textOf(peer)
-  // It writes the status a moment after the object.
+  // frr-k8s writes the status shortly after it creates the object.
   if (name === "") return undefined
   const at = /^([0-9a-f]{4}-){7}[0-9a-f]{4}$/.test(name) ? (parseIp(name.replaceAll("-", ":")) ?? name) : name
   return {

@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 
-/** Whether we may get, create and update this Lease; `reason` quotes the refusal. */
+/** Whether this controller may get, create and update the Lease. `reason` is the API server's message. */
 export type LeaseAccess = { readonly yes: true } | { readonly yes: false; readonly reason: string }
 
 /**

@@ -21,7 +21,7 @@ export interface ElectionOptions {
   readonly identity: string
   /** How long candidates wait before they take over. Default 15 s. */
   readonly leaseDurationMs?: number
-  /** A leader that could not renew for so long stops. Default 10 s. */
+  /** A leader steps down if it cannot renew the Lease for this time. Default 10 s. */
   readonly renewDeadlineMs?: number
   /** Interval between attempts. Default 2 s. */
   readonly retryPeriodMs?: number
@@ -174,7 +174,7 @@ class Election {
         break
       }
       this.#record(attempt)
-      if (attempt.kind === "other") lose(`the lease ${this.#key} is held by ${attempt.holder || "nobody"}`)
+      if (attempt.kind === "other") lose(`the lease ${this.#key} is held by ${attempt.holder || "no candidate"}`)
       else if (attempt.kind === "held") {
         this.#deadlineMs = attempt.fromMs + renewDeadlineMs
         cancelDeadline()

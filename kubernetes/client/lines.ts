@@ -3,7 +3,7 @@ const lineLimit = 16 * 1024 * 1024
 
 /**
  * Splits a watch stream into lines, and calls `onChunk` for every chunk.
- * @throws if a line exceeds the limit.
+ * @throws {Error} if a line exceeds the limit.
  */
 export async function* readLines(stream: AsyncIterable<Uint8Array>, onChunk: () => void): AsyncGenerator<string> {
   const decoder = new TextDecoder()

@@ -9,16 +9,16 @@ import { homeConfig, findDefaultConfig } from "./default-config.ts"
 import { proxyFromEnvironment } from "./proxy.ts"
 
 export interface LoadOptions {
-  /** Path of a kubeconfig. Absent: `$KUBECONFIG`, then the Pod's service account, then `~/.kube/config`. */
+  /** Path of a kubeconfig. Default: `$KUBECONFIG`, then the Pod's ServiceAccount, then `~/.kube/config`. */
   readonly kubeconfig?: string
-  /** Absent: the kubeconfig's current context. */
+  /** Default: the kubeconfig's current context. */
   readonly context?: string
   readonly time?: Time
   /** Path prefix of the ServiceAccount files, for tests. */
   readonly root?: string
 }
 
-// A credential plugin may wait for a person at a browser, but not for ever.
+// The timeout is long, because a credential plugin may wait for a login in a browser.
 const credentialTimeoutMs = 120_000
 
 /** Finds the API server and loads its credentials, without connecting. The error names the file, context or plugin. */
@@ -53,7 +53,7 @@ async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promi
   }
   if (usual !== undefined) return byKubeconfig(usual, context)
   return err(
-    `no cluster to talk to: no kubeconfig given, KUBECONFIG is not set, this is no Pod, and there is no ${homeConfig()}`,
+    `no cluster found: no kubeconfig was given, KUBECONFIG is not set, this process is not in a Pod, and ${homeConfig()} does not exist`,
   )
 }
 

@@ -34,7 +34,9 @@ export async function ensureMemberlistSecret(
   if (!listed.ok) return failure("read", listed.error)
   if (listOf(objectAt(listed.value)["items"]).length > 0) return ok("present")
   if (deployment === "")
-    return err(`the memberlist Secret ${namespace}/${name} is to be made: its Deployment has no name`)
+    return err(
+      `cannot create the memberlist Secret ${namespace}/${name} without the name of the Deployment that owns it`,
+    )
 
   const owners = `/apis/apps/v1/namespaces/${namespace}/deployments/${deployment}`
   const owner = await requestWithRetries({ verb: "get", path: owners, resource: "deployments" })

@@ -23,12 +23,12 @@ export interface FencedService {
   readonly publishNotReadyAddresses: boolean
 }
 
-/** The new condition `Ready` of a Pod. Undefined: the Pod stays as it is. */
+/** Returns the new `Ready` condition of a Pod, or undefined to leave the Pod unchanged. */
 type Change = (pod: JsonObject) => JsonObject | undefined
 
 /**
- * Takes the Pods of a dead node out of the endpoints of Services, and back again. Kubernetes does the same, later: its node
- * controller sets the condition `Ready` of these Pods to False. Nothing is deleted, evicted or tainted.
+ * Removes the Pods of a dead node from the endpoints of Services, and restores them. It sets their `Ready` condition to False, as
+ * Kubernetes' node controller does later. No object is deleted, evicted or tainted.
  */
 export function createPodReadinessWriter(
   cluster: Cluster,
@@ -46,8 +46,8 @@ export function createPodReadinessWriter(
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
     const pods = listOf(objectAt(listed.value)["items"]).filter(isObject)
-    // kube-proxy takes in the first change of endpoints at once, and the next ones a second later. So Pods behind
-    // Services of type LoadBalancer come first.
+    // kube-proxy applies the first endpoint change at once, and later ones a second later. Pods behind LoadBalancer Services are
+    // therefore written first.
     const known = [...services().values()].map(({ facts }) => facts)
     const { first = [], then = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "first" : "then",
@@ -57,7 +57,7 @@ export function createPodReadinessWriter(
     if (early.kind !== "done") return early
     const isReady = desired === "as-they-are"
     const earlySlices = await writeEndpoints(first, isReady, signal)
-    // Also if nothing was written: another controller may have written these Pods a moment ago.
+    // Pause even if nothing was written, because another controller may just have written these Pods.
     if (desired === "not-ready" && first.length > 0) await pause(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(then, change, signal)
@@ -124,7 +124,7 @@ export function createPodReadinessWriter(
   }
 }
 
-/** Whether a Service of type LoadBalancer selects the Pod. */
+/** Returns true if a LoadBalancer Service selects the Pod. */
 function isBehindLoadBalancer(pod: JsonObject, services: readonly ServiceFacts[]): boolean {
   const { namespace, labels } = objectAt(pod, "metadata")
   const own = textMap(labels)
@@ -144,7 +144,11 @@ const conditionOf = (pod: JsonObject, type: string): JsonObject | undefined =>
 
 function notReady(pod: JsonObject): JsonObject | undefined {
   if (conditionOf(pod, "Ready")?.["status"] !== "True") return undefined
-  return { status: "False", reason: deadNodeReason, message: "speakers of other nodes find this Pod's node dead" }
+  return {
+    status: "False",
+    reason: deadNodeReason,
+    message: "the speakers of other nodes report that this Pod's node is dead",
+  }
 }
 
 /** Reverts only our own condition, and only if the containers are ready. */

@@ -19,6 +19,7 @@ export interface Reconciler {
   stop(): Promise<void>
 }
 
+/** The queue sizes and counters of a `Reconciler`. */
 export interface ReconcilerCounts {
   /** Keys that are ready for a worker. */
   readonly depth: number
@@ -26,7 +27,7 @@ export interface ReconcilerCounts {
   readonly delayed: number
   readonly active: number
   readonly rounds: number
-  /** Rounds that changed something. */
+  /** The number of reconciles that wrote something. */
   readonly writes: number
   readonly retries: number
   readonly workers: number

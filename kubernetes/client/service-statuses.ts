@@ -163,7 +163,7 @@ export function createServiceStatusWriter({
   ): Promise<Result<void, ApiFailure>> {
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } }
     const response = await send({ verb: "delete", path: `${path}/${name}`, resource, body })
-    // Gone already, or another object has the name now.
+    // The object is already deleted, or another object now has its name.
     const gone = response.ok || (response.error.kind === "refused" && [404, 409].includes(response.error.status))
     if (!gone) return response
     forgetWritten(service, name)
@@ -194,7 +194,7 @@ export function createServiceStatusWriter({
       if (textOf(objectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
       const found = parseStatusObject(kind, object)
       if (found === undefined)
-        log.error(`${names.kind} ${textOf(objectAt(object, "metadata")["name"])} lacks a label; it is left alone`, {
+        log.error(`${names.kind} ${textOf(objectAt(object, "metadata")["name"])} lacks a label; it is ignored`, {
           labels: Object.values(statusLabels),
         })
       return found

@@ -8,9 +8,9 @@ import { pause, type Time } from "./time.ts"
 /** A health check waits this long for the PING acknowledgement, plus twice the last round-trip time. */
 const healthTimeoutMs = 200
 const pingEveryMs = 10_000
-/** After so many pings without an answer new requests get a new connection. */
+/** After this many unanswered pings, new requests use a new connection. */
 const suspectAfterPings = 2
-/** After so many pings without an answer the requests under way fail. An API server on a busy machine may need half a minute. */
+/** After this many unanswered pings, pending requests fail. An API server on a busy machine may need half a minute to reply. */
 const lostAfterPings = 4
 
 /** How often a request is repeated if the server has not processed it. */
@@ -29,7 +29,7 @@ export class SharedConnection {
   readonly #server: URL
   readonly #tls: ClientTls
   readonly #time: Time
-  /** Gives undefined if the server does not speak HTTP/2. */
+  /** Resolves to undefined if the server does not support HTTP/2. */
   #current: Promise<Session | undefined> | undefined
   readonly #closed = new AbortController()
   /** Sessions with a running health check. */
@@ -120,7 +120,7 @@ export class SharedConnection {
     return this.#usable()
   }
 
-  /** Another request may have made a new connection in the meantime. */
+  /** Drops the current connection, unless another request has already replaced it. */
   #forget(connection: Promise<unknown>): void {
     if (this.#current === connection) this.#current = undefined
   }
@@ -138,7 +138,7 @@ export class SharedConnection {
   }
 }
 
-/** While requests are under way, the session pings the server and keeps the process running. */
+/** One HTTP/2 session. While requests are pending, it pings the server and keeps the process alive. */
 class Session {
   readonly http: ClientHttp2Session
   readonly socket: TLSSocket
@@ -161,11 +161,11 @@ class Session {
     this.http = session
     this.#time = time
     session.once("connect", () => session.setLocalWindowSize(connectionWindowBytes))
-    // Each request under way gets the error, too.
+    // Each pending request gets this error too.
     session.on("error", () => undefined)
   }
 
-  /** False when the server wants no more requests (GOAWAY), or when the server may be gone. */
+  /** False after a GOAWAY, or if the server may be unreachable. */
   get takesRequests(): boolean {
     if (this.http.closed || this.http.destroyed) return false
     return this.#unansweredPings < suspectAfterPings
@@ -233,7 +233,7 @@ export const isFailover = (error: unknown): boolean => (error as NodeJS.ErrnoExc
 const failedOver = (): Error =>
   Object.assign(new Error("the unresponsive connection was replaced"), { code: "FAILOVER" })
 const notProcessed = "REFUSED_STREAM"
-const refused = (): Error => Object.assign(new Error("the server did not take the request"), { code: notProcessed })
+const refused = (): Error => Object.assign(new Error("the server did not process the request"), { code: notProcessed })
 const timedOut = (): Error => Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })
 const broken = (): Error => Object.assign(new Error("the connection ended"), { code: "ECONNRESET" })
 

@@ -32,8 +32,8 @@ export function statusWriter(cluster: Cluster, time: Time, known: (key: string) 
       body,
     })
     if (!response.ok) return outcomeOf(response.error)
-    if (!isObject(response.value)) return { kind: "failed", message: "the API server answered with no Service" }
-    // Remembered until the watch shows this version or a newer one. The watch may have been faster than this answer.
+    if (!isObject(response.value)) return { kind: "failed", message: "the API server's response is not a Service" }
+    // Keep the result until the watch delivers this version or a newer one, which it may already have done.
     const seen = known(key)
     if (
       seen !== undefined &&

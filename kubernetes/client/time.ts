@@ -9,6 +9,7 @@ export interface Time {
   random(): number
 }
 
+/** The system's clocks, timers and random numbers. */
 export const realTime: Time = {
   wallMs: Date.now,
   monotonicMs: () => performance.now(),

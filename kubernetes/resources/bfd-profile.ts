@@ -9,7 +9,7 @@ export const bfdProfile: ResourceKind = {
   versions: [
     {
       name: "v1beta1",
-      description: "Settings for BFD sessions (RFC 5880), named by BGPPeers.",
+      description: "Settings for BFD sessions (RFC 5880). BGPPeers refer to a profile by name.",
       storage: true,
       properties: { spec, status: noStatus("BFDProfile") },
       columns: [

@@ -21,7 +21,7 @@ const { bfdProfile, ebgpMultiHop, holdTime, keepaliveTime, myASN, nodeSelectors,
 const { peerASN, peerAddress, routerID, sourceAddress } = v1beta2.properties
 
 const v1beta1 = object(
-  "The BGP router to talk to.",
+  "The settings of the BGP session.",
   {
     bfdProfile,
     ebgpMultiHop,

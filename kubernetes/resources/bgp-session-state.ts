@@ -8,12 +8,12 @@ const status = object("The state of the session.", {
   bgpStatus: text("State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."),
   bfdStatus: text("State of the path: up, down, init, adminDown, or N/A without BFD."),
   node: text("The node whose speaker has the session."),
-  peer: text("Address of the peer, or the interface of one without an address."),
+  peer: text("Address of the peer, or the interface of an unnumbered peer."),
   vrf: text("The VRF in which the session runs, if any."),
   peerName: text("Name of the BGPPeer."),
   establishedSince: text({
     format: "date-time",
-    description: "Since when the session is up; absent while it is not.",
+    description: "The time at which the session was established. Absent while it is down.",
   }),
   lastError: text("Why the session is not up, or why it last went down."),
 })

@@ -6,7 +6,7 @@ const condition = object(
   "The condition of one reconciler.",
   {
     lastTransitionTime: text({ format: "date-time", description: "When this was last reported." }),
-    message: text({ maxLength: 32_768, description: "The error in words; empty when there is none." }),
+    message: text({ maxLength: 32_768, description: "The error message. Empty if there is no error." }),
     observedGeneration: integer({
       format: "int64",
       minimum: 0,
@@ -35,7 +35,7 @@ const status = object("Whether the component accepted the configuration.", {
     "x-kubernetes-list-map-keys": ["type"],
     "x-kubernetes-list-type": "map",
   }),
-  errorSummary: text("Messages of the failing conditions, one a line. Empty when valid."),
+  errorSummary: text("Messages of the failing conditions, one per line. Empty if the configuration is valid."),
   result: choice({ enum: ["Valid", "Invalid", "Unknown"], description: "The verdict." }),
 })
 

@@ -2,7 +2,7 @@ import { ipAddressPool as spec } from "../../config/resources/ip-address-pool.ts
 import { integer, object } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
-// Free addresses of a large IPv6 pool reach 2⁶³−1, past what a number holds exactly.
+// The free addresses of a large IPv6 pool can reach 2⁶³−1, which a JavaScript number cannot hold exactly.
 const counter = (description: string) => integer({ format: "int64", description })
 
 const status = object(

@@ -33,7 +33,7 @@ export interface PrinterColumn {
   readonly wide?: boolean
 }
 
-/** `apiextensions.k8s.io/v1`, plain data. */
+/** A CustomResourceDefinition (`apiextensions.k8s.io/v1`) as plain data. */
 export interface CustomResourceDefinition {
   readonly apiVersion: "apiextensions.k8s.io/v1"
   readonly kind: "CustomResourceDefinition"
@@ -90,7 +90,7 @@ const objectSchema = ({ description, properties, required = [] }: ResourceVersio
     required,
   )
 
-// MetalLB's definitions carry this annotation; tools compare on it, so ours do too.
+// MetalLB's CRDs have this annotation, and tools compare it, so Troupe's have it too.
 const annotations = { "controller-gen.kubebuilder.io/version": "v0.19.0" }
 
 const conversion = {

@@ -11,10 +11,10 @@ const finding = object(
     uid: text("UID of the Service."),
     reason: choice({
       description:
-        "GossipSplit, BothAnnounce: another node has an address of the Service as well, seen on the wire or by the witness. NoReply: the node that should answer for an address is not heard. RequestsLost, RepliesLost, NotAnswering: what that node itself says of it. NoSession: only BGP announces the Service, and no session of the node carries its routes.",
+        "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network or by the witness. NoReply: the elected node does not reply to ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the elected node. NoSession: only BGP announces the Service, and no session of the node advertises its routes.",
       enum: [...findingReasons],
     }),
-    message: text({ maxLength: 1024, description: "The same in words, with the nodes and the address." }),
+    message: text({ maxLength: 1024, description: "A human-readable description with the nodes and the address." }),
     nodes: integer({
       minimum: 1,
       description: "Number of nodes that must report this finding before the controller accepts it. Default 1.",
@@ -30,9 +30,12 @@ export const serviceReportSpec = object(
     node: text("The node of the reporting speaker."),
     renewTime: text({
       format: "date-time",
-      description: "Time of the last report. It is repeated every 15 seconds while something is wrong.",
+      description: "Time of the last report. It is renewed every 15 seconds while there are findings.",
     }),
-    findings: list(finding, { maxItems: maxServiceFindings, description: "Empty: nothing is wrong." }),
+    findings: list(finding, {
+      maxItems: maxServiceFindings,
+      description: "The problems found. Empty if there are none.",
+    }),
   },
   ["node", "renewTime", "findings"],
 )
@@ -45,7 +48,7 @@ export const serviceReport: ResourceKind = {
   versions: [
     {
       name: "v1beta1",
-      description: `What the speaker of one node has found wrong with Services. The controller reads it and writes the conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable into these Services.`,
+      description: `The problems with Services that the speaker of one node has found. The controller reads it and writes the conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable into these Services.`,
       storage: true,
       properties: { spec: serviceReportSpec },
       required: ["spec"],

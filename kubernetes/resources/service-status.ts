@@ -9,7 +9,7 @@ const immutable = (description: string) =>
   text({ description, "x-kubernetes-validations": [rule("self == oldSelf", "Value is immutable")] })
 
 const identity = {
-  node: immutable("The node that announces."),
+  node: immutable("The announcing node."),
   serviceName: immutable("Name of the Service."),
   serviceNamespace: immutable("Namespace of the Service."),
 }
@@ -17,12 +17,12 @@ const identity = {
 const l2Status = object("Where the traffic of the Service arrives.", {
   interfaces: list(
     object({}, { name: text("Name of the interface.") }),
-    "Interfaces that answer for the address. Empty: all of the node's.",
+    "Interfaces that answer for the address. Empty means all interfaces of the node.",
   ),
   ...identity,
 })
 
-const bgpStatus = object("To whom the node announces the Service.", {
+const bgpStatus = object("The BGP peers to which the node announces the Service.", {
   ...identity,
   peers: list(text(), "BGPPeers to which the route is advertised, sorted."),
 })

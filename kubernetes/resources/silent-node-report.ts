@@ -7,7 +7,7 @@ const silent = object(
   {},
   {
     node: text("Name of the node."),
-    forMilliseconds: integer({ minimum: 0, description: "How long it has not answered." }),
+    forMilliseconds: integer({ minimum: 0, description: "How long the node has been silent." }),
   },
   ["node", "forMilliseconds"],
 )
@@ -21,7 +21,7 @@ export const silentNodeReportSpec = object(
       format: "date-time",
       description: "Time of the last report. It is repeated every second while a node is silent.",
     }),
-    silent: list(silent, { maxItems: maxSilentNodes, description: "Empty: all answer." }),
+    silent: list(silent, { maxItems: maxSilentNodes, description: "The silent nodes. Empty if all nodes answer." }),
     answered: list(text(), { maxItems: maxSilentNodes, description: "The nodes that answered at the same time." }),
   },
   ["node", "renewTime", "silent", "answered"],

@@ -18,7 +18,7 @@ const operations: readonly string[] = ["CREATE", "UPDATE", "DELETE"] satisfies O
 export function readAdmissionReview(body: unknown): Result<AdmissionRequest, string> {
   const { apiVersion, kind } = objectAt(body)
   if (kind !== "AdmissionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
-    return err(`the body is no AdmissionReview of ${versions.join(" or ")}`)
+    return err(`the body is not an AdmissionReview of ${versions.join(" or ")}`)
   const request = objectAt(body, "request")
   const uid = textOf(request["uid"])
   return uid === "" ? err("the AdmissionReview has no request.uid") : ok({ apiVersion, uid, request })
@@ -33,10 +33,10 @@ export function readReviewRequest(
   if (!operations.includes(operation)) return err(`request.operation ${JSON.stringify(operation)} is not reviewed here`)
   const field = operation === "DELETE" ? "oldObject" : "object"
   const object = request[field]
-  if (!isObject(object)) return err(`request.${field} is no object`)
+  if (!isObject(object)) return err(`request.${field} is not an object`)
   const apiVersion = `metallb.io/${version}`
   if (object["kind"] !== kind || object["apiVersion"] !== apiVersion)
-    return err(`request.${field} is no ${kind} of ${apiVersion}`)
+    return err(`request.${field} is not a valid ${kind} of ${apiVersion}`)
   const read = resourceFacts(object, kind)
   // An object that is being deleted may violate the schema. Only its name matters.
   const facts = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }

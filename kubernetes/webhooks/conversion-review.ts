@@ -2,7 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { isObject, type JsonObject, objectAt, textOf } from "../client/json.ts"
 import { convertBGPPeer } from "../resources/convert.ts"
 
-/** `apiextensions.k8s.io` ConversionReview. */
+/** The supported API versions of ConversionReview. */
 const versions = ["apiextensions.k8s.io/v1", "apiextensions.k8s.io/v1beta1"]
 const convertible = ["metallb.io/v1beta1", "metallb.io/v1beta2"]
 
@@ -19,7 +19,7 @@ export interface ConversionResult {
 export function convertReview(body: unknown): Result<ConversionResult, string> {
   const { apiVersion, kind } = objectAt(body)
   if (kind !== "ConversionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
-    return err(`the body is no ConversionReview of ${versions.join(" or ")}`)
+    return err(`the body is not a ConversionReview of ${versions.join(" or ")}`)
   const { uid, desiredAPIVersion, objects } = objectAt(body, "request")
   if (textOf(uid) === "") return err("the ConversionReview has no request.uid")
   const respond = (response: JsonObject) => ({ apiVersion, kind: "ConversionReview", response: { uid, ...response } })
@@ -33,12 +33,12 @@ export function convertReview(body: unknown): Result<ConversionResult, string> {
 
 function convertAll(objects: unknown, desired: string): Result<readonly JsonObject[], string> {
   if (!convertible.includes(desired)) return err(`cannot convert to ${JSON.stringify(desired)}`)
-  if (!Array.isArray(objects)) return err("request.objects is no list")
+  if (!Array.isArray(objects)) return err("request.objects is not a list")
   const converted: JsonObject[] = []
   for (const [index, object] of objects.entries()) {
     const { apiVersion, kind } = objectAt(object)
     if (!isObject(object) || kind !== "BGPPeer" || !convertible.includes(textOf(apiVersion)))
-      return err(`request.objects[${index}] is no BGPPeer of ${convertible.join(" or ")}`)
+      return err(`request.objects[${index}] is not a BGPPeer of ${convertible.join(" or ")}`)
     converted.push(convertBGPPeer(object, desired.replace("metallb.io/", "")))
   }
   return ok(converted)

@@ -107,7 +107,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     if (rule === undefined) return convert(parsed, refuse)
     const admission = readAdmissionReview(parsed)
     if (!admission.ok) return refuse(400, admission.error)
-    if (inFlight >= maxInFlight) return refuse(503, `${maxInFlight} reviews are under way`)
+    if (inFlight >= maxInFlight) return refuse(503, `${maxInFlight} reviews are already in progress`)
     inFlight++
     try {
       return json(200, await admit(admission.value, rule))

@@ -9,14 +9,17 @@ import type { Host } from "../layout.ts"
 
 const retransmitMs = 25
 
-/** Returns the only interface of a simulated host. */
+/** Returns the only interface of a simulated host. @@throws {Error} if it has none. */
 export function interfaceOf({ packets }: Environment): NetworkInterface {
   const interfaces = packets.interfaces()
   if (!interfaces.ok || interfaces.value[0] === undefined) throw new Error("a simulated host has no interface")
   return interfaces.value[0]
 }
 
-/** Returns a client whose requests end with address resolution: the simulated nodes run no application. */
+/**
+ * Returns a client whose requests end with address resolution, because the simulated nodes run no application.
+ * @throws {Error} if the host cannot open a packet socket.
+ */
 export function simulatedClient(environment: Environment, host: Host, macs: ReadonlyMap<string, string>): LabClient {
   const { index: interfaceIndex, mac } = interfaceOf(environment)
   const neighbors = new Map<string, string>()

@@ -19,7 +19,7 @@ export class SimulatedNetwork implements LabNetwork {
   readonly client: LabClient
   readonly #simulator = simulate(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
   readonly #layout: Layout
-  /** Both hold IPv4 addresses of nodes. */
+  /** This set and the next hold the IPv4 addresses of nodes. */
   readonly #cutLinks = new Set<string>()
   readonly #cutGossip = new Set<string>()
   readonly #clock: Promise<void>
@@ -76,7 +76,7 @@ export class SimulatedNetwork implements LabNetwork {
     }
   }
 
-  /** Redirects gossip that is cut to an address that no host has. */
+  /** Simulates cut gossip by redirecting it to an address that no host has. */
   #filterGossip(host: Host, network: Network): Network {
     const route = <T extends Endpoint>(to: T): T =>
       to.port === gossipPort && (this.#cutGossip.has(host.address) || this.#cutGossip.has(to.address))

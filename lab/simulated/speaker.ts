@@ -17,7 +17,10 @@ import type { Host } from "../layout.ts"
 import type { RunningProgram } from "../processes.ts"
 import type { SimulatedNetwork } from "./network.ts"
 
-/** Runs `troupe speaker` with these flags inside this process, on a host of the simulated network. */
+/**
+ * Runs `troupe speaker` with these flags inside this process, on a host of the simulated network. @@throws {Error} if a flag is
+ * invalid.
+ */
 export function startSimulatedSpeaker(
   network: SimulatedNetwork,
   host: Host,
@@ -59,7 +62,7 @@ export function startSimulatedSpeaker(
   }
 }
 
-/** The probe thread is left out: it tests a kernel's data path, which the simulator does not have. */
+/** The probe thread is omitted, because it tests the kernel's data path, which is not simulated. */
 const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
   omitUndefined({
     layer2: inline(layer2, layer2Actor),

@@ -12,7 +12,7 @@ export type ArpClaimError =
   | { readonly kind: "operation"; readonly got: number }
   /** An ordinary request, which claims no address. */
   | { readonly kind: "not-gratuitous" }
-  /** RFC 5227 §2.1.1: the sender has no address yet. */
+  /** An ARP Probe, whose sender has no address yet (RFC 5227 §2.1.1). */
   | { readonly kind: "probe" }
 
 /** Decodes an ARP reply or ARP Announcement (RFC 5227 §2.3) into the sender's address and MAC. Never throws. */

@@ -8,7 +8,7 @@ import { type ArpError, arpFrame, decodeArp, operations } from "./packet.ts"
 export type ArpDrop =
   | { readonly reason: "malformed"; readonly error: ArpError | Truncated }
   | { readonly reason: "ether-type"; readonly got: number }
-  /** Not a request: a reply, or an operation that is not ours to answer. */
+  /** The packet is a reply or has an unknown operation. */
   | { readonly reason: "arp-reply"; readonly operation: number }
   /** The source is this interface's MAC: a looped or spoofed frame. */
   | { readonly reason: "own-frame" }

@@ -9,10 +9,10 @@ import { port } from "./iana.ts"
  */
 
 export interface EchoPath {
-  /** Six bytes each. */
+  /** The MAC addresses have six bytes each. */
   readonly ownMac: Uint8Array
   readonly neighbourMac: Uint8Array
-  /** IPv4. */
+  /** This node's IPv4 address. */
   readonly own: Ip
   readonly sourcePort: number
 }
@@ -27,7 +27,7 @@ const ipLength = 20
 const udpLength = 8
 const payloadLength = 16
 const frameLength = ethernetLength + ipLength + udpLength + payloadLength
-/** `troupe` and a version. */
+/** The payload's magic number: `troupe` and a version. */
 const magic = Uint8Array.of(0x74, 0x72, 0x6f, 0x75, 0x70, 0x65, 0, 1)
 const udp = 17
 
@@ -57,7 +57,7 @@ export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
   bytes.set(magic, at + udpLength)
   view.setUint32(at + udpLength + 8, echo.discriminator)
   view.setUint32(at + udpLength + 12, echo.sequence)
-  // RFC 768: addresses, protocol and length come before the datagram; a sum of zero is sent as all ones.
+  // The checksum includes a pseudo-header, and a sum of zero is sent as all ones (RFC 768).
   const checksum = internetChecksum(udp + udpLength + payloadLength, own, own, bytes.subarray(at))
   view.setUint16(at + 6, checksum || 0xffff)
   return bytes
@@ -79,7 +79,7 @@ export function decodeBfdFrame(bytes: Uint8Array): BfdFrame | undefined {
   if (headerLength < ipLength || bytes.length < at + udpLength) return undefined
   const from = addressAt(bytes, ip + 12)
   const to = view.getUint16(at + 2)
-  // A neighbour's packet has not been forwarded (RFC 5881 §5).
+  // TTL 255 proves that the packet comes from a neighbor (RFC 5881 §5).
   if (to === port.singleHop && view.getUint8(ip + 8) === 255) {
     return { kind: "control", from, mac: bytes.slice(6, 12) }
   }

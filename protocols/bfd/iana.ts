@@ -1,11 +1,12 @@
 /** Numbers assigned by IANA: https://www.iana.org/assignments/bfd-parameters and .../service-names-port-numbers. */
 
-/** RFC 5881 §4, RFC 5883 §5. */
+/** BFD's UDP ports (RFC 5881 §4, RFC 5883 §5). */
 export const port = { singleHop: 3784, echo: 3785, multihop: 4784 } as const
 
-/** RFC 5880 §4.1, in the order of their numbers. */
+/** The session states, indexed by their value on the wire (RFC 5880 §4.1). */
 export const states = ["admin-down", "down", "init", "up"] as const
 
+/** The diagnostic codes that Troupe sends (RFC 5880 §4.1). */
 export const diagnostic = {
   none: 0,
   detectionTimeExpired: 1,

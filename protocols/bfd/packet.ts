@@ -15,11 +15,13 @@ import { states } from "./iana.ts"
  *   |             Required Min Echo RX Interval, microseconds       |
  *   +-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+
  *
- * An authentication section may follow. No session of ours uses one, so a packet that has it is refused.
+ * An authentication section may follow. Troupe does not support authentication, and rejects such packets.
  */
 
+/** The state of a BFD session (RFC 5880 §6.2). */
 export type State = (typeof states)[number]
 
+/** A BFD Control packet (RFC 5880 §4.1). Intervals are in microseconds. */
 export interface Packet {
   /** 0 … 31; see `describeDiagnostic`. */
   readonly diagnostic: number
@@ -32,12 +34,12 @@ export interface Packet {
   readonly detectMultiplier: number
   /** Never 0. */
   readonly myDiscriminator: number
-  /** 0: the sender does not know ours yet. */
+  /** 0 if the sender does not know the receiver's discriminator yet. */
   readonly yourDiscriminator: number
   readonly desiredMinTxUs: number
-  /** 0: the sender wants no periodic packets. */
+  /** 0 means that the sender does not want periodic packets. */
   readonly requiredMinRxUs: number
-  /** 0: the sender does not loop echo packets back. */
+  /** 0 means that the sender does not loop Echo packets back. */
   readonly requiredMinEchoRxUs: number
 }
 

@@ -11,7 +11,7 @@ import {
 } from "./timing.ts"
 
 /*
- * RFC 5880 §6, asynchronous mode. Pure: events go in, effects come out. Timers are values.
+ * The BFD state machine in asynchronous mode (RFC 5880 §6). It is pure: it takes events and returns effects, including timers.
  *
  *              peer: down            peer: init, up
  *    down ─────────────────► init ─────────────────► up
@@ -21,10 +21,11 @@ import {
  *                                 admin-down, echo lost
  */
 
+/** An input of the BFD state machine. */
 export type Event =
   /** Starts the session, initially or after `disable`. */
   | { readonly kind: "enable" }
-  /** RFC 5880 §6.8.16: held down for administrative reasons, which is signaled to the peer. */
+  /** Takes the session to AdminDown and signals that to the peer (RFC 5880 §6.8.16). */
   | { readonly kind: "disable" }
   | { readonly kind: "settings"; readonly settings: Settings }
   | { readonly kind: "received"; readonly packet: Packet }
@@ -33,6 +34,7 @@ export type Event =
 
 export type Timer = "transmit" | "detect" | "echo" | "echo-detect"
 
+/** An action that the caller of `step` must perform. */
 export type Effect =
   | { readonly kind: "send"; readonly packet: Packet }
   | { readonly kind: "send-echo"; readonly sequence: number }
@@ -57,6 +59,7 @@ const table: { readonly [S in State]: { readonly [P in State]?: State } } = {
 /** Number of recent Echo sequence numbers that are accepted. */
 const echoWindow = 64
 
+/** Creates a session in the AdminDown state. It stays there until an `enable` event. */
 export const newSession = (settings: Settings, localDiscriminator: number): Session => ({
   settings,
   localDiscriminator,
@@ -201,7 +204,7 @@ function transmit(session: Session, random: number): Step {
   return [paced[0], [send(session, session.poll === "none" ? undefined : "poll"), ...paced[1]]]
 }
 
-/** RFC 5880 §6.8.7. */
+/** Returns true if periodic Control packets may be sent (RFC 5880 §6.8.7). */
 function canTransmit({ settings, state, remote, poll }: Session): boolean {
   if (remote === undefined) return !settings.passive
   if (remote.requiredMinRxUs === 0) return false

@@ -1,5 +1,6 @@
 import type { State } from "./packet.ts"
 
+/** The local parameters of a BFD session. Intervals are in microseconds. */
 export interface Settings {
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
@@ -12,6 +13,7 @@ export interface Settings {
   readonly echoIntervalUs?: number
 }
 
+/** The state variables of a BFD session (RFC 5880 §6.8.1). */
 export interface Session {
   readonly settings: Settings
   readonly localDiscriminator: number

@@ -21,8 +21,7 @@ export const remoteDetectionTimeUs = (session: Session): number | undefined =>
   session.remote === undefined ? undefined : session.settings.detectMultiplier * transmitIntervalUs(session)
 
 /**
- * RFC 5880 §6.8.7: 75 to 100 percent of the interval, at most 90 percent when one lost packet ends the session, so that
- * sessions do not fall into step. `random` is uniform in 0 … 2³²−1.
+ * Returns 75 to 100% of the interval, or at most 90% with a Detect Mult of 1 (RFC 5880 §6.8.7). `random` is uniform in 0 … 2³²−1.
  */
 export function jitteredMs(intervalUs: number, detectMultiplier: number, random: number): number {
   const span = detectMultiplier === 1 ? 0.15 : 0.25

@@ -2,7 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { asTrans } from "./iana.ts"
 import { viewOf } from "./writer.ts"
 
-/** RFC 4271 §4.3 and RFC 5065 §3. */
+/** The type of an AS_PATH segment (RFC 4271 §4.3, RFC 5065 §3). */
 export type SegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
 export interface Segment {
   readonly type: SegmentType
@@ -14,7 +14,7 @@ export type AsPath = readonly Segment[]
 const types: Readonly<Record<number, SegmentType>> = { 1: "set", 2: "sequence", 3: "confed-sequence", 4: "confed-set" }
 const codes: Readonly<Record<SegmentType, number>> = { set: 1, sequence: 2, "confed-sequence": 3, "confed-set": 4 }
 
-/** With 2 octets a number that does not fit is written as AS_TRANS (RFC 6793 §4.2.2). */
+/** Encodes an AS path. In the 2-octet form, a larger number is written as AS_TRANS (RFC 6793 §4.2.2). */
 export function encodeAsPath(path: AsPath, fourOctet: boolean): Uint8Array {
   const width = fourOctet ? 4 : 2
   const bytes = new Uint8Array(path.reduce((sum, segment) => sum + 2 + segment.asns.length * width, 0))
@@ -32,7 +32,7 @@ export function encodeAsPath(path: AsPath, fourOctet: boolean): Uint8Array {
   return bytes
 }
 
-/** RFC 7606 §7.2: an unknown type, an empty segment and a segment that overruns are malformed. */
+/** Decodes an AS path. An unknown segment type, an empty segment or an overrun is an error (RFC 7606 §7.2). */
 export function decodeAsPath(bytes: Uint8Array, fourOctet: boolean): Result<AsPath, string> {
   const width = fourOctet ? 4 : 2
   const view = viewOf(bytes)
@@ -55,7 +55,7 @@ export function decodeAsPath(bytes: Uint8Array, fourOctet: boolean): Result<AsPa
   return ok(path)
 }
 
-/** RFC 4271 §9.1.2.2, RFC 5065 §5.3: a set counts once, confederation segments not at all. */
+/** Returns the AS path length. A set counts as 1, and confederation segments as 0 (RFC 4271 §9.1.2.2, RFC 5065 §5.3). */
 export function pathLength(path: AsPath): number {
   let length = 0
   for (const segment of path) {

@@ -26,9 +26,9 @@ export interface PathAttributes extends Communities {
   readonly aggregator?: Aggregator
   readonly mpReach?: MpReach
   readonly mpUnreach?: MpUnreach
-  /** RFC 6793; between us and a peer without 4-octet AS numbers only. */
+  /** Used only with a peer that does not support 4-octet AS numbers (RFC 6793). */
   readonly as4Path?: AsPath
-  /** Attributes we do not know, kept as they are. */
+  /** Unrecognized attributes, unchanged. */
   readonly unknown?: readonly UnknownAttribute[]
 }
 
@@ -125,7 +125,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     malformed: "withdraw",
     encode: (communities) => concat(ascending(communities).map(u32)),
     decode(bytes) {
-      if (bytes.length === 0 || bytes.length % 4 !== 0) return err(`length ${bytes.length} is no multiple of 4`)
+      if (bytes.length === 0 || bytes.length % 4 !== 0) return err(`length ${bytes.length} is not a multiple of 4`)
       const view = viewOf(bytes)
       return ok(ascending(Array.from({ length: bytes.length / 4 }, (_, i) => view.getUint32(i * 4))))
     },
@@ -183,8 +183,8 @@ function ipv4From(bytes: Uint8Array): Result<Ip, string> {
 }
 
 /**
- * RFC 4271 §4.3: in ascending order of code, except that MP_REACH_NLRI and MP_UNREACH_NLRI go first (RFC 7606 §5.1). A
- * value above 255 octets takes the extended length.
+ * Encodes attributes in ascending order of type code (RFC 4271 §4.3), with MP_REACH_NLRI and MP_UNREACH_NLRI first (RFC 7606
+ * §5.1). A value of more than 255 octets uses the Extended Length flag.
  */
 export function encodeAttributes(attributes: PathAttributes, context: AttributeContext): Uint8Array {
   const parts: { readonly code: number; readonly bytes: Uint8Array }[] = []

@@ -61,7 +61,10 @@ function familyText(number: AfiSafi): string {
   return family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast"
 }
 
-/** FRR, BIRD and GoBGP send it (draft-walton-bgp-hostname-capability): a length and the name, then the same for the domain. */
+/**
+ * The code of the hostname capability (draft-walton-bgp-hostname-capability), which FRR, BIRD and GoBGP send. Its value is the
+ * host name and the domain name, each after a length octet.
+ */
 const hostName = 73
 
 function nameIn(value: Uint8Array): string {

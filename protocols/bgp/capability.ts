@@ -2,7 +2,7 @@ import type { AfiSafi } from "./family.ts"
 import { capabilityCode } from "./iana.ts"
 import { concat, u16, u32, viewOf } from "./writer.ts"
 
-/** RFC 5492 §4. Codes we do not know keep their bytes. */
+/** A BGP capability (RFC 5492 §4). An unknown one keeps its raw value. */
 export type Capability =
   /** RFC 4760 §8. */
   | ({ readonly kind: "multiprotocol" } & AfiSafi)
@@ -19,13 +19,13 @@ export type Capability =
   | { readonly kind: "enhanced-route-refresh" }
   | { readonly kind: "unknown"; readonly code: number; readonly value: Uint8Array }
 
-/** RFC 4724 §3. */
+/** The Graceful Restart capability (RFC 4724 §3). */
 export interface GracefulRestart {
   readonly kind: "graceful-restart"
   readonly restarting: boolean
   /** A NOTIFICATION other than Cease/Hard Reset keeps the routes too (RFC 8538 §2). */
   readonly notifications: boolean
-  /** 0 to 4095. */
+  /** The Restart Time, from 0 to 4095. */
   readonly seconds: number
   readonly families: readonly (AfiSafi & { readonly forwarding: boolean })[]
 }

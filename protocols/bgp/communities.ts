@@ -1,10 +1,10 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { concat, u16, u32, viewOf } from "./writer.ts"
 
-/** RFC 8092 §3: three numbers of 32 bits. */
+/** A large community, which is three 32-bit numbers (RFC 8092 §3). */
 export type LargeCommunity = readonly [globalAdministrator: number, data1: number, data2: number]
 
-/** The communities of a route, by attribute; each in ascending order, none twice. */
+/** The communities of a route, by attribute. Each list is sorted and has no duplicates. */
 export interface Communities {
   /** RFC 1997. */
   readonly communities?: readonly number[]
@@ -14,8 +14,8 @@ export interface Communities {
 }
 
 /**
- * From text: `65000:1` (RFC 1997), `65000:1:2` (RFC 8092), `rt:65000:1` and `ro:65000:1` for route target and route
- * origin (RFC 4360 §4, §5; RFC 5668 for large AS numbers).
+ * Parses standard (`65000:1`, RFC 1997), large (`65000:1:2`, RFC 8092) and extended communities (`rt:65000:1` and `ro:65000:1`
+ * for route target and route origin, RFC 4360 §4, §5, RFC 5668).
  */
 export function parseCommunities(texts: readonly string[]): Result<Communities, string> {
   const classic = new Set<number>()
@@ -46,7 +46,7 @@ const unknown = (text: string): { ok: false; error: string } =>
 const subtypes = { rt: 0x02, ro: 0x03 } as const
 const isType = (text: string | undefined): text is keyof typeof subtypes => text === "rt" || text === "ro"
 
-/** RFC 4360 §3.1: an AS number of two octets with a value of four; RFC 5668 §2: the other way round. */
+/** Encodes an extended community: a 2-octet ASN with a 4-octet value (RFC 4360 §3.1), or the reverse (RFC 5668 §2). */
 function extendedFrom(type: keyof typeof subtypes, asn: number, value: number): string | undefined {
   if (asn <= 0xffff && value <= 0xffff_ffff) {
     return hex(concat([Uint8Array.of(0x00, subtypes[type]), u16(asn), u32(value)]))
@@ -67,9 +67,9 @@ export const encodeExtended = (communities: readonly string[]): Uint8Array =>
     communities.map((text) => Uint8Array.from({ length: 8 }, (_, i) => parseInt(text.slice(i * 2, i * 2 + 2), 16))),
   )
 
-/** RFC 7606 §7.14. */
+/** Decodes extended communities. The length must be a multiple of 8 (RFC 7606 §7.14). */
 export function decodeExtended(bytes: Uint8Array): Result<readonly string[], string> {
-  if (bytes.length === 0 || bytes.length % 8 !== 0) return err(`length ${bytes.length} is no multiple of 8`)
+  if (bytes.length === 0 || bytes.length % 8 !== 0) return err(`length ${bytes.length} is not a multiple of 8`)
   const texts = Array.from({ length: bytes.length / 8 }, (_, i) => hex(bytes.subarray(i * 8, i * 8 + 8)))
   return ok([...new Set(texts)].sort())
 }
@@ -77,9 +77,9 @@ export function decodeExtended(bytes: Uint8Array): Result<readonly string[], str
 export const encodeLarge = (communities: readonly LargeCommunity[]): Uint8Array =>
   concat(ascendingLarge(communities).flatMap((community) => community.map(u32)))
 
-/** RFC 8092 §6: a length that is no multiple of 12 is malformed; the same one twice counts once (§5). */
+/** Decodes large communities and removes duplicates. The length must be a multiple of 12 (RFC 8092 §5, §6). */
 export function decodeLarge(bytes: Uint8Array): Result<readonly LargeCommunity[], string> {
-  if (bytes.length === 0 || bytes.length % 12 !== 0) return err(`length ${bytes.length} is no multiple of 12`)
+  if (bytes.length === 0 || bytes.length % 12 !== 0) return err(`length ${bytes.length} is not a multiple of 12`)
   const view = viewOf(bytes)
   const found = new Map<string, LargeCommunity>()
   for (let at = 0; at < bytes.length; at += 12) {

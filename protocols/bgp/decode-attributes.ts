@@ -31,7 +31,7 @@ interface Raw {
   readonly flags: number
   readonly code: number
   readonly value: Uint8Array
-  /** The attribute as it stood on the wire, for the data of a NOTIFICATION. */
+  /** The raw attribute with its header, for the data of a NOTIFICATION. */
   readonly whole: Uint8Array
 }
 
@@ -61,7 +61,7 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
     seen.add(raw.code)
     const name = byCode.get(raw.code)
     if (name === undefined || attributeCodecs[name].knows?.(raw.value) === false) {
-      // RFC 4271 §6.3; RFC 7606 leaves this one as it was.
+      // An unrecognized well-known attribute resets the session (RFC 4271 §6.3). RFC 7606 does not change that.
       if ((raw.flags & OPTIONAL) === 0) return unrecognized(raw)
       unknown.push({ flags: raw.flags, code: raw.code, value: raw.value.slice() })
       continue
@@ -71,9 +71,13 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
     const value = row.decode(raw.value, context)
     if (!value.ok && row.malformed === "reset") return malformed(raw, value.error)
     if (value.ok && (!wrongFlags || row.malformed === "reset")) found[name] = value.value
-    // RFC 7606 §3 (c): wrong flags mean withdrawal, whatever the attribute.
+    // Wrong flags cause treat-as-withdraw for any attribute (RFC 7606 §3 (c)).
     if (wrongFlags) {
-      faults.push({ code: raw.code, treatment: "withdraw", reasons: `flags 0x${raw.flags.toString(16)} do not fit` })
+      faults.push({
+        code: raw.code,
+        treatment: "withdraw",
+        reasons: `flags 0x${raw.flags.toString(16)} are invalid for this attribute`,
+      })
     } else if (!value.ok && row.malformed !== "reset") {
       faults.push({ code: raw.code, treatment: row.malformed, reasons: value.error })
     }
@@ -82,7 +86,7 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
   return ok({ attributes: joinAsPaths(attributes, context), faults })
 }
 
-/** Cuts each attribute out before it is read. RFC 7606 §4: where the list itself breaks, the routes are withdrawn. */
+/** Splits the path attributes without decoding them. A length error causes treat-as-withdraw (RFC 7606 §4). */
 function* split(bytes: Uint8Array, faults: AttributeError[]): Generator<Raw> {
   const view = viewOf(bytes)
   let at = 0
@@ -119,7 +123,7 @@ function joinAsPaths({ as4Path, ...attributes }: PathAttributes, { fourOctet }: 
 const malformedList = (because: string): { ok: false; error: ProtocolError } =>
   err(protocolError(errorCode.update, updateSubcode.malformedAttributeList, because))
 
-/** RFC 4271 §6.3, RFC 7606 §7.11. */
+/** Builds the error for a malformed attribute that resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
 const malformed = (raw: Raw, because: string): { ok: false; error: ProtocolError } =>
   err(
     protocolError(

@@ -10,7 +10,9 @@ export interface Frames {
   readonly fault?: ProtocolError
 }
 
-/** RFC 4271 §4.1, §6.1: cuts a byte stream into messages. A bad header is refused as soon as its 19 octets are there. */
+/**
+ * Splits a byte stream into messages (RFC 4271 §4.1, §6.1). An invalid header is rejected as soon as its 19 octets have arrived.
+ */
 export function takeFrames(rest: Uint8Array, chunk: Uint8Array): Frames {
   const bytes = rest.length === 0 ? chunk : joined(rest, chunk)
   const messages: Uint8Array[] = []
@@ -22,7 +24,7 @@ export function takeFrames(rest: Uint8Array, chunk: Uint8Array): Frames {
     messages.push(bytes.subarray(at, at + length.value))
     at += length.value
   }
-  // A copy: the remainder must not hold on to a large receive buffer.
+  // Copy the remainder, so that it does not keep a large receive buffer alive.
   return { messages, rest: bytes.slice(at) }
 }
 

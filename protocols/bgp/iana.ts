@@ -15,7 +15,7 @@ export const capabilityCode = {
   enhancedRouteRefresh: 70,
 } as const
 
-/** Registered names, in short. */
+/** Short forms of the capability names that IANA registers. */
 export const capabilityNames: Readonly<Record<number, string>> = {
   1: "multiprotocol",
   2: "route refresh",
@@ -39,13 +39,14 @@ export const capabilityNames: Readonly<Record<number, string>> = {
 /** ROUTE-REFRESH message subtypes (RFC 7313 §3.2). */
 export const refreshSubtype = { request: 0, begin: 1, end: 2 } as const
 
-/** RFC 6793 §9: stands in a 2-octet field for a number that does not fit. */
+/** AS_TRANS, which replaces a 4-octet AS number in a 2-octet field (RFC 6793 §9). */
 export const asTrans = 23456
 
-/** RFC 4271 §4.5, RFC 6608, RFC 4486, RFC 8538, RFC 9234, RFC 9384. */
+/** NOTIFICATION error codes. The subcodes follow (RFC 4271 §4.5, RFC 6608, RFC 4486, RFC 8538, RFC 9234, RFC 9384). */
 export const errorCode = { header: 1, open: 2, update: 3, holdTimer: 4, fsm: 5, cease: 6, routeRefresh: 7 } as const
 
 export const headerSubcode = { notSynchronized: 1, badLength: 2, badType: 3 } as const
+/** The subcodes of an OPEN Message Error (RFC 4271 §6.2, RFC 5492 §5). */
 export const openSubcode = {
   unsupportedVersion: 1,
   badPeerAs: 2,
@@ -62,6 +63,7 @@ export const updateSubcode = {
 } as const
 /** FSM error subcodes: the state in which an unexpected message arrived (RFC 6608). */
 export const fsmSubcode = { openSent: 1, openConfirm: 2, established: 3 } as const
+/** The subcodes of a Cease NOTIFICATION (RFC 4486, RFC 8538, RFC 9384). */
 export const ceaseSubcode = {
   maximumPrefixes: 1,
   administrativeShutdown: 2,
@@ -75,7 +77,7 @@ export const ceaseSubcode = {
   bfdDown: 10,
 } as const
 
-/** By code, then by subcode; subcode 0 is the code without anything more specific. */
+/** The names of NOTIFICATION codes and subcodes. Subcode 0 means unspecific. */
 export const notificationNames: Readonly<
   Record<number, { readonly name: string; readonly subcodes: Readonly<Record<number, string>> }>
 > = {

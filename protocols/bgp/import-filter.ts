@@ -16,14 +16,14 @@ export function parsePrefixRange(text: string): Result<PrefixRange, string> {
   const match = /^([^+{]+)(\+|\{(\d{1,3}),(\d{1,3})\})?$/.exec(text)
   const [, cidr = "", suffix, low, high] = match ?? []
   const within = parsePrefix(cidr)
-  if (within === undefined) return err(`"${text}" is no prefix`)
-  if (!cidr.startsWith(`${within.address}/`)) return err(`"${text}" has host bits set: ${within.text} is meant`)
+  if (within === undefined) return err(`"${text}" is not a prefix`)
+  if (!cidr.startsWith(`${within.address}/`)) return err(`"${text}" has host bits set; use ${within.text}`)
   const bits = bitsOf(within.family)
   if (suffix === undefined) return ok({ within, from: within.length, to: within.length })
   if (suffix === "+") return ok({ within, from: within.length, to: bits })
   const [from, to] = [Number(low), Number(high)]
   if (from < within.length || to < from || to > bits) {
-    return err(`"${text}": lengths must be within ${within.length} and ${bits}, the smaller one first`)
+    return err(`"${text}": lengths must be between ${within.length} and ${bits}, with the smaller one first`)
   }
   return ok({ within, from, to })
 }

@@ -5,7 +5,7 @@ import { afiSafiOf, familyFrom } from "./family.ts"
 import { decodeNlri, nlriBytes } from "./nlri.ts"
 import { concat, u16, viewOf } from "./writer.ts"
 
-/** RFC 4760 §3: routes of any family, and the next hop that all of them share. */
+/** MP_REACH_NLRI: the routes of one family and their common next hop (RFC 4760 §3). */
 export interface MpReach extends MpNextHop {
   readonly family: Family
   readonly nlri: readonly Prefix[]
@@ -14,11 +14,11 @@ export interface MpReach extends MpNextHop {
 /** The next hop of MP_REACH_NLRI. IPv4 routes can have an IPv6 one if that was negotiated (RFC 8950). */
 export interface MpNextHop {
   readonly nextHop: Ip
-  /** RFC 2545 §3: also given to a peer on the same link. */
+  /** The additional link-local next hop for a peer on the same link (RFC 2545 §3). */
   readonly linkLocal?: Ip
 }
 
-/** RFC 4760 §4. Without any routes it is End-of-RIB of the family (RFC 4724 §2). */
+/** MP_UNREACH_NLRI (RFC 4760 §4). Without routes, it is the family's End-of-RIB marker (RFC 4724 §2). */
 export interface MpUnreach {
   readonly family: Family
   readonly withdrawn: readonly Prefix[]
@@ -59,7 +59,7 @@ export function decodeMpReach(bytes: Uint8Array): Result<MpReach, string> {
   return nlri.ok ? ok({ family, ...hops, nlri: nlri.value }) : err(nlri.error.reasons)
 }
 
-/** RFC 2545 §3, RFC 8950 §3: 16 octets, or 32 with the link-local address; 4 for IPv4 only. */
+/** Decodes the next hop: 16 octets, 32 with a link-local address, or 4 for IPv4 routes only (RFC 2545 §3, RFC 8950 §3). */
 function hopsFrom(bytes: Uint8Array, family: Family): MpNextHop | undefined {
   if (bytes.length === 4 && family === "ipv6") return undefined
   if (bytes.length !== 4 && bytes.length !== 16 && bytes.length !== 32) return undefined

@@ -18,7 +18,7 @@ import { u16 } from "./writer.ts"
 export interface NegotiatedParameters {
   /** The AS number from the peer's OPEN. */
   readonly peerASN: number
-  /** The smaller of the two; 0: no hold timer, no keepalives. */
+  /** The smaller of the two proposed hold times. 0 disables the hold timer and KEEPALIVEs. */
   readonly holdSeconds: number
   readonly fourOctet: boolean
   /** The families that both sides advertised. An OPEN without any implies IPv4 (RFC 4760 §8). */
@@ -29,22 +29,22 @@ export interface NegotiatedParameters {
   readonly extendedMessage: boolean
   /** The negotiated kind of route refresh (RFC 2918, RFC 7313). */
   readonly routeRefresh: "no" | "plain" | "enhanced"
-  /** Absent: the peer removes our routes when the session ends. */
+  /** Absent if the peer removes our routes when the session ends. */
   readonly gracefulRestart?: NegotiatedRestart
   /** The peer waits for End-of-RIB after the first full set. */
   readonly endOfRib: boolean
   readonly peerIdentifier: Ip
 }
 
-/** RFC 4724: the peer keeps our routes while we restart. */
+/** Graceful restart parameters. The peer keeps our routes while we restart (RFC 4724). */
 export interface NegotiatedRestart {
   /** The Restart Time that we advertised. */
   readonly seconds: number
-  /** Also after a NOTIFICATION that is no Hard Reset (RFC 8538). */
+  /** True if the peer also keeps the routes after a NOTIFICATION other than Hard Reset (RFC 8538). */
   readonly notifications: boolean
 }
 
-/** The AS number that a peer must have: this one, the same as ours, or any other than ours. */
+/** The AS number that a peer must have: a specific one, ours (`internal`), or any other (`external`). */
 export type ExpectedASN = number | "internal" | "external"
 
 export interface LocalParameters {
@@ -52,7 +52,7 @@ export interface LocalParameters {
   readonly peerASN: ExpectedASN
   readonly holdSeconds: number
   readonly identifier: Ip | undefined
-  /** The capabilities in our OPEN. Absent: those of MetalLB's native speaker. */
+  /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
   readonly offer?: CapabilityOffer
 }
 
@@ -117,8 +117,8 @@ function isExpectedAsn(asn: number, { myASN, peerASN }: LocalParameters): boolea
 }
 
 function wantedText({ myASN, peerASN }: LocalParameters): string {
-  if (peerASN === "internal") return `${myASN}, as ours`
-  if (peerASN === "external") return `any but ours`
+  if (peerASN === "internal") return `${myASN} (the local ASN)`
+  if (peerASN === "external") return "any ASN except the local one"
   return String(peerASN)
 }
 

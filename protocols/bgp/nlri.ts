@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
 import { type ProtocolError, protocolError } from "./notification.ts"
 
-/** RFC 4271 §4.3: one octet of length in bits, then as few octets as hold them. */
+/** Returns the encoded size of a prefix: a length octet and the significant address octets (RFC 4271 §4.3). */
 export const nlriLength = (prefix: Prefix): number => 1 + ((prefix.length + 7) >> 3)
 
 /** Writes a prefix at offset `at` and returns the next offset. The buffer must be large enough. */
@@ -52,7 +52,7 @@ function writeIpv6(address: Ip, octets: number, into: Uint8Array, at: number): v
   for (const [index, group] of tail.entries()) put(group, 8 - tail.length + index)
 }
 
-/** `2001:db8`, or with a dotted quad at the end. */
+/** Parses colon-separated groups, such as `2001:db8`, into 16-bit numbers. The text may end in a dotted quad. */
 function groupsOf(text: string): number[] {
   if (text === "") return []
   return text.split(":").flatMap((part) => {
@@ -75,7 +75,7 @@ export function canonicalIpv4Prefix(text: string): Prefix | undefined {
     const code = text.charCodeAt(i)
     const digit = code - 48
     if (digit >= 0 && digit <= 9) {
-      // A second digit behind a zero is a leading zero.
+      // Reject leading zeros.
       if (number === 0) return undefined
       number = number === none ? digit : number * 10 + digit
       if (number > 255) return undefined
@@ -93,10 +93,10 @@ export function canonicalIpv4Prefix(text: string): Prefix | undefined {
   return { address: text.slice(0, slashAt) as Ip, length, family: "ipv4", text }
 }
 
-/** No digit so far. */
+/** Marks a number of which no digit has been read yet. */
 const none = -1
 
-/** Prefixes one after another until the bytes end. Host bits are cleared: RFC 4271 §4.3 calls them irrelevant. */
+/** Decodes a sequence of prefixes, and clears their host bits (RFC 4271 §4.3). */
 export function decodeNlri(bytes: Uint8Array, family: Family): Result<readonly Prefix[], ProtocolError> {
   const prefixes: Prefix[] = []
   const bits = bitsOf(family)
@@ -118,7 +118,7 @@ function prefixFrom(bytes: Uint8Array, at: number, length: number, family: Famil
     return (bytes[at + index] ?? 0) & (0xff00 >> bits)
   })
   const text = ipFromBytes(octets) ?? ""
-  // Only inside an IPv6 prefix is an IPv4-mapped address not the IPv4 address.
+  // Keep an IPv4-mapped address in its IPv6 form, because it is part of an IPv6 prefix.
   const address = (family === "ipv6" && !text.includes(":") ? `::ffff:${text}` : text) as Ip
   return { address, length, family, text: `${address}/${length}` }
 }

@@ -37,7 +37,7 @@ export const protocolError = (
   reasons,
 })
 
-/** RFC 9003 §2: up to 255 octets of UTF-8. */
+/** The maximum length of a shutdown communication, in octets of UTF-8 (RFC 9003 §2). */
 const communicationLimit = 255
 
 /**

@@ -6,11 +6,11 @@ import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"
 import { type ProtocolError, protocolError } from "./notification.ts"
 import { concat, u16, viewOf } from "./writer.ts"
 
-/** RFC 4271 §4.2. */
+/** An OPEN message (RFC 4271 §4.2). */
 export interface Open {
   readonly kind: "open"
   readonly version: number
-  /** The 2-octet field: AS_TRANS when the number does not fit. `asnOf` gives the real one. */
+  /** The 2-octet My Autonomous System field, which is AS_TRANS for a larger number. `asnOf` returns the real one. */
   readonly myAs: number
   readonly holdSeconds: number
   readonly identifier: Ip
@@ -34,7 +34,7 @@ export interface CapabilityOffer {
  * bits are always set.
  */
 export interface OfferedRestart {
-  /** How long the peer may keep our routes while we are away; at most 4095. */
+  /** How long the peer may keep our routes after the session ends. At most 4095. */
   readonly seconds: number
   /** The Restart State bit. */
   readonly restarting: boolean
@@ -77,7 +77,7 @@ export function capability<K extends Capability["kind"]>(
 export const expectsEndOfRib = ({ capabilities }: Open): boolean =>
   capabilities.some(({ kind }) => kind === "multiprotocol" || kind === "graceful-restart")
 
-/** The body that follows the message header. One optional parameter holds all capabilities. */
+/** Encodes an OPEN without the message header. All capabilities go into one optional parameter. */
 export function encodeOpenBody(open: Open): Uint8Array {
   const capabilities = concat(open.capabilities.map(encodeCapability))
   const parameters =
@@ -128,7 +128,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
   const declared = extended ? viewOf(body).getUint16(11) : (body[9] ?? 0)
   const parameters = body.subarray(start)
   if (declared !== parameters.length) {
-    return malformed(`optional parameters say ${declared} octets, there are ${parameters.length}`)
+    return malformed(`optional parameters length is ${declared}, but ${parameters.length} octets follow`)
   }
   const header = extended ? 3 : 2
   const capabilities: Capability[] = []

@@ -11,7 +11,7 @@ import { concat, viewOf } from "./writer.ts"
 export interface AttributeGroup {
   /** Contains no NEXT_HOP if `mp` is set. */
   readonly attributes: PathAttributes
-  /** The prefixes go into MP_REACH_NLRI with this next hop (RFC 4760); absent: into the UPDATE itself. */
+  /** The next hop for MP_REACH_NLRI (RFC 4760). If absent, the prefixes go into the UPDATE's NLRI field. */
   readonly mp?: MpNextHop & { readonly family: Family }
   readonly prefixes: readonly Prefix[]
 }
@@ -76,7 +76,7 @@ const mpUnreachCode = 15
 /** Flags, code and two octets of length. */
 const attributeHeader = 4
 
-/** RFC 7606 §5.1: routes in the first attribute, and nothing of them outside. */
+/** Builds an UPDATE that has only attributes. The first one carries all routes (RFC 7606 §5.1). */
 function updateOf(attributes: readonly Uint8Array[]): Uint8Array {
   const all = concat(attributes)
   const bytes = new Uint8Array(headerLength + 4 + all.length)

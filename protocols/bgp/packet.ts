@@ -17,7 +17,7 @@ export interface Keepalive {
   readonly kind: "keepalive"
 }
 
-/** RFC 2918, RFC 7313. */
+/** A ROUTE-REFRESH message (RFC 2918, RFC 7313). */
 export interface RouteRefresh {
   readonly kind: "route-refresh"
   readonly afi: number
@@ -31,11 +31,12 @@ export type Message = Open | Update | Notification | Keepalive | RouteRefresh
 export type ReceivedMessage = Open | ReceivedUpdate | Notification | Keepalive | RouteRefresh
 
 export const headerLength = 19
-/** RFC 4271 §4.1. */
+/** The maximum message length in octets (RFC 4271 §4.1). */
 export const maximumLength = 4096
 /** The maximum length with extended messages (RFC 8654 §3). It does not apply to OPEN and KEEPALIVE. */
 export const extendedLength = 65_535
 
+/** Encodes a message with its header (RFC 4271 §4). */
 export function encode(message: Message, context: AttributeContext): Uint8Array {
   switch (message.kind) {
     case "open":
@@ -67,7 +68,7 @@ function withHeader(type: number, body: Uint8Array): Uint8Array {
   return bytes
 }
 
-/** The header of a message that fills the whole buffer. */
+/** Writes the header of a message whose length is that of the buffer. */
 export function writeHeader(message: Uint8Array, type: number): void {
   message.fill(0xff, 0, 16)
   const view = viewOf(message)
@@ -93,7 +94,7 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
     case messageType.keepalive:
       return body.length === 0 ? ok({ kind: "keepalive" }) : badLength(bytes.length)
     case messageType.routeRefresh:
-      // RFC 7313 §5: a length that is wrong gets an error code of its own, with the message as data.
+      // An invalid length has its own error code, and the NOTIFICATION includes the message (RFC 7313 §5).
       if (body.length !== 4)
         return err(protocolError(errorCode.routeRefresh, 1, `ROUTE-REFRESH of ${bytes.length} octets`, bytes.slice()))
       return ok({ kind: "route-refresh", afi: viewOf(body).getUint16(0), subtype: body[2] ?? 0, safi: body[3] ?? 0 })

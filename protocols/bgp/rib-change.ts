@@ -1,12 +1,12 @@
-/** Groups of routes by attributes, as far as comparing needs. */
+/** The fields of a route group that the comparison reads. */
 interface Group {
   readonly prefixes: readonly string[]
 }
 
 interface Change<G extends Group> {
-  /** Groups with only those prefixes that they did not have before. */
+  /** The groups with new prefixes, each reduced to those prefixes. */
   readonly added: readonly G[]
-  /** Prefixes that are no longer in the group they were in; they may be in another one now. */
+  /** Prefixes that have left their group. They may be in another one now. */
   readonly removed: ReadonlySet<string>
 }
 

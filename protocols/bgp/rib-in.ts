@@ -18,7 +18,7 @@ export interface ImportPolicy {
 export interface InRoute {
   readonly prefix: Prefix
   readonly nextHop: Ip
-  /** RFC 2545 §3. */
+  /** The link-local next hop, if the peer sent one (RFC 2545 §3). */
   readonly linkLocal?: Ip
   readonly asPath: AsPath
   readonly origin: Origin
@@ -30,6 +30,7 @@ export interface InRoute {
 
 /** The reasons for rejecting a route, in the order of the checks. */
 export const rejections = ["malformed", "filtered", "martian", "family", "loop", "next-hop", "maximum"] as const
+/** The reason why a received route was not imported. */
 export type Rejection = (typeof rejections)[number]
 export type RejectionCounts = Record<Rejection, number>
 
@@ -42,6 +43,7 @@ export interface RibIn {
   surplus: boolean
 }
 
+/** The session parameters against which received routes are checked. */
 export interface ImportContext {
   readonly myASN: number
   readonly peerASN: number

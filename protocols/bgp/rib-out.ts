@@ -64,6 +64,7 @@ interface Group extends KeyedGroup {
   readonly prefixes: Prefix[]
 }
 
+/** A prefix that cannot be advertised to a peer, with the reason. */
 export interface RefusedRoute {
   readonly prefix: string
   readonly reasons: string
@@ -72,7 +73,7 @@ export interface RefusedRoute {
 /** An encoded UPDATE and its effect on the Adj-RIB-Out. */
 export interface OutUpdate {
   readonly bytes: Uint8Array
-  /** Key of the attributes; absent: the prefixes are withdrawn. */
+  /** The key of the attributes. Absent if the UPDATE withdraws the prefixes. */
   readonly key?: string
   readonly prefixes: readonly Prefix[]
 }
@@ -132,7 +133,9 @@ function differenceOfAll(groups: readonly OutGroup[], sent: SentRoutes, context:
     if (had === keyed.key) return
     const prefix = prefixFrom(text)
     const group =
-      prefix === undefined ? { reasons: `"${text}" is no canonical prefix` } : groupOf(byKeyed, keyed, prefix, context)
+      prefix === undefined
+        ? { reasons: `"${text}" is not a canonical prefix` }
+        : groupOf(byKeyed, keyed, prefix, context)
     if ("prefixes" in group && prefix !== undefined) group.prefixes.push(prefix)
     else if (!("prefixes" in group)) omitted.set(text, group)
   })
@@ -247,7 +250,7 @@ export function keyByPrefix(groups: readonly OutGroup[]): ReadonlyMap<string, Ke
   return byPrefix
 }
 
-/** Equal attributes are the same object. */
+/** Interns attributes, so that equal attributes are the same object. */
 function keyed(attributes: OutAttributes, byKey: Map<string, Keyed>): Keyed {
   const key = attributeKey(attributes)
   let known = byKey.get(key)
@@ -282,8 +285,8 @@ function groupFor(route: Keyed, family: Family, context: RouteContext): Group | 
 }
 
 /**
- * RFC 4271 §5.1: to an internal peer an empty AS_PATH and always LOCAL_PREF, even 0; to an external one our AS number
- * and no LOCAL_PREF. RFC 6793 §4.2.2: a number too large for an old peer goes into AS4_PATH.
+ * Builds the path attributes (RFC 4271 §5.1). iBGP gets an empty AS_PATH and always a LOCAL_PREF, even 0. eBGP gets our AS number
+ * and no LOCAL_PREF. For a peer without 4-octet support, a large number goes into AS4_PATH (RFC 6793 §4.2.2).
  */
 function attributesOf(
   { localPref, med, prepend = 0 }: OutAttributes,

@@ -9,7 +9,7 @@ import type { ReceivedUpdate } from "./update.ts"
 import type { SessionDownReason } from "./down-reason.ts"
 
 /*
- * RFC 4271 §8, the side that connects. Pure: events go in, effects come out.
+ * The BGP finite state machine (RFC 4271 §8). It is pure: it takes events and returns effects.
  *
  *            start                tcp-opened             open              keepalive
  *   idle ───────────► connect ───────────► open-sent ─────────► open-confirm ─────────► established
@@ -19,26 +19,27 @@ import type { SessionDownReason } from "./down-reason.ts"
  *    │ └── retry-timer: again                                        │                      │
  *    └───────────────────────────────────────────────────────────────┴──────────────────────┘
  *
- * `active` here means: not connected, waiting for the next try, or for the peer. What a listener has accepted comes in as
+ * `active` means that the session waits for the next attempt or for the peer. An inbound connection arrives as
  * `tcp-opened`. A second connection to the same peer is a second session, until `collision.ts` says which one stays.
  */
 
 export type State = "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
 
+/** The settings of one BGP session. */
 export interface SessionConfig {
   readonly myASN: number
   readonly peerASN: ExpectedASN
-  /** 0: neither hold timer nor keepalives. */
+  /** The proposed hold time. 0 disables the hold timer and KEEPALIVEs. */
   readonly holdSeconds: number
   /** The KEEPALIVE interval. It is capped at a third of the negotiated hold time. */
   readonly keepaliveSeconds?: number
-  /** Absent: the local address of the connection. */
+  /** The BGP Identifier. Default: the local address of the connection. */
   readonly routerId?: Ip
   /** The BGP identifier for an IPv6 connection if no other is available. */
   readonly fallbackId?: Ip
-  /** Absent: the capabilities of MetalLB's native speaker. */
+  /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
   readonly offer?: SessionOffer
-  /** Never connects: waits in `active` for the peer to do so (RFC 4271 §8.1.1, PassiveTcpEstablishment). */
+  /** Waits in `active` for the peer to connect (RFC 4271 §8.1.1, PassiveTcpEstablishment). */
   readonly passive?: true
   /** Reconnect backoff: immediate at first, then `firstMs`, doubling up to `maxMs`, minus jitter. */
   readonly retry: { readonly firstMs: number; readonly maxMs: number }
@@ -48,6 +49,7 @@ export type SessionOffer = Omit<CapabilityOffer, "gracefulRestart"> & {
   readonly gracefulRestart?: { readonly seconds: number }
 }
 
+/** The state of the BGP finite state machine (RFC 4271 §8). `step` returns a new value for each event. */
 export interface Session {
   readonly config: SessionConfig
   readonly state: State
@@ -59,10 +61,11 @@ export interface Session {
   readonly known: boolean
   /** Our identifier on this connection. */
   readonly identifier?: Ip
-  /** From `open-confirm` on. */
+  /** Present in `open-confirm` and `established`. */
   readonly negotiated?: NegotiatedParameters
 }
 
+/** An input of the BGP state machine. */
 export type Event =
   | { readonly kind: "start" }
   /** Stops until the next `start`. Without a NOTIFICATION, a graceful restart helper keeps the routes (RFC 4724 §4.2). */
@@ -71,7 +74,7 @@ export type Event =
   | { readonly kind: "hold-timer" }
   | { readonly kind: "keepalive-timer" }
   | { readonly kind: "stable-timer" }
-  /** `identifier`: an IPv4 address that stands for `local` where that is IPv6. */
+  /** The connection is open. `identifier` is an IPv4 address for the BGP Identifier if `local` is IPv6. */
   | { readonly kind: "tcp-opened"; readonly local: Ip; readonly identifier?: Ip }
   | { readonly kind: "tcp-closed"; readonly error?: string }
   | { readonly kind: "open"; readonly open: Open }
@@ -92,6 +95,7 @@ function offerOf({ config, known }: Session): CapabilityOffer {
 
 export type Timer = "retry" | "hold" | "keepalive" | "stable"
 
+/** An action that the caller of `step` must perform. */
 export type Effect =
   | { readonly kind: "connect" }
   | { readonly kind: "send"; readonly message: Message }
@@ -99,14 +103,14 @@ export type Effect =
   | { readonly kind: "close" }
   /** Replaces the timer of that name. */
   | { readonly kind: "set-timer"; readonly timer: Timer; readonly afterMs: number }
-  /** All of them. */
+  /** Cancels all timers of the session. */
   | { readonly kind: "cancel-timers" }
-  /** The peer wants all routes of the family once more. */
+  /** The peer has requested a route refresh for the family. */
   | { readonly kind: "refresh"; readonly family: Family }
   | { readonly kind: "state-changed"; readonly from: State; readonly to: State; readonly why?: SessionDownReason }
 
 type Step = readonly [Session, readonly Effect[]]
-/** `random` is uniform in 0 … 2³²−1. */
+/** The handler of one event in one state. `random` is uniform in 0 … 2³²−1. */
 type Cell<K extends Event["kind"]> = (session: Session, event: Extract<Event, { kind: K }>, random: number) => Step
 type Table = { readonly [S in State]: { readonly [K in Event["kind"]]: Cell<K> } }
 
@@ -115,6 +119,7 @@ export const openWaitMs = 10_000
 /** The reconnect backoff is reset after a session has been established this long. */
 export const stableMs = 10_000
 
+/** Creates a session in the Idle state. It stays there until a `start` event. */
 export const newSession = (config: SessionConfig): Session => ({
   config,
   state: "idle",
@@ -153,7 +158,7 @@ const unexpected = (session: Session, event: Event, random: number): Step =>
 const onOpenTimeout =
   (missing: string): Cell<"hold-timer"> =>
   (session, _event, random) => {
-    const reasons = `${missing} (TTL security on one side only looks like this)`
+    const reasons = `${missing} (possible cause: TTL security on one side only)`
     return notifyAndClose(session, notification(errorCode.holdTimer, 0), reasons, random)
   }
 
@@ -162,7 +167,12 @@ const connected = {
   "retry-timer": ignore,
   "tcp-opened": ignore,
   "hold-timer": (session, _event, random) =>
-    notifyAndClose(session, notification(errorCode.holdTimer, 0), "peer was silent for the hold time", random),
+    notifyAndClose(
+      session,
+      notification(errorCode.holdTimer, 0),
+      "no message from the peer within the hold time",
+      random,
+    ),
   "tcp-closed": (session, { error }, random) =>
     closeAndRetry(session, "idle", { kind: "connection-lost", ...(error === undefined ? {} : { error }) }, random),
   // RFC 4271 §6: a NOTIFICATION is never answered.
@@ -217,7 +227,7 @@ const table: Table = {
   },
   "open-sent": {
     ...connected,
-    "hold-timer": onOpenTimeout("peer took the connection and sent no OPEN"),
+    "hold-timer": onOpenTimeout("peer accepted the connection but sent no OPEN"),
     "keepalive-timer": ignore,
     "stable-timer": ignore,
     // RFC 4271 §8.2.2, event 18: back to Active, unlike in the later states.
@@ -242,7 +252,7 @@ const table: Table = {
   },
   "open-confirm": {
     ...connected,
-    "hold-timer": onOpenTimeout("peer sent an OPEN and no answer to ours"),
+    "hold-timer": onOpenTimeout("peer sent an OPEN but did not confirm ours"),
     "keepalive-timer": onKeepaliveTimer,
     "stable-timer": ignore,
     open: unexpected,
@@ -261,8 +271,8 @@ const table: Table = {
     keepalive: (session) => [session, restartHold(session)],
     // Only the hold timer is handled here. `rib-in.ts` processes the routes.
     update: (session) => [session, restartHold(session)],
-    // RFC 2918 §4: without the capability, or for a family that was not agreed on, it is ignored; so are BoRR and EoRR of
-    // the peer, of whose routes nothing is kept (RFC 7313 §4.2).
+    // Ignore a request without the capability or for a family that was not negotiated (RFC 2918 §4). BoRR and EoRR markers are
+    // ignored too (RFC 7313 §4.2).
     "route-refresh": (session, { refresh }) => {
       const family = familyFrom(refresh)
       const { routeRefresh = "no", families = [] } = session.negotiated ?? {}
@@ -390,11 +400,11 @@ function stopWith(session: Session, message: Notification | undefined, first: re
   return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, changed(session, next, why)]]
 }
 
-/** 0, 1, 2, 4 … 120 seconds with MetalLB's numbers. */
+/** Returns the reconnect delay. With MetalLB's settings, it is 0, 1, 2, 4 … 120 seconds. */
 function retryMs({ config, failures }: Session, random: number): number {
   if (failures === 0) return 0
   return jittered(Math.min(config.retry.maxMs, config.retry.firstMs * 2 ** Math.min(failures - 1, 30)), random)
 }
 
-/** RFC 4271 §10: a factor between 0.75 and 1. */
+/** Multiplies by a random factor between 0.75 and 1 (RFC 4271 §10). */
 const jittered = (ms: number, random: number): number => Math.round(ms * (0.75 + (0.25 * random) / 2 ** 32))

@@ -9,8 +9,8 @@ import { type ProtocolError, protocolError } from "./notification.ts"
 import { concat, u16, viewOf } from "./writer.ts"
 
 /**
- * RFC 4271 §4.3. `withdrawn` and `nlri` are IPv4 unicast; routes of other families are in the attributes `mpReach` and
- * `mpUnreach` (RFC 4760). All of them share the attributes.
+ * An UPDATE message (RFC 4271 §4.3). `withdrawn` and `nlri` are IPv4 unicast. Routes of other families are in the attributes
+ * `mpReach` and `mpUnreach` (RFC 4760). All routes share the attributes.
  */
 export interface Update {
   readonly kind: "update"
@@ -24,7 +24,7 @@ export interface ReceivedUpdate extends Update {
   readonly faults: readonly AttributeError[]
 }
 
-/** RFC 4724 §2: for IPv4 unicast, the shortest UPDATE there is; for others an MP_UNREACH_NLRI without routes. */
+/** Builds the End-of-RIB marker: an empty UPDATE for IPv4 unicast, otherwise an empty MP_UNREACH_NLRI (RFC 4724 §2). */
 export const endOfRib = (family: Family): Update => ({
   kind: "update",
   withdrawn: [],
@@ -43,7 +43,7 @@ export function routesIn({ withdrawn, attributes: { mpReach, mpUnreach }, nlri }
   }
 }
 
-/** The caller keeps it within the message limit; `packUpdates` does. */
+/** Encodes an UPDATE without the header. The caller must respect the message size limit, as `packUpdates` does. */
 export function encodeUpdateBody(update: Update, context: AttributeContext): Uint8Array {
   const withdrawn = nlriBytes(update.withdrawn)
   const attributes = encodeAttributes(update.attributes, context)
@@ -54,7 +54,7 @@ export function encodeUpdateBody(update: Update, context: AttributeContext): Uin
 export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): Result<ReceivedUpdate, ProtocolError> {
   const fields = splitBody(body)
   if (fields === undefined) {
-    // RFC 7606 §3 (b), §5.3: without these lengths no prefix can be found, so nothing milder is possible.
+    // Without these lengths the NLRI cannot be located, so the session must be reset (RFC 7606 §3 (b), §5.3).
     return err(
       protocolError(errorCode.update, updateSubcode.malformedAttributeList, "field lengths run past the message"),
     )
@@ -90,13 +90,13 @@ function splitBody(body: Uint8Array): { withdrawn: Uint8Array; attributes: Uint8
   }
 }
 
-/** RFC 7606 §3 (d): a mandatory attribute that is not there makes its routes withdrawn. */
+/** Finds missing mandatory attributes, which cause treat-as-withdraw (RFC 7606 §3 (d)). */
 function missing({ attributes, nlri }: Update, faults: readonly AttributeError[]): AttributeError[] {
   if (nlri.length === 0 && attributes.mpReach === undefined) return []
   const mandatory = [
     { code: 1, present: attributes.origin !== undefined },
     { code: 2, present: attributes.asPath !== undefined },
-    // RFC 4760 §3: MP_REACH_NLRI has its own.
+    // Routes in MP_REACH_NLRI need no NEXT_HOP attribute (RFC 4760 §3).
     { code: 3, present: attributes.nextHop !== undefined || nlri.length === 0 },
   ]
   return mandatory

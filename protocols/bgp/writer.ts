@@ -1,8 +1,9 @@
-/** Network byte order numbers as bytes, for values that are put together from few parts. */
+/** Encodes a 16-bit number in network byte order. */
 export function u16(value: number): Uint8Array {
   return Uint8Array.of((value >>> 8) & 0xff, value & 0xff)
 }
 
+/** Encodes a 32-bit number in network byte order. */
 export function u32(value: number): Uint8Array {
   return Uint8Array.of((value >>> 24) & 0xff, (value >>> 16) & 0xff, (value >>> 8) & 0xff, value & 0xff)
 }

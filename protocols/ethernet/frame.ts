@@ -3,11 +3,12 @@ import { err, ok, type Result } from "../../common/result.ts"
 /** Heartbeats use Local Experimental EtherType 1. https://www.iana.org/assignments/ieee-802-numbers */
 export const etherTypes = { ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
 
+/** The length of an Ethernet II header in bytes, without a VLAN tag. */
 export const headerLength = 14
 /** The shortest Ethernet frame, without its checksum; shorter ones are padded with zeros. */
 export const minimumFrameLength = 60
 
-/** Ethernet II. All three byte fields are views into the frame they came from. */
+/** An Ethernet II frame. The byte fields of a decoded frame are views into its buffer. */
 export interface Frame {
   readonly destination: Uint8Array
   readonly source: Uint8Array

@@ -7,7 +7,7 @@ export interface FrrConfiguration {
   readonly bfdProfiles: readonly BfdProfile[]
 }
 
-/** One for each AS number, router id and VRF. */
+/** A BGP router in FRR. There is one for each AS number, router ID and VRF. */
 export interface FrrRouter {
   readonly asn: number
   readonly id?: string
@@ -15,15 +15,16 @@ export interface FrrRouter {
   readonly neighbours: readonly Neighbour[]
 }
 
+/** A BGP neighbor in FRR, with the routes that are advertised to it. */
 export interface Neighbour {
-  /** An address, or the name of an interface where the neighbour has no address (`unnumbered`). */
+  /** The neighbor's address or, if it is `unnumbered`, the name of its interface. */
   readonly at: string
   readonly unnumbered: boolean
   readonly asn: number | "internal" | "external"
   /** The AS number presented to this neighbor instead of the router's (`local-as`). */
   readonly localAsn?: number
   readonly port: number
-  /** Absent: FRR's defaults of 180 and 60 seconds. */
+  /** If absent, FRR's defaults of 180 and 60 seconds apply. */
   readonly timers?: { readonly holdMs: number; readonly keepaliveMs: number }
   readonly connectSeconds?: number
   readonly password?: string
@@ -33,11 +34,11 @@ export interface Neighbour {
   readonly bfdProfile?: string
   readonly gracefulRestart: boolean
   readonly multihop: boolean
-  /** TTL security (RFC 5082): how many hops away the neighbour may be. FRR takes either this or `multihop`. */
+  /** TTL security (RFC 5082): the maximum number of hops to the neighbor. FRR accepts either this or `multihop`. */
   readonly ttlSecurityHops?: number
-  /** Routes of both families, whatever the family of its address. */
+  /** Advertises both address families, regardless of the family of the neighbor's address. */
   readonly bothFamilies: boolean
-  /** Without an effect in FRR; frr-k8s still has the field. */
+  /** Has no effect in FRR. It is kept because frr-k8s still has the field. */
   readonly disableMP: boolean
   /** Routes of the neighbor's families. Each prefix is in one group. */
   readonly routes: readonly NeighbourRoutes[]
@@ -49,7 +50,7 @@ export interface NeighbourRoutes {
   readonly localPref: number
   /** `65000:1`, and large ones as `65000:1:2`. */
   readonly communities: readonly string[]
-  /** MULTI_EXIT_DISC. Absent: FRR decides. */
+  /** MULTI_EXIT_DISC. If absent, FRR's default applies. */
   readonly med?: number
   /** How many times the AS number is prepended to the AS path, which has it once already. */
   readonly prepend?: number
@@ -75,6 +76,7 @@ export interface BfdProfile {
  */
 export const neighbourId = (at: string, vrf: string | undefined): string => (vrf === undefined ? at : `${at}-${vrf}`)
 
+/** Returns the address families that are activated for a neighbor. */
 export const familiesOf = ({ at, unnumbered, bothFamilies }: Omit<Neighbour, "routes">): readonly Family[] => {
   const ip = parseIp(at)
   return unnumbered || bothFamilies || ip === undefined ? ["ipv4", "ipv6"] : [familyOf(ip)]

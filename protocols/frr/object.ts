@@ -113,7 +113,7 @@ function toAdvertise(routes: readonly NeighbourRoutes[]): NonNullable<NeighbourS
   }
 }
 
-/** `1m30s`, as `metav1.Duration` is written. */
+/** Formats a duration as `metav1.Duration` does, such as `1m30s`. */
 function goDuration(ms: number): string {
   if (ms === 0) return "0s"
   if (ms < 1000) return `${Number(ms.toFixed(6))}ms`

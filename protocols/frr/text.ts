@@ -21,7 +21,7 @@ export interface FrrTextOptions {
   readonly hostname: string
   /** Log level in FRR's syntax. */
   readonly logLevel: string
-  /** Added at the end as it is. */
+  /** Text that is appended to the file unchanged. */
   readonly extras?: string
 }
 

@@ -1,6 +1,6 @@
 import type { FrrRouter, Neighbour } from "./configuration.ts"
 
-/** RFC 2385 signs with a key of any length; Linux and FRR take 80 octets. */
+/** The maximum length of a TCP MD5 key in Linux and FRR. RFC 2385 sets no limit. */
 const maxPasswordLength = 80
 
 const isWord = (text: string): boolean => /^[!-~]+$/.test(text)
@@ -12,9 +12,10 @@ export function validateFrrNeighbour(
 ): string | undefined {
   const words = { interface: at, vrf, bfdProfile }
   for (const [field, text] of Object.entries(words))
-    if (text !== undefined && !isWord(text)) return `${field} ${JSON.stringify(text)}: FRR takes ${allowedCharacters}`
+    if (text !== undefined && !isWord(text))
+      return `${field} ${JSON.stringify(text)}: FRR accepts only ${allowedCharacters}`
   if (password === undefined || (isWord(password) && password.length <= maxPasswordLength)) return undefined
-  return `password: FRR takes ${allowedCharacters}, at most ${maxPasswordLength}`
+  return `password: FRR accepts only ${allowedCharacters}, at most ${maxPasswordLength} characters`
 }
 
-const allowedCharacters = "letters, digits and signs of ASCII, without spaces"
+const allowedCharacters = "printable ASCII without spaces"

@@ -5,7 +5,7 @@ export const kinds = ["hello", "ping", "ack", "alert"] as const
 export const causes = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
 export const precedences = ["none", "released", "second", "disputed", "first"] as const
 
-/** Why a node is replaced. */
+/** The reason why a node is considered down. */
 export type Cause = (typeof causes)[number]
 
 /** Maximum number of `addresses` in one message. */
@@ -33,12 +33,14 @@ export interface Heartbeat {
   readonly sample: Ip | undefined
 }
 
+/** A node that does not answer the sender's heartbeats. */
 export interface Suspect {
   readonly name: string
-  /** Set in an ack. */
+  /** The reason why the node is considered down. Set only in an ack. */
   readonly cause?: Cause
 }
 
+/** The sender's role for one Service address. */
 export interface AddressState {
   readonly ip: Ip
   /**

@@ -1,24 +1,25 @@
 import { createCipheriv, createDecipheriv, createHash } from "node:crypto"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** AES-GCM with a key of 16, 24 or 32 bytes. */
+/** Messages are encrypted with AES-GCM and a key of 16, 24 or 32 bytes. */
 const NONCE_BYTES = 12
 const TAG_BYTES = 16
 const BLOCK_BYTES = 16
 
-/** 1: as is, from protocol version 2 on. 0: padded to whole blocks (PKCS #7), from nodes that speak version 1. */
+/** Version 1 has no padding (protocol version 2 and later). Version 0 pads to whole blocks (PKCS #7, protocol version 1). */
 export type EncryptionVersion = 0 | 1
 
-/** Version, nonce, tag: what encryption adds to a packet. */
+/** The bytes that encryption adds to a packet: version, nonce and tag. */
 export const encryptionOverheadBytes: number = 1 + NONCE_BYTES + TAG_BYTES
 
 export type EncryptionError =
   | { readonly kind: "ciphertext-too-short"; readonly got: number }
   | { readonly kind: "unknown-encryption-version"; readonly version: number }
-  /** No key fits, or the bytes or the label were changed on the way. */
+  /** No key decrypts the message, or its content or label was modified. */
   | { readonly kind: "no-key-fits" }
   | { readonly kind: "bad-padding" }
 
+/** The key and nonce with which one message is encrypted. */
 export interface Sealing {
   readonly key: Uint8Array
   /** 12 bytes, never used twice with the same key. */
@@ -26,7 +27,7 @@ export interface Sealing {
   readonly version?: EncryptionVersion
 }
 
-/** `version | nonce | ciphertext | tag`. */
+/** Encrypts a message into `version | nonce | ciphertext | tag`. */
 export function encrypt(plain: Uint8Array, sealing: Sealing, additional: Uint8Array): Uint8Array {
   const { key, nonce, version = 1 } = sealing
   const cipher = createCipheriv(algorithm(key), key, nonce)
@@ -88,7 +89,7 @@ function unpadded(plain: Uint8Array): Result<Uint8Array, EncryptionError> {
 /** Derives the keys of all MetalLB versions since v0.14.0 from a secret. Each version accepts only its own. */
 export const metallbKeys = (secret: Uint8Array): readonly Uint8Array[] => [metallbKey(secret), digestKey(secret)]
 
-/** Since v0.16. */
+/** Derives the key of MetalLB v0.16 and later. */
 const digestKey = (secret: Uint8Array): Uint8Array => Uint8Array.from(createHash("sha256").update(secret).digest())
 
 /**

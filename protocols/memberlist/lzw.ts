@@ -1,14 +1,14 @@
 import { err, ok, type Result } from "../../common/result.ts"
 
 /**
- * Lempel-Ziv-Welch as Go's compress/lzw has it with least significant bits first and literals of 8 bits: the GIF
- * variant, not the one of TIFF and PDF. Codes 0–255 are literals; they widen from 9 to 12 bits.
+ * LZW as in Go's compress/lzw, with LSB order and 8-bit literals (the variant of GIF, not that of TIFF and PDF). Codes 0 to 255
+ * are literals. Codes grow from 9 to 12 bits.
  */
 const CLEAR = 256
 const END = 257
 const MIN_WIDTH = 9
 const MAX_WIDTH = 12
-/** The encoder starts anew one code before the table is full. */
+/** The encoder clears its table one code before it is full. */
 const LAST_CODE = (1 << MAX_WIDTH) - 1
 
 export type LzwError =
@@ -21,7 +21,7 @@ export function lzwCompress(plain: Uint8Array): Uint8Array {
   const table = new Map<number, number>()
   let width = MIN_WIDTH
   let highest = END
-  /** The code just written takes its number, even where no entry is made for it. False when the table starts anew. */
+  /** Advances the code counter after each output code, even without a new entry. Returns false if that cleared the table. */
   const countUp = (): boolean => {
     highest++
     if (highest === 1 << width) width++
@@ -111,7 +111,7 @@ export function lzwDecompress(packed: Uint8Array, limit: number): Result<Uint8Ar
     if (highest < 1 << width) continue
     if (width < MAX_WIDTH) width++
     else {
-      // Full: nothing is added until a clear code.
+      // The table is full, so no entry is added until a clear code.
       highest--
       full = true
       previous = -1

@@ -40,18 +40,21 @@ const userHeaderFields = { UserMsgLen: count }
 export type Ping = { readonly kind: "ping" } & Body<typeof pingFields>
 /** A request to ping `target` (4 or 16 bytes) on the sender's behalf. */
 export type IndirectPing = { readonly kind: "indirect-ping" } & Body<typeof indirectPingFields>
+/** The reply to a ping, with the same sequence number. */
 export type Ack = { readonly kind: "ack" } & Body<typeof ackFields>
 /** A relay's report that the target of an indirect ping did not respond. */
 export type Nack = { readonly kind: "nack" } & Body<typeof nackFields>
+/** Declares a node suspect. The node can refute that with a higher incarnation. */
 export type Suspect = { readonly kind: "suspect" } & Body<typeof accusationFields>
 /** Declares a node dead. If `from` is the node itself, it has left gracefully. */
 export type Dead = { readonly kind: "dead" } & Body<typeof accusationFields>
-/** `addr` is 4 or 16 bytes and is passed on as received: other bytes for the same address are another address. */
+/** Declares a node alive. `addr` has 4 or 16 bytes and is forwarded unchanged, because memberlist compares the raw bytes. */
 export type Alive = { readonly kind: "alive" } & Body<typeof aliveFields>
 export type User = { readonly kind: "user"; readonly payload: Uint8Array }
 export type StreamError = { readonly kind: "error" } & Body<typeof errorFields>
 /** One node of a push/pull. `state`: see `nodeState`. */
 export type PushPullNode = Body<typeof pushPullNodeFields>
+/** The full member table, which two nodes exchange over TCP. */
 export interface PushPull {
   readonly kind: "push-pull"
   readonly join: boolean
@@ -105,7 +108,7 @@ const packetKinds = new Map<number, Exclude<StructMessage["kind"], "error">>([
   [messageType.alive, "alive"],
 ])
 
-/** Type byte and body, without any wrapping. */
+/** Encodes the type byte and the body, without compression or encryption. */
 export function encodeMessage(message: PacketMessage): Uint8Array {
   const writer = new MsgpackWriter()
   if (message.kind === "user") {

@@ -1,6 +1,6 @@
 const encoder = new TextEncoder()
 
-/** The old msgpack specification in the one form that memberlist's Go codec writes. Grows as it is written to. */
+/** Writes the old msgpack specification exactly as memberlist's Go codec does. The buffer grows as needed. */
 export class MsgpackWriter {
   #bytes = new Uint8Array(128)
   #view = new DataView(this.#bytes.buffer)
@@ -57,7 +57,7 @@ export class MsgpackWriter {
     }
   }
 
-  /** go-msgpack 2 writes its signed fields in the signed forms, positive ones too. */
+  /** Writes a signed integer. Like go-msgpack 2, it uses the signed formats for positive values too. */
   signed(value: number): void {
     if (value <= 0x7f) this.byte(value)
     else if (value <= 0x7fff) {

@@ -1,16 +1,15 @@
 /**
- * Reading the old msgpack specification, from before `str8`, `bin` and `ext`, as far as memberlist uses it: structs of
- * integers, booleans, text and byte strings. As liberal as memberlist's Go codec; what is written is in
- * `msgpack-writer.ts`.
+ * A decoding error. The reader implements the part of the old msgpack specification (without `str8`, `bin` and `ext`) that
+ * memberlist uses: structs of integers, booleans, strings and bytes. It accepts the same forms as memberlist's Go codec.
  */
 export type MsgpackError =
-  /** `need` is how many bytes of the input there must be at least. */
+  /** `need` is the minimum length of the input, in bytes. */
   | { readonly kind: "truncated"; readonly need: number; readonly got: number }
   | { readonly kind: "wrong-type"; readonly field: string; readonly byte: number }
   | { readonly kind: "out-of-range"; readonly field: string; readonly value: number }
   | { readonly kind: "not-utf8"; readonly field: string }
 
-/** Go reads a byte string that comes as an array of numbers, and never writes one. */
+/** Limits a byte string that is encoded as an array of numbers. Go accepts that form, but never writes it. */
 const maxArrayLength = 512
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
@@ -26,7 +25,7 @@ export class MsgpackReader {
   error: MsgpackError | undefined
 
   constructor(bytes: Uint8Array, offset = 0) {
-    // As a plain array: a Buffer's `slice` would not copy.
+    // Use a plain Uint8Array, because a Buffer's `slice` does not copy.
     this.bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     this.offset = offset
@@ -37,7 +36,7 @@ export class MsgpackReader {
     return undefined
   }
 
-  /** Moves on by `count` bytes and returns where they begin; undefined when there are not as many. */
+  /** Advances by `count` bytes and returns their offset, or undefined if too few remain. */
   #advance(count: number): number | undefined {
     if (this.error) return undefined
     const need = this.offset + count
@@ -69,7 +68,7 @@ export class MsgpackReader {
     return at === undefined ? new Uint8Array() : this.bytes.slice(at, at + count)
   }
 
-  /** Unsigned, of 1, 2, 4 or 8 bytes. Above 2⁵³ the value is rounded; no field is that wide. */
+  /** Reads an unsigned integer of 1, 2, 4 or 8 bytes. A value above 2⁵³ is rounded, but no field is that large. */
   unsigned(width: 1 | 2 | 4 | 8): number {
     const at = this.#advance(width)
     if (at === undefined) return 0
@@ -84,7 +83,7 @@ export class MsgpackReader {
     return width === 4 ? this.#view.getInt32(at) : width === 2 ? this.#view.getInt16(at) : this.#view.getInt8(at)
   }
 
-  /** Any integer form; nil is 0. */
+  /** Reads an integer in any format. Nil is read as 0. */
   integer(field: string): number {
     const head = this.byte()
     if (head <= 0x7f) return head
@@ -119,7 +118,7 @@ export class MsgpackReader {
     return this.fail({ kind: "out-of-range", field, value }) ?? 0
   }
 
-  /** true and false, nil, and 0 or 1 as Go takes them. */
+  /** Reads a boolean. Like Go, it also accepts nil, 0 and 1. */
   boolean(field: string): boolean {
     const head = this.byte()
     if (head === 0xc3 || head === 0x01) return true
@@ -127,7 +126,7 @@ export class MsgpackReader {
     return false
   }
 
-  /** Nil is undefined, which is not the same as empty. */
+  /** Reads a byte string. Returns undefined for nil, which differs from an empty string. */
   raw(field: string): Uint8Array | undefined {
     const head = this.byte()
     if (head === 0xc0) return undefined
@@ -149,7 +148,7 @@ export class MsgpackReader {
     }
   }
 
-  /** How a struct begins: a map, an array in declaration order, or nil for all fields zero. */
+  /** Reads the header of a struct: a map, an array in declaration order, or nil if all fields are zero. */
   struct(field: string): { readonly keyed: boolean; readonly count: number } {
     const head = this.byte()
     if (head === 0xc0) return { keyed: true, count: 0 }

@@ -1,4 +1,4 @@
-/** First byte of a message. hashicorp/memberlist has no registry: its `net.go` is the list. */
+/** The first byte of a message, as defined in `net.go` of hashicorp/memberlist. */
 export const messageType = {
   ping: 0,
   indirectPing: 1,
@@ -21,24 +21,25 @@ export const messageType = {
 export const nodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
 
 /**
- * Version bytes: lowest, highest and present protocol version, then the same for the application's. Every MetalLB
- * speaker sends exactly these. A list shorter than six bytes crashes memberlist 0.5.1, so nothing else is ever sent.
+ * The minimum, maximum and current protocol version, then the same for the application. Every MetalLB speaker sends these values.
+ * A list of fewer than six bytes crashes memberlist 0.5.1, so no other list is ever sent.
  */
 export const versionBytes: Uint8Array = Uint8Array.of(1, 5, 2, 0, 0, 0)
 
+/** The size limits of gossip messages. */
 export const limits = {
-  /** Messages in one compound: its count is one byte. */
+  /** Maximum number of messages in a compound message, whose count is one byte. */
   compoundParts: 255,
   metaBytes: 512,
-  /** Characters of a node's name: a Kubernetes node has no longer one. */
+  /** Maximum length of a node name, as in Kubernetes. */
   nameLength: 253,
-  /** Largest datagram there is. */
+  /** Maximum size of a datagram. */
   packetBytes: 65_536,
   /** Maximum decompressed size of all parts of a packet. */
   packetInflatedBytes: 1 << 20,
-  /** Messages of one packet, nested ones counted, bad ones too. A packet of 1400 bytes holds about 40. */
+  /** Maximum number of messages in a packet, including nested and invalid ones. A packet of 1400 bytes holds about 40. */
   packetMessages: 1024,
-  /** Compound in compressed in compound …: real nodes nest two deep. */
+  /** Maximum nesting of compound and compressed messages. Real nodes nest two levels deep. */
   packetDepth: 6,
   /** Maximum size of a stream, as in memberlist. */
   streamBytes: 20 << 20,
@@ -51,7 +52,7 @@ export const maxRingSize = 8192
 export interface StreamLimits {
   /** Applies both before and after decompression. */
   readonly bytes: number
-  /** Entries of a push/pull. */
+  /** Maximum number of entries in a push/pull. */
   readonly nodes: number
 }
 

@@ -27,6 +27,7 @@ export interface PacketWrapping {
   readonly sealing?: Sealing
 }
 
+/** The label and keys with which received packets are checked. */
 export interface PacketSecurity {
   readonly label: Uint8Array
   /** Keys to try in order. Empty disables encryption. */
@@ -50,6 +51,7 @@ export interface Packet {
   readonly faults: readonly PacketError[]
 }
 
+/** Builds a datagram from an encoded message, with the layers that `wrapping` selects. */
 export function encodePacket(message: Uint8Array, wrapping: PacketWrapping): Uint8Array {
   let bytes = message
   if (wrapping.compress) {

@@ -35,7 +35,7 @@ export type StreamDecodeError =
   | { readonly kind: "wrong-label" }
   | { readonly kind: "encrypted-unexpectedly" }
   | { readonly kind: "not-encrypted" }
-  /** It came in so small pieces that reading it anew with each would cost us more than its sender. */
+  /** The message arrived in so many small chunks that parsing it again for each would be too expensive. */
   | { readonly kind: "too-many-pieces" }
 
 export const encodeStream = (message: StreamMessage, wrapping: StreamWrapping): Uint8Array =>
@@ -47,6 +47,7 @@ export function packStream(message: StreamMessage, compress: boolean): Uint8Arra
   return compress ? encodeCompressed(plain) : plain
 }
 
+/** Encrypts and labels the result of `packStream`, as `wrapping` selects. */
 export function wrapStream(packed: Uint8Array, wrapping: Omit<StreamWrapping, "compress">): Uint8Array {
   const { direction, label, sealing } = wrapping
   const header = direction === "request" ? encodeLabel(label) : new Uint8Array()
@@ -70,7 +71,7 @@ const decrypting = "the stream cannot be decrypted"
 const answers: Partial<Record<StreamDecodeError["kind"], string>> = {
   "encrypted-unexpectedly": "the stream is encrypted, but this node has no encryption key",
   "not-encrypted": "the stream is not encrypted, but this node requires encryption",
-  "no-key-fits": "no key of this node opens the stream",
+  "no-key-fits": "no key of this node decrypts the stream",
   "lzw-bad-code": inflating,
   "lzw-truncated": inflating,
   "inflates-too-far": inflating,
@@ -109,7 +110,7 @@ export class StreamDecoder {
     this.#limits = limits
   }
 
-  /** Whether anything has arrived. */
+  /** True once any data has arrived. */
   get started(): boolean {
     return this.#length > 0
   }
@@ -184,7 +185,7 @@ export class StreamDecoder {
     return plain.ok ? this.#inflate(plain.value) : plain
   }
 
-  /** `truncated` only where more of the stream may help, not within what was compressed. */
+  /** Decompresses and decodes a message. Returns `truncated` only if more data from the stream can complete it. */
   #inflate(body: Uint8Array): Result<StreamMessage, StreamDecodeError> {
     if (body[0] !== messageType.compress) return decodeStreamMessage(body, this.#limits, this.#progress)
     const plain = decodeCompressed(body, this.#limits.bytes)

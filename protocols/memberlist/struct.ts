@@ -13,7 +13,7 @@ interface Field<T> {
 export const u8: Field<number> = unsigned(0xff)
 export const u16: Field<number> = unsigned(0xffff)
 export const u32: Field<number> = unsigned(0xffff_ffff)
-/** Signed in Go, yet never below zero in anything a node may send: a negative count crashes memberlist 0.5.1. */
+/** A count. It is signed in Go but must not be negative, because that crashes memberlist 0.5.1. */
 export const count: Field<number> = {
   zero: 0,
   read: (reader, name) => reader.within(name, 0x7fff_ffff),
@@ -44,11 +44,11 @@ function unsigned(max: number): Field<number> {
   }
 }
 
-/** Field names as on the wire, in the order Go declares them: that order counts for a struct sent as an array. */
+/** The fields by their wire names, in Go's declaration order, which a struct in array form uses. */
 type Fields = Readonly<Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof raw>>
 type Value<F> = F extends Field<infer T> ? T : never
 
-/** `SeqNo` on the wire is `seqNo` here. */
+/** The decoded struct. A wire name such as `SeqNo` becomes `seqNo`. */
 export type Body<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
 
 export interface Struct<T> {

@@ -15,7 +15,7 @@ export type WrappingError =
   | { readonly kind: "inflates-to-nothing" }
   | { readonly kind: "bad-label-header" }
 
-/** One message stays bare; several become a compound: count, lengths, then the messages back to back. */
+/** Encodes a compound message: count, lengths, then the messages. A single message is returned unchanged. */
 export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   const [only] = messages
   if (only && messages.length === 1) return only
@@ -67,7 +67,7 @@ export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8
   return plain.value.length > 0 ? plain : err({ kind: "inflates-to-nothing" })
 }
 
-/** CRC-32 of IEEE 802.3 in front of the message. */
+/** Prepends a CRC-32 (IEEE 802.3) to the message. */
 export function encodeChecked(message: Uint8Array): Uint8Array {
   const writer = new MsgpackWriter()
   writer.byte(messageType.hasCrc)
@@ -85,7 +85,7 @@ export function decodeChecked(bytes: Uint8Array): Result<Uint8Array, WrappingErr
   return got === expected ? ok(message) : err({ kind: "bad-checksum", expected, got })
 }
 
-/** An empty label adds nothing. At most 255 bytes. */
+/** Encodes the label header, which is empty for an empty label. A label has at most 255 bytes. */
 export function encodeLabel(label: Uint8Array): Uint8Array {
   if (label.length === 0) return label
   return Buffer.concat([Uint8Array.of(messageType.label, label.length), label])

@@ -8,5 +8,5 @@ export const options = { sourceLinkLayerAddress: 1, targetLinkLayerAddress: 2, n
 
 /** IPv6 next header, https://www.iana.org/assignments/protocol-numbers */
 export const nextHeaderIcmpv6 = 58
-/** RFC 8200 §3. */
+/** The length of the fixed IPv6 header (RFC 8200 §3). */
 export const headerLengthIpv6 = 40

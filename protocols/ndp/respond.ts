@@ -12,7 +12,7 @@ export type NdpDrop =
   /** The source is this interface's MAC. */
   | { readonly reason: "own-frame" }
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
-  /** RFC 4861 §4.3 wants the option in every multicast solicitation from an address. */
+  /** A multicast solicitation with a source address must have the Source Link-Layer Address option (RFC 4861 §4.3). */
   | { readonly reason: "no-source-ll"; readonly source: Ip }
   /** The sender MAC is multicast, so a reply would be flooded. */
   | { readonly reason: "group-sender"; readonly senderMac: Uint8Array }

@@ -14,7 +14,7 @@ export type ProbeResponse =
       /** The source MAC, as a view into the frame. */
       readonly mac: Uint8Array
     }
-  /** ICMP: a packet did not arrive. */
+  /** An ICMP error reports that the packet was not delivered. */
   | { readonly kind: "undelivered"; readonly by: Ip; readonly why: string; readonly flow: Flow; readonly isUdp?: true }
 
 export type ProbeResponseError =
@@ -83,7 +83,7 @@ function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
 
 const ipAt = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
 
-/** The values of `why` that callers tell apart. */
+/** The ICMP error texts that callers compare against. */
 export const icmpReasons = {
   noRoute: "no route to the network",
   portClosed: "the port is closed",
@@ -103,7 +103,7 @@ const reasonsIpv4: Reasons = {
     13: icmpReasons.prohibited,
     other: "the destination is unreachable",
   },
-  11: { other: "the packet went in a circle" },
+  11: { other: "the TTL expired in transit" },
 }
 const reasonsIpv6: Reasons = {
   1: {
@@ -113,7 +113,7 @@ const reasonsIpv6: Reasons = {
     4: icmpReasons.portClosed,
     other: "the destination is unreachable",
   },
-  3: { other: "the packet went in a circle" },
+  3: { other: "the TTL expired in transit" },
 }
 
 /** Decodes an ICMP error: an 8-byte header, then the start of the original packet (RFC 792, RFC 4443 §3). */

@@ -90,7 +90,7 @@ function headerIpv4(source: Uint8Array, destination: Uint8Array, length: number,
   return bytes
 }
 
-/** RFC 8200 §3. */
+/** Encodes an IPv6 header (RFC 8200 §3). */
 function headerIpv6(source: Uint8Array, destination: Uint8Array, length: number, protocol: number): Uint8Array {
   const bytes = new Uint8Array(40)
   const view = new DataView(bytes.buffer)

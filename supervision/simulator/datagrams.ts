@@ -33,7 +33,7 @@ export class SimulatedDatagrams {
       open: (at, on) => {
         const key = `${host.name} ${at.address} ${at.port} ${at.interface ?? ""}`
         if (this.#fabric.sourceOf(host, at.address) === undefined && !isAny(at.address))
-          return networkFailure("EADDRNOTAVAIL", `${at.address} is no address of ${host.name}`)
+          return networkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
         if (this.#sockets.get(key)?.life.dead === false)
           return networkFailure("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
         const socket: Socket = { host, life: host.life, at, on }
@@ -42,7 +42,7 @@ export class SimulatedDatagrams {
         const value: DatagramSocket = {
           send: (bytes, to) => {
             const source = this.#fabric.sourceOf(host, at.address, to.address)
-            if (!isOpen() || source === undefined) return networkFailure("ENETUNREACH", `no way to ${to.address}`)
+            if (!isOpen() || source === undefined) return networkFailure("ENETUNREACH", `no route to ${to.address}`)
             this.#send(socket, bytes.slice(), { address: source, port: at.port }, to)
             return { ok: true, value: undefined }
           },

@@ -30,7 +30,7 @@ interface Socket {
   readonly groups: Set<string>
 }
 
-/** Ethernet segments: a frame reaches every interface it is meant for, except the one it came from. */
+/** Simulates Ethernet segments. A frame reaches every interface that it is addressed to, except the sender. */
 export class SimulatedSegments {
   readonly #fabric: Fabric
   readonly #cards = new Map<string, Nic[]>()

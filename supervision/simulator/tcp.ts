@@ -12,7 +12,7 @@ interface Listener {
   readonly on: ListenHandlers
 }
 
-/** Reliable byte streams between simulated hosts: loss and partitions only delay them, up to a minute. */
+/** Simulates TCP between hosts. Loss and partitions delay the data, and end the connection after a minute. */
 export class SimulatedTcp {
   readonly #fabric: Fabric
   readonly #listeners = new Map<string, Listener>()
@@ -24,7 +24,7 @@ export class SimulatedTcp {
   listen(host: SimulatedHost): Network["listenTcp"] {
     return (at, on) => {
       if (this.#fabric.sourceOf(host, at.address) === undefined)
-        return Promise.resolve(networkFailure("EADDRNOTAVAIL", `${at.address} is no address of ${host.name}`))
+        return Promise.resolve(networkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`))
       const local: Endpoint = { address: at.address, port: at.port === 0 ? host.nextPort++ : at.port }
       const key = `${host.name} ${local.address} ${local.port}`
       const before = this.#listeners.get(key)

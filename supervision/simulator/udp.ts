@@ -8,7 +8,7 @@ interface Socket {
   readonly on: UdpHandlers
 }
 
-/** Datagrams between simulated hosts: delayed, reordered, lost, never damaged or doubled. */
+/** Simulates UDP between hosts. Datagrams can be delayed, reordered or lost, but not corrupted or duplicated. */
 export class SimulatedUdp {
   readonly #fabric: Fabric
   readonly #sockets = new Map<string, Socket>()
@@ -22,7 +22,7 @@ export class SimulatedUdp {
       const port = at.port === 0 ? host.nextPort++ : at.port
       const local: Endpoint = { address: at.address, port }
       if (this.#fabric.sourceOf(host, at.address) === undefined)
-        return Promise.resolve(networkFailure("EADDRNOTAVAIL", `${at.address} is no address of ${host.name}`))
+        return Promise.resolve(networkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`))
       const key = `${host.name} ${local.address} ${port}`
       const before = this.#sockets.get(key)
       if (before !== undefined && !before.life.dead)

@@ -71,7 +71,7 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = ownAddress(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // A late reply of the announcing node may answer a unicast request of this node's kernel or speaker instead.
+  // Ignore late replies from the announcing node. They may answer a unicast request of this node's kernel or speaker.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 

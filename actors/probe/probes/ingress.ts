@@ -78,6 +78,6 @@ export const probePortsWithRetry: typeof probePorts = async (link, target, conte
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const again = await probePorts(link, target, context)
   if (!("seen" in again)) return again
-  // ICMP errors are rate-limited, so an answer of the first round stays.
+  // Keep the results of the first round, because ICMP errors are rate-limited and may not be repeated.
   return succeed(probed.seen.map((first, i) => (first.outcome === "silent" ? (again.seen[i] ?? first) : first)))
 }

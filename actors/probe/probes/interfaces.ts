@@ -14,7 +14,7 @@ const maxInterfaces = 32
 /** In IPVS mode a node has the addresses of all Services on one interface. */
 const maxAddresses = 32
 const maxNeighbours = 1_000
-/** A node with many Pods has many neighbours that are of no interest here. */
+/** Limits the neighbor entries that are read. A node with many Pods has many irrelevant ones. */
 const maxRead = 20_000
 
 /** Reads the settings and neighbor entries of the interfaces that may carry the Service's traffic. */

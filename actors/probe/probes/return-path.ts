@@ -29,7 +29,7 @@ export async function probeReturnPath({
   subject,
 }: ProbeContext): Promise<ProbeResult<ReturnPathObservation>> {
   if (subject.addresses.every((address) => address.includes(":")))
-    return probeError("not-applicable", "rp_filter is about IPv4, and the Service has no IPv4 address")
+    return probeError("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
   const ways = host.ways(maxRoutes)
   if (!ways.ok) return systemError(ways.error)
@@ -50,8 +50,7 @@ export async function probeReturnPath({
       sourcesLeftOut: Math.max(0, sources.length - maxSources) + Number(ways.value.length >= maxRoutes),
     })
   }
-  if (arriving.length === 0)
-    return probeError("not-applicable", "no interface where traffic arrives has an IPv4 address")
+  if (arriving.length === 0) return probeError("not-applicable", "no ingress interface has an IPv4 address")
   await pause(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
   return succeed({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })

@@ -64,7 +64,7 @@ async function attempts(path: ProbeResult<RouterPath>, port: number, context: Pr
   const { link, peer, gateway } = path.seen
   const source = sourceOn(link, familyOf(peer), gateway ?? peer)
   if (source === undefined)
-    return none(probeError("not-known", `${link.name} has no address from which the peer could be asked`))
+    return none(probeError("not-known", `${link.name} has no source address for a probe of the peer`))
   const begin = (from: AddressPair, at: number) =>
     attempt(link, { ...from, port: at, mac: mac.seen }, context.environment)
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([

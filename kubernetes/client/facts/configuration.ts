@@ -40,7 +40,7 @@ export function keepResource({ kind }: Collection<ConfigurationKind>, log: Log) 
     if (facts.ok) return facts.value
     for (const { path, rule } of facts.error.slice(0, 10))
       log.error(
-        `${kind} ${facts.name}: ${path} ${rule}; ${previous ? "the last good one stays in force" : "it is left out"}`,
+        `${kind} ${facts.name}: ${path} ${rule}; ${previous ? "its last valid version stays active" : "it is ignored"}`,
       )
     return previous
   }

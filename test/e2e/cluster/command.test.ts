@@ -40,7 +40,7 @@ test("interrupting a starting cluster cleans up, and the next start cleans up af
   await next.says("the API server answers")
   const second = command("--name", name)
   t.is(await second.ended, 1)
-  t.regex(second.said(), /^cluster: a lab named \S+ is running already/)
+  t.regex(second.said(), /^cluster: a lab named \S+ is already running/)
   next.child.kill("SIGTERM")
   t.is(await next.ended, 0, next.said())
   t.deepEqual(leftovers(name), [])
@@ -51,7 +51,7 @@ test("each invalid option gets a one-line error", async (t) => {
   for (const [args, sentence] of [
     [["--script", "tragedy"], /Unknown script "tragedy"/],
     [["--nodes", "many"], /--nodes takes a number from 1 to 9/],
-    [["--name", "../x"], /use small letters, digits and dashes/],
+    [["--name", "../x"], /use lowercase letters, digits and dashes/],
   ] as const) {
     const wrong = command(...args)
     t.is(await wrong.ended, 1)

@@ -33,7 +33,7 @@ test("a second lab of the same name is rejected, and Ctrl-C removes the first co
   await everySpeakerReady(t, 3)
   const second = await troupe(["lab", "--name", name]).ended
   t.is(second.code, 1)
-  t.regex(second.out, new RegExp(`^troupe: a lab named ${name} is running already \\(process \\d+\\)`))
+  t.regex(second.out, new RegExp(`^troupe: a lab named ${name} is already running \\(process \\d+\\)`))
   first.child.kill("SIGINT")
   const ended = await first.ended
   t.is(ended.code, 0, ended.out)

@@ -190,7 +190,7 @@ export const operatorScenarios: readonly Scenario[] = [
       await until("the status of the pool", timeoutMs, async () => {
         return objectAt(await custom("ipaddresspools", "p"), "status")["assignedIPv4"] === 1
       })
-      const alone = `may not use the Lease ${installNamespace}/troupe-controller`
+      const alone = `access to the Lease ${installNamespace}/troupe-controller is forbidden`
       const line = daemon.lines().find(({ msg }) => String(msg).startsWith(alone))
       t.is(line?.["level"], "warn")
       t.regex((await daemon.debugGet("/metrics")) ?? "", /^troupe_leader 1$/m)

@@ -81,7 +81,9 @@ live("in a partition both nodes announce and Events name them, and one is left a
   const macOf = (node: string) => [...it.macs].find(([, name]) => name === node)?.[0] ?? "?"
   const events = await until("an Event from both", minute, async () => {
     const all = (await it.kube.list("/api/v1/events")) as unknown as { reason?: string; message?: string }[]
-    const found = all.filter(({ reason, message }) => reason === "splitBrain" && message?.includes("by the witness"))
+    const found = all.filter(
+      ({ reason, message }) => reason === "splitBrain" && message?.includes("the witness reports"),
+    )
     return found.length === 2 ? found.map(({ message = "" }) => message) : undefined
   })
   for (const message of events) {
@@ -110,6 +112,6 @@ live("in a partition both nodes announce and Events name them, and one is left a
   for (const name of [...nodes, "controller"]) {
     const log = fs.readFileSync(`${it.layout.directory}/${name}.log`, "utf8")
     t.false(log.includes("for-this-test"), `${name}: the password is in the log`)
-    if (name !== "controller") t.is(log.split("the witness does not answer").length, 2, `${name}: said once`)
+    if (name !== "controller") t.is(log.split("the witness is unreachable").length, 2, `${name}: said once`)
   }
 })

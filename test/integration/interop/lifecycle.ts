@@ -81,7 +81,7 @@ async function hold(session: Session, testbed: Testbed): Promise<Outcome> {
   await agreed(session, ({ holdSeconds, keepaliveSeconds }) => holdSeconds === 3 && keepaliveSeconds === 1)
   const { router } = session
   const expired = (one: Session): boolean =>
-    one.report()?.lastError === "peer was silent for the hold time; sent NOTIFICATION Hold Timer Expired"
+    one.report()?.lastError === "no message from the peer within the hold time; sent NOTIFICATION Hold Timer Expired"
   await testbed.once(`silence of ${router.name}`, async () => {
     router.signal("SIGSTOP")
     try {

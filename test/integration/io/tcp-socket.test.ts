@@ -141,12 +141,12 @@ for (const [what, target, text] of [
     { device: "lo-and-behold-long" },
     `network device "lo-and-behold-long" doesn't exist on this host`,
   ],
-  ["a password of 81 octets", { md5Password: "€".repeat(27) }, "a TCP MD5 password has 1 to 80 octets"],
+  ["a password of 81 octets", { md5Password: "€".repeat(27) }, "a TCP MD5 password must have 1 to 80 octets"],
   ["link-local without a link", { address: "fe80::1" }, "fe80::1 is link-local and needs an interface"],
   [
     "link-local on a link that cannot be named in it",
     { address: "fe80::1", device: "a_b" },
-    'interface "a_b" cannot stand in a link-local address: its name has other than letters, digits, ".", "-" and ":"',
+    'interface "a_b" cannot be the zone of a link-local address; the name may contain only letters, digits, ".", "-" and ":"',
   ],
   [
     "unnumbered on no interface",
@@ -233,13 +233,13 @@ for (const [signedWith, minimumTtl, values, text] of [
     "md5",
     undefined,
     "9 1 0 5 5",
-    "1 segment arrived unsigned: the peer has no password for us, or refuses connections (TCPMD5NotFound of this host)",
+    "1 segment arrived unsigned: the peer has no password for this node, or refuses connections (TCPMD5NotFound of this host)",
   ],
   [
     "md5",
     undefined,
     "9 0 0 0 0",
-    "a wrong or missing password on either side looks like this; no segment was dropped here, the peer's counters TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected may tell",
+    "possible cause: a wrong or missing password on either side; this host dropped no segment, so check the peer's counters TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
   ],
   ["ao", undefined, "0 0 0 0 1", "1 segment arrived with a wrong signature: the keys differ (TCPAOBad of this host)"],
   [
@@ -252,7 +252,7 @@ for (const [signedWith, minimumTtl, values, text] of [
     undefined,
     255,
     "0 0 0 0 0",
-    "TTL security on one side only looks like this; no segment was dropped here, the peer's counters TCPMinTTLDrop may tell",
+    "possible cause: TTL security on one side only; this host dropped no segment, so check the peer's counters TCPMinTTLDrop",
   ],
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)

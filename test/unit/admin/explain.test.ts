@@ -199,12 +199,15 @@ test("a route without an established session is not announced", (t) => {
     endpoints("web", "n1"),
     web,
     state("n1", "Established"),
-    state("n2", "Active", "a wrong or missing password on either side looks like this"),
+    state("n2", "Active", "possible cause: a wrong or missing password on either side"),
   )
   const [n1, n2] = announcements.nodes.map(({ bgp }) => bgp)
   t.deepEqual(n1, { announces: true, reasons: ["10.0.0.1/32 to tor"] })
   t.false(n2?.announces)
-  t.regex(n2?.reasons.join("; ") ?? "", /BGP session to tor is down \(state Active\): a wrong or missing password/)
+  t.regex(
+    n2?.reasons.join("; ") ?? "",
+    /BGP session to tor is down \(state Active\): possible cause: a wrong or missing password/,
+  )
 })
 
 test("a pending status change is shown", (t) => {

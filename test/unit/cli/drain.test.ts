@@ -47,7 +47,7 @@ test("draining the only eligible node needs force", async (t) => {
   )
   t.like(await ask("POST"), {
     status: 409,
-    body: "nobody else would announce default/web (layer2), a/b (bgp); --force drains all the same\n",
+    body: "no other node can announce default/web (layer2), a/b (bgp); use --force to drain anyway\n",
   })
   t.deepEqual(drained, [])
   t.is((await ask("POST", "force=true"))?.status, 200)

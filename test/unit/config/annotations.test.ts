@@ -164,7 +164,7 @@ for (const [annotations, spec, text] of [
   [
     { "troupe.dev/import-prefixes": "10.0.0.1/8" },
     {},
-    'invalid troupe.dev/import-prefixes: "10.0.0.1/8" has host bits set: 10.0.0.0/8 is meant',
+    'invalid troupe.dev/import-prefixes: "10.0.0.1/8" has host bits set; use 10.0.0.0/8',
   ],
   [
     { "troupe.dev/import-prefixes": "::/0", "troupe.dev/import-table": "254" },

@@ -110,7 +110,7 @@ for (const [what, args, sentence] of [
   [
     "a gossip port that is none",
     ["speaker", ...quiet, "--node-name=a", "--ml-bindaddr=127.0.0.1", "--ml-labels=a=b", "--ml-bindport=x"],
-    /^troupe: unable to parse ml-bindport: "x" is no port\n$/,
+    /^troupe: unable to parse ml-bindport: "x" is not a port\n$/,
   ],
   ["an unknown command", ["juggle"], /unknown command 'juggle'/],
   ["nobody to ask", ["actors", "--socket=/nowhere.sock"], /^troupe: no response from \/nowhere.sock: /],
@@ -192,7 +192,7 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
     controller.lines().some((line) => JSON.stringify(line).includes("connection refused")) ? true : undefined,
   )
   const disabled = controller.lines().find(({ msg }) => String(msg).startsWith("webhooks are disabled"))
-  t.regex(String(disabled?.["msg"]), /the API server checks each object by its schema and CEL rules alone/)
+  t.regex(String(disabled?.["msg"]), /The API server checks each object only against its schema and CEL rules/)
   const before = await get({ socketPath: socket }, "/readyz")
   t.is(before.status, 503)
   t.like(await get({ socketPath: socket }, "/healthz"), { status: 200 }, "alive all the same")
@@ -270,13 +270,11 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
   await until("readiness", 45_000, async () => ((await ask("/readyz"))?.status === 200 ? true : undefined))
   const said = controller.lines().map(({ msg }) => msg)
   t.true(
-    said.includes(
-      `the health port is closed: cannot listen on 0.0.0.0:${port}: the address is in use; it is tried again`,
-    ),
+    said.includes(`cannot open the health port: cannot listen on 0.0.0.0:${port}: the address is in use; retrying`),
   )
   t.true(
     said.includes(
-      `the metrics port is closed: ${certificates}/tls.crt cannot be read: no such file or directory; it is tried again`,
+      `cannot open the metrics port: ${certificates}/tls.crt cannot be read: no such file or directory; retrying`,
     ),
   )
   const open = async () => [...((await ask("/metrics"))?.body ?? "").matchAll(/^troupe_port_open.port="(\w+)". (\d)/gm)]
@@ -324,7 +322,7 @@ requires(linux).serial("the health port answers during a slow start", async (t) 
   const speaker = daemon("speaker", "--node-name=a", ...args)
   const at = { host: "127.0.0.1", port }
   await until("the health port", 60_000, async () => get(at, "/healthz").catch(() => undefined))
-  t.deepEqual(await get(at, "/readyz"), { status: 503, body: "not ready: it is starting\n" })
+  t.deepEqual(await get(at, "/readyz"), { status: 503, body: "not ready: the daemon is starting\n" })
   fs.writeFileSync(go, "")
   t.is((await speaker.ended).code, 1)
 })

@@ -38,13 +38,13 @@ test("every key is applied, regardless of case", (t) => {
 })
 
 test("errors name the invalid key", (t) => {
-  t.deepEqual(parseMemberlistSettings("{"), { ok: false, error: "this is no JSON" })
+  t.deepEqual(parseMemberlistSettings("{"), { ok: false, error: "not valid JSON" })
   t.deepEqual(parseMemberlistSettings("[]"), { ok: false, error: "not a JSON object" })
   t.deepEqual(read({ ProbeTimeout: "soon" }), {
     ok: false,
-    error: 'ProbeTimeout: "soon" is no duration such as "500ms"',
+    error: 'ProbeTimeout: "soon" is not a duration such as "500ms"',
   })
-  t.deepEqual(read({ GossipNodes: 1.5 }), { ok: false, error: "GossipNodes: 1.5 is no whole number" })
+  t.deepEqual(read({ GossipNodes: 1.5 }), { ok: false, error: "GossipNodes: 1.5 is not a whole number" })
   t.deepEqual(read({ DisableTcpPings: "no" }), { ok: false, error: 'DisableTcpPings: "no" is neither true nor false' })
   for (const key of Object.keys(whole)) {
     t.deepEqual(read({ [key]: undefined }), { ok: false, error: `${key} is missing` })

@@ -124,7 +124,7 @@ test.serial("a thread that hangs is terminated and restarted", async (t) => {
   await until(() => environment.started.length === 1)
   environment.system.send(worker, { kind: "hang" })
   await until(() => environment.started.length === 2)
-  t.regex((await nodeAt(environment, "/parent/worker"))?.lastError ?? "", /^silent for \d+ ms$/)
+  t.regex((await nodeAt(environment, "/parent/worker"))?.lastError ?? "", /^no reply to pings for \d+ ms$/)
   await environment.system.stop()
 })
 

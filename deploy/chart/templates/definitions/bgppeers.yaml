@@ -55,7 +55,7 @@ spec:
                 - myASN
                 - peerASN
                 - peerAddress
-              description: The BGP router to talk to.
+              description: The settings of the BGP session.
               properties:
                 bfdProfile:
                   type: string

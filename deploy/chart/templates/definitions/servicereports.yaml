@@ -30,7 +30,7 @@ spec:
           type: object
           required:
             - spec
-          description: What the speaker of one node has found wrong with Services. The controller reads it and writes the conditions troupe.dev/SplitBrain and troupe.dev/Reachable into these Services.
+          description: The problems with Services that the speaker of one node has found. The controller reads it and writes the conditions troupe.dev/SplitBrain and troupe.dev/Reachable into these Services.
           properties:
             apiVersion:
               type: string
@@ -53,11 +53,11 @@ spec:
                 renewTime:
                   type: string
                   format: date-time
-                  description: Time of the last report. It is repeated every 15 seconds while something is wrong.
+                  description: Time of the last report. It is renewed every 15 seconds while there are findings.
                 findings:
                   type: array
                   maxItems: 500
-                  description: "Empty: nothing is wrong."
+                  description: The problems found. Empty if there are none.
                   items:
                     type: object
                     required:
@@ -77,7 +77,7 @@ spec:
                         type: string
                         description: UID of the Service.
                       reason:
-                        description: "GossipSplit, BothAnnounce: another node has an address of the Service as well, seen on the wire or by the witness. NoReply: the node that should answer for an address is not heard. RequestsLost, RepliesLost, NotAnswering: what that node itself says of it. NoSession: only BGP announces the Service, and no session of the node carries its routes."
+                        description: "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network or by the witness. NoReply: the elected node does not reply to ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the elected node. NoSession: only BGP announces the Service, and no session of the node advertises its routes."
                         enum:
                           - GossipSplit
                           - BothAnnounce
@@ -90,7 +90,7 @@ spec:
                       message:
                         type: string
                         maxLength: 1024
-                        description: The same in words, with the nodes and the address.
+                        description: A human-readable description with the nodes and the address.
                       nodes:
                         type: integer
                         minimum: 1

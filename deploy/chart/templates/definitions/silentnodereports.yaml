@@ -58,7 +58,7 @@ spec:
                 silent:
                   type: array
                   maxItems: 32
-                  description: "Empty: all answer."
+                  description: The silent nodes. Empty if all nodes answer.
                   items:
                     type: object
                     required:
@@ -71,7 +71,7 @@ spec:
                       forMilliseconds:
                         type: integer
                         minimum: 0
-                        description: How long it has not answered.
+                        description: How long the node has been silent.
                 answered:
                   type: array
                   maxItems: 32

@@ -56,7 +56,7 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
 
   host.extras("router bgp 64512\n  neighbor 192.0.2.254 password-of nobody\n")
   await until("FRR refuses it", () => now()?.problem !== undefined, 60_000, output)
-  t.regex(now()?.problem ?? "", /^FRR refuses the configuration, and goes on with the last good one: line \d+: /)
+  t.regex(now()?.problem ?? "", /^FRR rejected the configuration and keeps the last valid one: line \d+: /)
   t.true(has("198.51.100.7/32"))
   t.is(session()?.state, "established")
 

@@ -47,7 +47,7 @@ live("with an IPv4-only BIRD, IPv4 routes are sent and IPv6 routes are reported 
   const speaker = startSpeaker()
   speaker.want(peer(link, "ipv4", {}))
   await until("routes", () => bird.count() === 2)
-  const refused = speaker.lines.filter(({ fields }) => fields["error"] === "the peer does not speak IPv6 unicast")
+  const refused = speaker.lines.filter(({ fields }) => fields["error"] === "the peer does not support IPv6 unicast")
   t.deepEqual(refused.map(({ fields }) => String(fields["prefix"])).sort(), ["2001:db8:7::1/128", "2001:db8:8::/48"])
   await until("report", () => speaker.session("router")?.prefixesSent === 2)
   t.is(speaker.session("router")?.prefixesWanted, 4)

@@ -312,7 +312,7 @@ test("above the prefix limit with warn, the session stays up and further routes 
   t.true(
     speaker.log.some(
       ({ message, fields }) =>
-        message === "BGP peer announces more routes than are imported" && fields["maximum"] === 15,
+        message === "BGP peer exceeded the prefix limit for imported routes" && fields["maximum"] === 15,
     ),
   )
   await speaker.shutDown()
@@ -323,8 +323,7 @@ test("above the prefix limit with shutdown, the session ends with Cease/Maximum 
   await begin(t, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { maximum: 15, beyondMaximum: "shutdown" }))
-  const want =
-    "the peer announces more than the 15 routes to be imported; the session stays down until its settings change"
+  const want = "the peer exceeded the import limit of 15 routes; the session stays down until its settings change"
   await until("ended", () => speaker.session("r1")?.lastError === want)
   t.is(speaker.session("r1")?.state, "idle")
   t.is(speaker.session("r1")?.lastNotification?.text, "Cease/Maximum Number of Prefixes Reached")

@@ -134,7 +134,10 @@ test("a paused BIRD causes Hold Timer Expired after the negotiated 3 s, and the 
   await until("down", () => speaker.session("bird")?.state !== "established")
   const tookMs = performance.now() - stoppedMs
   t.true(tookMs > 1_500 && tookMs < 6_000, `${tookMs} ms`)
-  t.is(speaker.session("bird")?.lastError, "peer was silent for the hold time; sent NOTIFICATION Hold Timer Expired")
+  t.is(
+    speaker.session("bird")?.lastError,
+    "no message from the peer within the hold time; sent NOTIFICATION Hold Timer Expired",
+  )
   bird.signal("SIGCONT")
   await speaker.reached("bird", "established")
   await until("route again", () => bird.count() === 1)

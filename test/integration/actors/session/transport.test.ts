@@ -83,13 +83,18 @@ for (const [title, extra, settings, hint] of [
   })
 
 for (const [title, extra, settings, hint] of [
-  ["we ask for, and BIRD does not", "", { ttlSecurityHops: 1 }, /sent no OPEN \(TTL security on one side only/],
+  [
+    "we ask for, and BIRD does not",
+    "",
+    { ttlSecurityHops: 1 },
+    /sent no OPEN \(possible cause: TTL security on one side only/,
+  ],
   // BIRD enforces the TTL only after accepting the connection, so the first segment may still arrive.
   [
     "BIRD asks for, and we do not",
     "ttl security on;",
     {},
-    /no answer to ours \(TTL security on one side only|peer sent NOTIFICATION Hold Timer Expired/,
+    /did not confirm ours \(possible cause: TTL security on one side only|peer sent NOTIFICATION Hold Timer Expired/,
   ],
 ] as const)
   test(`TTL security that ${title}: the session fails and reports the probable cause`, async (t) => {
@@ -183,8 +188,8 @@ test("a session bound to an interface works only on the right one, and a missing
 for (const [wanted, options, refusal] of [
   ["external", external, undefined],
   ["internal", { asn: 64512, peerAsn: 64512 }, undefined],
-  ["external", { asn: 64512, peerAsn: 64512 }, "unexpected peer ASN 64512, want any but ours"],
-  ["internal", external, "unexpected peer ASN 64513, want 64512, as ours"],
+  ["external", { asn: 64512, peerAsn: 64512 }, "unexpected peer ASN 64512, want any ASN except the local one"],
+  ["internal", external, "unexpected peer ASN 64513, want 64512 (the local ASN)"],
 ] as const satisfies readonly (readonly ["internal" | "external", BirdOptions, string | undefined])[])
   test(`peer ASN ${wanted}, and BIRD in AS ${options.asn}`, async (t) => {
     const link = addLink()

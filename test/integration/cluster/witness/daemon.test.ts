@@ -40,7 +40,10 @@ test("the witness is off by default, is set by flag or environment, and is not n
 
 for (const [args, sentence] of [
   [["--witness=http://:hunter2@h"], /^witness must be redis:\/\/HOST/],
-  [["--witness=redis://h", "--witness-split=maybe"], /^witness-split: "maybe" is none of report, settle, fence$/],
+  [
+    ["--witness=redis://h", "--witness-split=maybe"],
+    /^--witness-split must be one of report, settle, fence, got "maybe"$/,
+  ],
   [["--witness=redis://h", "--witness-prefix=a b"], /^witness-prefix must be/],
 ] as const) {
   test(`invalid flags get a one-line error: ${args.join(" ")}`, async (t) => {

@@ -123,7 +123,10 @@ test("gossip is split while the segment is whole: one answers, and both nodes an
     t.deepEqual(await it.client.resolve(web, it.sim), ["charlie"])
     const event = it.api.events.find(({ reason }) => reason === "splitBrain")
     t.is(event?.type, "Warning")
-    t.regex(event?.message ?? "", /"bravo" \(02:[0-9a-f:]+\) calls "charlie" dead.*192\.0\.2\.10.*02:/)
+    t.regex(
+      event?.message ?? "",
+      /"charlie" announces 192\.0\.2\.10.*02:.* dead in the gossip of node "bravo" \(02:[0-9a-f:]+\)/,
+    )
     t.true(it.logged("splitBrain").length > 0)
 
     // Heartbeats still detect the leader's death.
@@ -169,7 +172,10 @@ test("an address conflict is defended once in ten seconds, and reported", async 
   t.true((told[1]?.atMs ?? 0) - (told[0]?.atMs ?? 0) >= 10_000)
   const event = it.api.events.find(({ reason }) => reason === "addressConflict")
   t.is(event?.type, "Warning")
-  t.regex(event?.message ?? "", /192\.0\.2\.10 is claimed on eth0 by 02:00:00:00:00:01.*"charlie" has it with MAC 02:/)
+  t.regex(
+    event?.message ?? "",
+    /192\.0\.2\.10 is claimed on eth0 by 02:00:00:00:00:01.*"charlie" announces it with MAC 02:/,
+  )
 })
 
 test("several addresses of one leader move together, each to its own successor", async (t) => {

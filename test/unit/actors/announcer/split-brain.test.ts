@@ -6,10 +6,10 @@ const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
     describeGossipSplit("alpha", { ip: "192.0.2.10", node: "bravo", mac: macB, interface: "eth0", ownMac: macA }),
-    `split brain: gossip of node "alpha" (${macA}) calls "bravo" dead, which has 192.0.2.10 on eth0 with MAC ${macB}`,
+    `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, but is dead in the gossip of node "alpha" (${macA})`,
   )
   t.is(
     describeWitnessConflict("alpha", [macA], { ip: "192.0.2.10", node: "bravo", macs: [macB], epoch: 2, ownEpoch: 1 }),
-    `split brain: node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10, by the witness; epochs 1 and 2`,
+    `split brain: the witness reports that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10 (epochs 1 and 2)`,
   )
 })

@@ -15,7 +15,7 @@ test("a standby controller fences too, and writes the Event once it leads", asyn
   t.like(environment.cluster.nodeEvents, [{ node: "node-2", type: "Warning", reason: "NodeDead" }])
   t.regex(
     environment.cluster.nodeEvents[0]?.message ?? "",
-    /does not answer the speakers of node-.*: its Pods get no more requests/,
+    /does not answer the speakers of node-.*: its Pods no longer receive requests/,
   )
 })
 

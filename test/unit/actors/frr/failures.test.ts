@@ -35,14 +35,14 @@ test("a missing reloader or a stale PID is logged once and retried, without send
   const { files, log, pass, seen } = beside(t)
   await pass(200)
   t.true(readFileSync(files.configuration, "utf8").includes("router bgp 64512"))
-  t.regex(seen()?.problem ?? "", /^the reloader is not there: no file /)
+  t.regex(seen()?.problem ?? "", /^the FRR reloader is not running: /)
   await pass(20_000)
-  t.is(log.lines.filter((line) => line.includes("FRR is not reloaded")).length, 1)
+  t.is(log.lines.filter((line) => line.includes("cannot reload FRR")).length, 1)
   for (const [number, problem] of [
     ["soon", "does not contain a PID"],
-    ["999999999", "the reloader is gone: there is no process 999999999"],
+    ["999999999", "the FRR reloader is not running: there is no process 999999999"],
     // A SIGHUP would end this test.
-    [String(process.pid), `the reloader is gone: process ${process.pid} is another program`],
+    [String(process.pid), `the FRR reloader is not running: process ${process.pid} is another program`],
   ] as const) {
     writeFileSync(files.pid, number)
     await pass(6_000)

@@ -139,6 +139,6 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
   await until(() => seen.at(-1)?.problem?.includes("of-somebody") === true, "told")
   t.regex(
     seen.at(-1)?.problem ?? "",
-    /failed: multiple asns specified for 192\.0\.2\.254; other settings are in FRRConfiguration of-somebody$/,
+    /failed: multiple asns specified for 192\.0\.2\.254; it conflicts with FRRConfiguration of-somebody$/,
   )
 })

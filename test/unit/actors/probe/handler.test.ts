@@ -34,11 +34,8 @@ test("a request names a Service and probes; an invalid one gets a helpful error"
   const { post, asked } = door()
   t.is(await post("service=default/web&ask=endpoints,returnPath"), `200 ${JSON.stringify(observations)}`)
   t.deepEqual(asked, [["default/web", ["endpoints", "returnPath"], {}]])
-  t.is(await post("service=192.0.2.1&ask=endpoints"), "400 service: give NAMESPACE/NAME")
-  t.regex(
-    await post("service=default/web&ask=192.0.2.1:22"),
-    /^400 ask: there is no question "192.0.2.1:22"; there are int/,
-  )
+  t.is(await post("service=192.0.2.1&ask=endpoints"), "400 service must be NAMESPACE/NAME")
+  t.regex(await post("service=default/web&ask=192.0.2.1:22"), /^400 Unknown probe "192.0.2.1:22"\. Available: int/)
   t.is(await post("service=default/web&ask=endpoints", "GET"), "405 use POST")
   t.is(asked.length, 1)
   t.is(
@@ -51,7 +48,7 @@ test("ten requests a second are answered; the others are rejected and counted", 
   const { post, later, counts, asked } = door()
   for (let i = 0; i < 12; i++) await post("service=default/web&ask=endpoints")
   t.is(asked.length, 10)
-  t.regex(await post("service=default/web&ask=endpoints"), /^429 this speaker answers 10 such requests a second/)
+  t.regex(await post("service=default/web&ask=endpoints"), /^429 this speaker accepts 10 probe requests a second/)
   later(1_000)
   t.regex(await post("service=default/web&ask=endpoints"), /^200/)
   t.deepEqual(counts(), [

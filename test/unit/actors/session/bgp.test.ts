@@ -370,7 +370,7 @@ test.serial("an invalid peer address is rejected with a reason", async (t) => {
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, [], { address: "router.example" }))
   await until("reason", () => speaker.session("a")?.lastError !== undefined)
-  t.is(speaker.session("a")?.lastError, 'peer address "router.example" is no address')
+  t.is(speaker.session("a")?.lastError, 'peer address "router.example" is not an IP address')
   await speaker.system.stop()
   fake.close()
 })

@@ -124,7 +124,7 @@ const troubles: readonly Trouble[] = [
   {
     title: "silence in Established",
     answer: onOpen(open({ holdSeconds: 3 }), keepalive),
-    says: /^peer was silent for the hold time; sent NOTIFICATION Hold Timer Expired$/,
+    says: /^no message from the peer within the hold time; sent NOTIFICATION Hold Timer Expired$/,
   },
   {
     title: "an unfinished message, sent one octet at a time",
@@ -135,7 +135,7 @@ const troubles: readonly Trouble[] = [
       const drip = setInterval(() => heard.socket.write(Uint8Array.of(0)), 100)
       heard.socket.once("close", () => clearInterval(drip))
     },
-    says: /^peer was silent for the hold time; sent NOTIFICATION Hold Timer Expired$/,
+    says: /^no message from the peer within the hold time; sent NOTIFICATION Hold Timer Expired$/,
   },
 ]
 
@@ -165,7 +165,7 @@ for (const { title, answer, settings, says, established } of troubles)
     if (established) {
       await speaker.reached("bad", "established")
       const { error } = speaker.lines.find(({ message }) => message === "failed to send BGP update")?.fields ?? {}
-      t.is(error, "the peer does not speak IPv4 unicast")
+      t.is(error, "the peer does not support IPv4 unicast")
       t.deepEqual(speaker.session("bad")?.agreed?.families, [])
     } else {
       const logged = speaker.lines.filter(({ level }) => level === "error" || level === "warn")

@@ -75,7 +75,7 @@ test("an unconfigured family is skipped silently, and one that the peer lacks gi
   })
   t.deepEqual(hops({ local: "192.0.2.1", peer: "192.0.2.2", addresses: all, agreed: ["ipv4"] }).ipv6, {
     kind: "unreachable",
-    reasons: "the peer does not speak IPv6 unicast",
+    reasons: "the peer does not support IPv6 unicast",
   })
 })
 

@@ -48,7 +48,7 @@ test("a peer that reads nothing loses its connection after eight minutes", async
   await simulator.runFor(1.1 * minuteMs)
   t.deepEqual(seen.events.at(-1), {
     kind: "tcp-closed",
-    error: "the peer has not read what was sent for 8 minutes (Send Hold Timer Expired)",
+    error: "the peer has not read any data for 8 minutes (Send Hold Timer Expired)",
   })
   await until("the end of the connection", () => seen.gone)
 })

@@ -53,31 +53,31 @@ for (const [more, want] of [
 
 const key = { key: "hunter2", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
 for (const [more, network, text] of [
-  [{ address: "router.example" }, able, 'peer address "router.example" is no address'],
-  [{ address: "fe80::1" }, able, "peer address fe80::1 is link-local, and no interface is given for it"],
-  [{ sourceAddress: "2001:db8::2" }, able, 'source address "2001:db8::2" is not of the family of peer 192.0.2.1'],
+  [{ address: "router.example" }, able, 'peer address "router.example" is not an IP address'],
+  [{ address: "fe80::1" }, able, "link-local peer address fe80::1 needs an interface"],
+  [
+    { sourceAddress: "2001:db8::2" },
+    able,
+    'source address "2001:db8::2" is not in the address family of peer 192.0.2.1',
+  ],
   [
     { address: "eth0", interface: "eth0", sourceAddress: "192.0.2.2" },
     able,
-    'source address "192.0.2.2" is not of the family of peer eth0',
+    'source address "192.0.2.2" is not in the address family of peer eth0',
   ],
   [{ routerId: "2001:db8::1" }, able, 'router id "2001:db8::1" is not an IPv4 address'],
   [
     { password: "hunter2" },
     unable,
-    "a TCP MD5 password (RFC 2385) is configured, but TCP MD5 signatures are not available here",
+    "a TCP MD5 password (RFC 2385) is configured, but TCP MD5 signatures are not supported on this host",
   ],
-  [
-    { password: "hunter2".repeat(12) },
-    able,
-    "the password has more than 80 octets, which TCP MD5 does not take on Linux",
-  ],
-  [{ ttlSecurityHops: 0 }, able, "TTL security within 0 hops means nothing; 1 to 254 do"],
-  [{ ttlSecurityHops: 255 }, able, "TTL security within 255 hops means nothing; 1 to 254 do"],
+  [{ password: "hunter2".repeat(12) }, able, "the password exceeds Linux's limit of 80 octets for TCP MD5"],
+  [{ ttlSecurityHops: 0 }, able, "TTL security needs 1 to 254 hops, got 0"],
+  [{ ttlSecurityHops: 255 }, able, "TTL security needs 1 to 254 hops, got 255"],
   [
     { vrf: "red" },
     unable,
-    "an interface, a VRF or TTL security is configured, but options of TCP sockets are not available here",
+    "an interface, a VRF or TTL security is configured, but this host does not support the TCP socket options",
   ],
   [
     { authentication: key },
@@ -92,9 +92,9 @@ for (const [more, network, text] of [
   [
     { authentication: { ...key, key: "hunter2".repeat(12) } },
     { ...able, tcpAo: true },
-    "the TCP-AO key has more than 80 octets, which Linux does not take",
+    "the TCP-AO key exceeds Linux's limit of 80 octets",
   ],
-  [{ passive: true }, able, "the session is passive, and there is no port to wait on"],
+  [{ passive: true }, able, "a passive session needs a listen port"],
   [
     { address: "eth0", interface: "eth0", listenPort: 179 },
     able,

@@ -485,7 +485,7 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
   const joined = () => it.gossip.at(-1)?.some(({ kind }) => kind === "peers")
   await it.pass(10_000)
   t.false(joined(), "MetalLB's speakers would leave their addresses to this one, which announces nothing")
-  const why = "not all speakers are joined yet: waiting for"
+  const why = "this speaker has not joined all other speakers yet; waiting for"
   t.is(it.logged(`${why} a valid configuration`).length, 1)
   t.regex(
     summarize(speakerChecks([await it.status()])).failed.join(),
@@ -507,11 +507,11 @@ test("a speaker logs unreachable speakers once, until it reaches them", async (t
   })
   await it.members("alpha", "charlie")
   await it.pass(60_000)
-  t.is(it.logged("not all speakers are joined yet: waiting for an answer from 10.0.0.2").length, 1)
+  t.is(it.logged("this speaker has not joined all other speakers yet; waiting for a reply from 10.0.0.2").length, 1)
   const shown = async () => summarize(speakerChecks([await it.status()])).failed.join()
   t.regex(
     await shown(),
-    /charlie: The speaker has not joined gossip yet\. It is waiting for an answer from 10\.0\.0\.2$/m,
+    /charlie: The speaker has not joined gossip yet\. It is waiting for a reply from 10\.0\.0\.2$/m,
   )
   await it.members("alpha", "bravo", "charlie")
   t.is(await shown(), "")

@@ -217,10 +217,10 @@ test("an invalid configuration is rejected by field and rule, without exposing a
   t.is(refused({ bindPort: 70_000 }), "gossip: bindPort 70000 is not a port (0 to 65535)")
   t.is(
     refused({ bindAddress: "0.0.0.0" }),
-    "gossip: advertise.address is required, as nobody can be reached at 0.0.0.0",
+    "gossip: advertise.address is required, because other nodes cannot connect to 0.0.0.0",
   )
   t.is(refused({ advertise: { address: "x" } }), 'gossip: advertise.address "x" is not an IP address')
-  t.is(refused({ label: "x".repeat(256) }), "gossip: label has 256 bytes; 255 is the most")
+  t.is(refused({ label: "x".repeat(256) }), "gossip: label has 256 bytes; the maximum is 255")
   t.is(refused({ profile: { probeIntervalMs: 0 } }), "gossip: probeIntervalMs must be above 0")
   t.is(refused({ profile: { gossipNodes: Number.NaN } }), "gossip: gossipNodes must be a number of at least 0, not NaN")
   t.is(refused({ bindAddress: "::", advertise: { address: "2001:db8::1", port: 1 } }), "accepted")

@@ -46,7 +46,7 @@ test("in a partition each side serves its clients and both nodes are reported, a
       t.is(type, "Warning")
       t.regex(
         message,
-        /^split brain: node "(bravo|charlie)" \(02:.*\) and node "(bravo|charlie)" \(02:.*\) both announce/,
+        /^split brain: the witness reports that node "(bravo|charlie)" \(02:.*\) and node "(bravo|charlie)" \(02:.*\) both announce/,
       )
       t.true(message.includes("bravo") && message.includes("charlie"))
     }
@@ -163,7 +163,13 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
   t.deepEqual(it.addresses(), [web], "gossip might only not know yet")
   await both(10)
   t.deepEqual(it.addresses(), [])
-  t.true(it.events().some((event) => event.startsWith('splitBrain: split brain: node "charlie" (02:00:00:00:00:0c)')))
+  t.true(
+    it
+      .events()
+      .some((event) =>
+        event.startsWith('splitBrain: split brain: the witness reports that node "charlie" (02:00:00:00:00:0c)'),
+      ),
+  )
   t.deepEqual(memory.holders(web), ["bravo"])
   t.deepEqual((await it.status()).witness?.left, [web])
   await it.members("alpha", member("bravo", "dead"), "charlie")

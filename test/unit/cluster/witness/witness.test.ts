@@ -145,14 +145,14 @@ for (const mode of ["refuses", "hangs"] as const) {
     await sim.runFor(120_000)
     const { exchanges } = memory
     t.true(exchanges < 25, String(exchanges))
-    t.is(lines.filter((line) => line.includes("does not answer")).length, 1)
+    t.is(lines.filter((line) => line.includes("is unreachable")).length, 1)
     node("alpha").announce([web, "192.0.2.11"])
     await sim.runFor(100)
     t.true(memory.exchanges <= exchanges + 1, "what is announced does not hurry it")
     memory.mode = "answers"
     await sim.runFor(25_000)
     t.like(node("alpha").last(), { up: true, claims: 2 })
-    t.is(lines.filter((line) => line.includes("answers again")).length, 1)
+    t.is(lines.filter((line) => line.includes("is reachable again")).length, 1)
   })
 }
 

@@ -203,9 +203,7 @@ test("a missing CRD is logged, counts as empty, and does not block the sync", as
   t.like(configurations[0], { pools: [{ name: "blue" }], peers: [] })
   t.deepEqual(
     log.lines.filter((line) => line.startsWith("warn the cluster has no")),
-    [
-      'warn the cluster has no BGPPeer (metallb.io/v1beta2): apply deploy/crds; until then there are none {"resource":"bgppeers"}',
-    ],
+    ['warn the cluster has no CRD for BGPPeer (metallb.io/v1beta2); apply deploy/crds {"resource":"bgppeers"}'],
   )
   installed = true
   await until(() => configurations.at(-1)?.peers.length === 1, "the peer once the kind is there")
@@ -225,8 +223,8 @@ test("an object that fails its schema is logged, and the last valid one stays", 
   t.deepEqual(
     log.lines.filter((line) => line.startsWith("error")).map((line) => line.replace(" {}", "")),
     [
-      "error IPAddressPool bad: spec.addresses must be a list; it is left out",
-      "error IPAddressPool blue: spec.addresses is required; the last good one stays in force",
+      "error IPAddressPool bad: spec.addresses must be a list; it is ignored",
+      "error IPAddressPool blue: spec.addresses is required; its last valid version stays active",
     ],
   )
 })
@@ -290,7 +288,7 @@ test("an EndpointSlice without a Service label is logged and ignored", async (t)
   const { said, synced } = listen({ endpoints: true })
   await synced()
   t.deepEqual(said, ["connected", "synced"])
-  t.deepEqual(log.lines, ["error EndpointSlice shop/x has no label kubernetes.io/service-name; it is left out {}"])
+  t.deepEqual(log.lines, ["error EndpointSlice shop/x has no label kubernetes.io/service-name and is ignored {}"])
 })
 
 test("a handler that throws is logged and does not stop the others", async (t) => {

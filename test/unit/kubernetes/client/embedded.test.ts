@@ -211,7 +211,7 @@ test("a native speaker logs that bgpextras has no effect", async (t) => {
   await watch({ configuration: true, passwordSecrets: true })
   server.objects.put(extras("route-map x"))
   await until(() => said().length === 1, "it is said")
-  t.regex(said()[0] ?? "", /ConfigMap metallb-system\/bgpextras is configuration for FRR: it does nothing here/)
+  t.regex(said()[0] ?? "", /ConfigMap metallb-system\/bgpextras is ignored, because this speaker does not use FRR/)
 
   const other = await start(t)
   other.server.objects.put(extras("route-map x"))

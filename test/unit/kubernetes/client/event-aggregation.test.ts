@@ -58,13 +58,13 @@ test("of a thousand Events, a hundred are recorded individually and the rest in 
       type: "Normal",
       reason: "nodeAssigned",
       component: "metallb-speaker",
-      message: `900 more Services without an Event of their own, as shop/web-100: announcing from node "alpha" with protocol "layer2"`,
+      message: `900 more Services had a similar Event, for example shop/web-100: announcing from node "alpha" with protocol "layer2"`,
     },
   ])
   // A second has brought ten more.
   t.is(alone(11), 10)
   pass(1000)
-  t.regex(told[1]?.message ?? "", /^1 more Service without an Event of their own, as shop\/web-10:/)
+  t.regex(told[1]?.message ?? "", /^1 more Service had a similar Event, for example shop\/web-10:/)
   pass(60_000)
   t.is(told.length, 2)
   t.is(alone(101), 100)

@@ -49,13 +49,13 @@ test.serial("kubeconfig errors name the file and the cause", async (t) => {
   )
   t.is(
     await complaint(good.replace('"cluster":"fake"', '"cluster":"other"')),
-    'kubeconfig FILE: context "here" names cluster "other", which is not there',
+    'kubeconfig FILE: context "here" names cluster "other", which does not exist',
   )
   t.is(
     await complaint(good.replace('"user":"tester"', '"user":"other"')),
-    'kubeconfig FILE: context "here" names user "other", which is not there',
+    'kubeconfig FILE: context "here" names user "other", which does not exist',
   )
-  t.is(await complaint(kubeconfig("10.0.0.1")), 'kubeconfig FILE: server "10.0.0.1" of cluster "fake" is no URL')
+  t.is(await complaint(kubeconfig("10.0.0.1")), 'kubeconfig FILE: server "10.0.0.1" of cluster "fake" is not a URL')
 })
 
 test.serial("a missing certificate file and a failing credential plugin are reported at once", async (t) => {
@@ -81,7 +81,7 @@ test.serial("without any configuration, the error lists the searched locations",
   const loaded = await loadCluster()
   t.regex(
     loaded.ok ? "" : loaded.error,
-    /^no cluster to talk to: no kubeconfig given, KUBECONFIG is not set, this is no Pod, .*\.kube\/config$/,
+    /^no cluster found: no kubeconfig was given, KUBECONFIG is not set, this process is not in a Pod, .*\.kube\/config does not exist$/,
   )
 })
 

@@ -121,7 +121,7 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
     await cluster.value.close()
     await server.close()
   })
-  const complaints = () => log.lines.filter((line) => line.includes("the cluster has no BGPSessionState"))
+  const complaints = () => log.lines.filter((line) => line.includes("the cluster has no CRD for BGPSessionState"))
   api.desiredSessionStates(desired("node-1", { router: down }))
   await until(() => complaints().length > 0, "it is said")
   await until(() => api.writeCounts().bgpsessionstates.rounds >= 3, "looked at again and again")

@@ -135,9 +135,9 @@ test("a malformed request gets a 400 with the reason", async (t) => {
   const good = asked("CREATE", object("IPAddressPool", "p", { addresses: ["192.0.2.0/24"] }))
   for (const [what, body, pattern] of [
     ["no JSON", "{", /^the body is not JSON$/],
-    ["no review", "{}", /^the body is no AdmissionReview of /],
-    ["null", "null", /^the body is no AdmissionReview of /],
-    ["another version", { ...good, apiVersion: "admission.k8s.io/v2" }, /^the body is no AdmissionReview of /],
+    ["no review", "{}", /^the body is not an AdmissionReview of /],
+    ["null", "null", /^the body is not an AdmissionReview of /],
+    ["another version", { ...good, apiVersion: "admission.k8s.io/v2" }, /^the body is not an AdmissionReview of /],
     ["no uid", { ...good, request: {} }, /request.uid/],
   ] as const) {
     const answer = await post(path, body)
@@ -148,10 +148,10 @@ test("a malformed request gets a 400 with the reason", async (t) => {
     t.regex(status.message, pattern, what)
   }
   for (const [what, body, pattern] of [
-    ["no object", asked("CREATE", undefined), /^request.object is no object$/],
-    ["no old object", asked("DELETE", undefined), /^request.oldObject is no object$/],
+    ["no object", asked("CREATE", undefined), /^request.object is not an object$/],
+    ["no old object", asked("DELETE", undefined), /^request.oldObject is not an object$/],
     ["CONNECT", asked("CONNECT", {}), /^request.operation "CONNECT" is not reviewed here$/],
-    ["another kind", asked("CREATE", object("Community", "c", {})), /^request.object is no IPAddressPool of /],
+    ["another kind", asked("CREATE", object("Community", "c", {})), /^request.object is not a valid IPAddressPool of /],
     [
       "a spec of another shape",
       asked("CREATE", object("IPAddressPool", "p", { addresses: "all" })),
@@ -199,9 +199,13 @@ test("conversion converts all objects or none, and responds in the request's ver
     })
   }
   for (const [objects, desired, message] of [
-    [[object("BGPPeer", "p", spec, "v1beta2"), object("Community", "c", {})], undefined, /objects\[1\] is no BGPPeer/],
+    [
+      [object("BGPPeer", "p", spec, "v1beta2"), object("Community", "c", {})],
+      undefined,
+      /objects\[1\] is not a BGPPeer/,
+    ],
     [[object("BGPPeer", "p", spec, "v1beta2")], "metallb.io/v2", /cannot convert to "metallb.io\/v2"/],
-    ["x", undefined, /no list/],
+    ["x", undefined, /not a list/],
   ] as const) {
     const answer = await post("/convert", question(objects as readonly unknown[], desired))
     t.is(answer.status, 200)

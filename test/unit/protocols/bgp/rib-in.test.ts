@@ -59,14 +59,14 @@ for (const [text, inside, outside] of [
   })
 
 for (const [text, error] of [
-  ["", '"" is no prefix'],
-  ["10.0.0.0", '"10.0.0.0" is no prefix'],
-  ["10.0.0.0/33", '"10.0.0.0/33" is no prefix'],
-  ["10.0.0.1/8", '"10.0.0.1/8" has host bits set: 10.0.0.0/8 is meant'],
-  ["10.0.0.0/8{4,24}", '"10.0.0.0/8{4,24}": lengths must be within 8 and 32, the smaller one first'],
-  ["10.0.0.0/8{24,16}", '"10.0.0.0/8{24,16}": lengths must be within 8 and 32, the smaller one first'],
-  ["10.0.0.0/8{16,33}", '"10.0.0.0/8{16,33}": lengths must be within 8 and 32, the smaller one first'],
-  ["10.0.0.0/8 le 24", '"10.0.0.0/8 le 24" is no prefix'],
+  ["", '"" is not a prefix'],
+  ["10.0.0.0", '"10.0.0.0" is not a prefix'],
+  ["10.0.0.0/33", '"10.0.0.0/33" is not a prefix'],
+  ["10.0.0.1/8", '"10.0.0.1/8" has host bits set; use 10.0.0.0/8'],
+  ["10.0.0.0/8{4,24}", '"10.0.0.0/8{4,24}": lengths must be between 8 and 32, with the smaller one first'],
+  ["10.0.0.0/8{24,16}", '"10.0.0.0/8{24,16}": lengths must be between 8 and 32, with the smaller one first'],
+  ["10.0.0.0/8{16,33}", '"10.0.0.0/8{16,33}": lengths must be between 8 and 32, with the smaller one first'],
+  ["10.0.0.0/8 le 24", '"10.0.0.0/8 le 24" is not a prefix'],
 ] as const)
   test(`an invalid filter is rejected: ${text}`, (t) => {
     const parsed = parsePrefixRange(text)

@@ -19,7 +19,7 @@ const ebgp: RouteContext = {
   limit: maximumLength,
   nextHops: {
     ipv4: { kind: "reachable", nextHop: ip("192.0.2.1") },
-    ipv6: { kind: "unreachable", reasons: "the peer does not speak IPv6 unicast" },
+    ipv6: { kind: "unreachable", reasons: "the peer does not support IPv6 unicast" },
   },
 }
 const ibgp: RouteContext = { ...ebgp, peerASN: 64512 }
@@ -121,9 +121,9 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
     ebgp,
   )
   t.deepEqual(refused, [
-    { prefix: "2001:db8::1/128", reasons: "the peer does not speak IPv6 unicast" },
-    { prefix: "10.0.0.1/24", reasons: '"10.0.0.1/24" is no canonical prefix' },
-    { prefix: "nonsense", reasons: '"nonsense" is no canonical prefix' },
+    { prefix: "2001:db8::1/128", reasons: "the peer does not support IPv6 unicast" },
+    { prefix: "10.0.0.1/24", reasons: '"10.0.0.1/24" is not a canonical prefix' },
+    { prefix: "nonsense", reasons: '"nonsense" is not a canonical prefix' },
     { prefix: "10.0.0.9/32", reasons: "community 65000:1:2:3 is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
     { prefix: "10.0.0.8/32", reasons: "1100 communities do not fit into one UPDATE" },
   ])
